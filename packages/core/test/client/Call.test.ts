@@ -11,8 +11,14 @@ import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { NoNodeAvailable, Placement } from "../../src/nodes/Placement.ts"
 import { Halt } from "../../src/Halt.ts"
 import { NotReady, Overloaded } from "../../src/rpc/RpcError.ts"
+import { Address } from "../../src/transport/Address.ts"
 import { rawCall, connectionTo, losing, refusing } from "./connections.ts"
 
+const form = {
+  target: { service: "Read", mode: "bytes" },
+  codecs: { decode: Effect.succeed },
+  body: new Uint8Array()
+} as const
 const full = refusing(new Overloaded({ retryAfterMs: 100, reason: "queue" }))
 const behind = refusing(new NotReady({ node: "b", state: "catchingUp" }))
 
@@ -26,11 +32,6 @@ it.effect.each([
   ([, ends, started]) =>
     Effect.gen(function* () {
       const runCall = yield* makeRunCall
-      const form = {
-        target: { service: "Read", mode: "bytes" },
-        codecs: { decode: Effect.succeed },
-        body: new Uint8Array()
-      } as const
       const call = rawCall(
         runCall,
         { request: form, countsTowardLimits: true, repeat: "read" },
@@ -41,6 +42,19 @@ it.effect.each([
       yield* TestClock.adjust("1100 millis")
       assert.deepInclude(yield* Fiber.join(late), { _tag: "DeadlineExceeded", started })
     }).pipe(Effect.provide(nodes(ends)))
+)
+
+it.effect.each([
+  [false, "CloudUnreachable"],
+  [true, "UnknownOutcome"]
+] as const)(
+  "[CL9] a call that loses its chosen node has an unknown outcome only if it was sent: %j",
+  ([isSent, tag]) =>
+    Effect.gen(function* () {
+      const spec = { request: form, countsTowardLimits: true, repeat: "once" } as const
+      const call = rawCall(yield* makeRunCall, spec, { node: Address.make("127.0.0.1:7401") })
+      assert.strictEqual((yield* Effect.flip(call))._tag, tag)
+    }).pipe(Effect.provide(nodes([losing(isSent)])))
 )
 
 /** One node per scripted attempt, plus one that is slow to accept a dial. */
@@ -56,6 +70,7 @@ const nodes = (ends: ReadonlyArray<Effect.Effect<Reply, RequestLost>>) => {
     SecureRandom.layerWebCrypto,
     Layer.mock(ConnectionPool, {
       connected: () => connections,
+      connect: () => Effect.succeed([...connections.values()][0]!),
       nodeAt: () => undefined,
       resetBackoff: () => {},
       connectToAnother: () => Effect.never

@@ -12,7 +12,9 @@ import { Client } from "../../src/client/Client.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Placement } from "../../src/nodes/Placement.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
+import { Base, startClient, startNode } from "../cloud/cloud.ts"
 import { reportOf } from "../cloud/support.ts"
+import { simulated } from "../simulated.ts"
 
 it.effect("[CL10] a slow subscriber to the nodes gets the latest value only", () =>
   Effect.gen(function* () {
@@ -43,4 +45,16 @@ it.effect("[CL10] a slow subscriber to the nodes gets the latest value only", ()
     assert.strictEqual(sizes.at(-1), 20)
     assert.isAtMost(sizes.length, 4)
   }).pipe(Effect.scoped, Effect.provide([MemoryTransport.layer, SecureRandom.layerWebCrypto]))
+)
+
+simulated("with `warm: 0`, a client dials no node until its first call", () =>
+  Effect.gen(function* () {
+    yield* startNode(7401, [])
+    const { documents, nodes } = yield* startClient([7401], 0)
+    const known = Stream.runCollect(Stream.map(Stream.take(nodes, 1), ({ size }) => size))
+    yield* Effect.sleep("1 second")
+    assert.deepStrictEqual(yield* known, [0])
+    yield* documents.execute({ _tag: "CreateCollection", collection: "a" })
+    assert.deepStrictEqual(yield* known, [1])
+  }).pipe(Effect.scoped, Effect.provide(Base))
 )

@@ -29,7 +29,7 @@ import { toTraceparent } from "../../rpc/Tracing.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { RequestHead } from "../../rpc/Wire.ts"
 import type { Address } from "../../transport/Address.ts"
-import { type CallError, UnknownOutcome } from "../CallError.ts"
+import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
 import * as RetryBudget from "../pure/RetryBudget.ts"
 import * as RetryPolicy from "../pure/RetryPolicy.ts"
 import * as SeenVersion from "../pure/SeenVersion.ts"
@@ -409,5 +409,10 @@ const fromLostConnection = (node: NodeId, call: CallIdentity, started: boolean):
   new AttemptFailed(
     node,
     { _tag: "Failed", reason: started ? "NodeLost" : "NotSent" },
-    new UnknownOutcome({ ...call, node })
+    started
+      ? new UnknownOutcome({ ...call, node })
+      : new CloudUnreachable({
+          service: call.service,
+          tried: [{ node, why: "the connection was lost before the request was sent" }]
+        })
   )

@@ -119,7 +119,10 @@ const readAtHome = <A>(
     ? Effect.fail(new CursorExpired())
     : read({ ...options, node: address.success }).pipe(
         // Perhaps only the connection was lost, and a read can be repeated safely.
-        Effect.retry({ times: 1, while: ({ _tag }) => _tag === "UnknownOutcome" }),
+        Effect.retry({
+          times: 1,
+          while: ({ _tag }) => _tag === "UnknownOutcome" || _tag === "CloudUnreachable"
+        }),
         Effect.catchTag(homeGoneErrors, () => Effect.fail(new CursorExpired()))
       )
 }
