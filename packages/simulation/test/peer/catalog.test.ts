@@ -25,6 +25,24 @@ it.effect("[PE11] publishing writes only the differences, and is idempotent", ()
   })
 )
 
+it.effect("[PE11] a request is deleted only once its resource is withdrawn", () =>
+  story(function* () {
+    const [ana, ben] = [yield* join("ana"), yield* join("ben")]
+    yield* ana.publishInfo([photo("a"), photo("b")])
+    for (const name of ["a", "b"]) yield* ben.requestResource(ana.id, name, 1)
+    const requested = Effect.map(ana.inboxQueue, (all) => all.map(({ name }) => name))
+    const publish = (remove: Array<string>) => ana.cloud(Publish, { edition: 1, put: [], remove })
+    const [, isWithdrawn] = yield* Effect.forEach(
+      [[], ["a"]],
+      (remove) => Effect.isSuccess(publish(remove)),
+      { concurrency: 2 }
+    )
+    assert.sameMembers(yield* requested, isWithdrawn ? ["b"] : ["a", "b"])
+    yield* ana.publishInfo([photo("b")])
+    assert.deepStrictEqual(yield* requested, ["b"])
+  })
+)
+
 it.effect(
   "[PE11] wherever the power fails while a peer publishes, each entry of the catalog can be read",
   () =>

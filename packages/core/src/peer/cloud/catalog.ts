@@ -1,5 +1,6 @@
 /** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import type { Payload } from "../../rpc/Service.ts"
 import { hashParts } from "../internal/bytes.ts"
 import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
@@ -15,7 +16,7 @@ export const publish = Effect.fnUntraced(function* ({
   put,
   remove
 }: Payload<typeof Publish>) {
-  const { commit, peers, requests, resources } = yield* Directory
+  const { commit, peers, resources } = yield* Directory
   const { resourcesMax } = yield* PeerLimits
   const { id: owner, name: ownerName } = yield* currentPeer
   const { document, rev } = yield* getPeer(owner)
@@ -25,10 +26,6 @@ export const publish = Effect.fnUntraced(function* ({
   const untouchedCount = yield* resources.count({ owner, _id: { $nin: touchedIds } })
   if (added.size > 0 && untouchedCount + added.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
-  // Requests for withdrawn resources can no longer be granted. They are deleted separately, because a
-  // batch allows only one deletion by filter.
-  if (remove.length > 0)
-    yield* requests.deleteAll({ owner, name: { $in: remove } }, { limit: 10_000 })
   yield* commit(
     peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: rev }),
     resources.operations.deleteAll({ owner, _id: { $in: touchedIds } }),
@@ -36,6 +33,20 @@ export const publish = Effect.fnUntraced(function* ({
       resources.operations.add({ ...content, _id, owner, ownerName })
     )
   )
+  yield* deleteOrphanedRequests(owner)
+}, transaction)
+
+/**
+ * Deletes the requests for resources that are no longer in the catalog. The batch that withdraws them has no
+ * room for this, so it follows the commit. If the node fails in between, the owner's next publish does it.
+ */
+const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
+  const { requests, resources } = yield* Directory
+  const all = yield* Stream.runCollect(requests.stream({ filter: { owner } }, { mode: "live" }))
+  for (const name of new Set(all.map(({ document }) => document.name))) {
+    const entry = yield* orUndefined(resources.get(hashParts(owner, name)))
+    if (entry === undefined) yield* requests.deleteAll({ owner, name }, { limit: 10_000 })
+  }
 }, transaction)
 
 export const getCatalogEntry = Effect.fnUntraced(function* (owner: PeerId, name: string) {
