@@ -60,6 +60,7 @@ export class Link {
   }
 
   limitBandwidth(bytesPerMs: number, nowMs: number): void {
+    if (bytesPerMs === this.bytesPerMs) return
     this.bytesPerMs = bytesPerMs
     this.busyUntilMs = nowMs
   }

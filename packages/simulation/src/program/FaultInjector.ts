@@ -128,10 +128,7 @@ export class FaultInjector {
     if (fault.kind === "slowLink") {
       const link = this.net.link(fault.from, fault.to)
       link.extraMs += sign * fault.extraMs
-      const { bytesPerSecond } = fault
-      if (bytesPerSecond !== undefined) {
-        link.limitBandwidth(sign > 0 ? bytesPerSecond / 1_000 : Infinity, nowMs)
-      }
+      if (fault.bytesPerSecond !== undefined) link.limitBandwidth(this.bytesPerMs(fault), nowMs)
       return
     }
     for (const from of names) {
@@ -142,6 +139,15 @@ export class FaultInjector {
         else if (isCut(fault, from, to)) link.restore(nowMs)
       }
     }
+  }
+
+  /** The lowest bandwidth that the active faults allow on a link. */
+  private bytesPerMs({ from, to }: SlowLink): number {
+    let lowest = Infinity
+    for (const fault of this.)
+      if (fault.kind === "slowLink" && fault.from === from && fault.to === to)
+        lowest = Math.min(lowest, fault.bytesPerSecond ?? Infinity)
+    return lowest / 1_000
   }
 
   private reset(from: string, to: string, isHalf: boolean): void {
