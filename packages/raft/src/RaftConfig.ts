@@ -51,7 +51,10 @@ export interface RaftConfig {
    * `Overloaded` and forwarded reads are dropped. Default 10,000.
    */
   readonly readsMax: number
-  /** The most bytes of data in one entry. The calling code must not propose more. Default 1 MiB. */
+  /**
+   * The most bytes of data in one entry. The calling code must not propose more, and passes this limit to the
+   * decoders in `wire/`. Default 1 MiB.
+   */
   readonly entryMaxBytes: number
   /**
    * Returns committed entries before they are on the local disk. Only for the conformance tests against

@@ -7,9 +7,19 @@
 import { type Entry, entryBytes } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex, Term } from "../LogIndex.ts"
-import { defaults } from "../RaftConfig.ts"
+import { defaults, type RaftConfig } from "../RaftConfig.ts"
+import type { Malformed } from "./Malformed.ts"
 import type { Reader } from "./Reader.ts"
 import type { Writer } from "./Writer.ts"
+
+/** Pass the node's configuration to a decoder if `entryMaxBytes` is not the default. */
+export type EntryLimit = Pick<RaftConfig, "entryMaxBytes">
+
+/** A decoder of data with entries. The second signature keeps it usable as a callback of `map`. */
+export interface Decode<A> {
+  (bytes: Uint8Array, limit: EntryLimit): A | Malformed
+  (bytes: Uint8Array): A | Malformed
+}
 
 const kinds = ["command", "confChange", "noop"] as const
 
@@ -49,8 +59,10 @@ export const writeEntries = (
 export const readEntries = (
   reader: Reader,
   firstIndex: LogIndex,
-  baseTerm: Term
+  baseTerm: Term,
+  limit?: EntryLimit
 ): ReadonlyArray<Entry> => {
+  const maxBytes = limit?.entryMaxBytes ?? defaults.entryMaxBytes
   // Each entry takes at least 4 bytes.
   const count = reader.listLength(4)
   // Fails the reader if the last index is not a safe integer.
@@ -63,7 +75,7 @@ export const readEntries = (
     lastTerm = reader.checkedAdd(lastTerm, reader.varint())
     lastTime = reader.checkedAdd(lastTime, reader.varint())
     const data = reader.byteArray()
-    if (data.length > defaults.entryMaxBytes) reader.fail("entry is too long")
+    if (data.length > maxBytes) reader.fail("entry is too long")
     if (reader.error !== undefined) return []
     entries.push({ term: lastTerm, index: firstIndex + offset, kind, time: lastTime, data })
   }

@@ -8,7 +8,13 @@
 import type { App, Message } from "../Message.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { Term } from "../LogIndex.ts"
-import { estimateEntriesBytes, readEntries, writeEntries } from "./EntryCodec.ts"
+import {
+  type Decode,
+  type EntryLimit,
+  estimateEntriesBytes,
+  readEntries,
+  writeEntries
+} from "./EntryCodec.ts"
 import { copyToSlab } from "./copyToSlab.ts"
 import type { Malformed } from "./Malformed.ts"
 import { Reader } from "./Reader.ts"
@@ -58,7 +64,10 @@ export const encodeMessage = (message: Message): Uint8Array => {
  * @category constructors
  * @since 0.1.0
  */
-export const decodeMessage = (bytes: Uint8Array): Message | Malformed => {
+export const decodeMessage: Decode<Message> = (
+  bytes: Uint8Array,
+  limit?: EntryLimit
+): Message | Malformed => {
   const isApp = bytes[1] === tags.indexOf("App")
   const reader = new Reader(isApp ? copyToSlab(bytes) : bytes)
   if (reader.byte() !== version) reader.fail("unknown version")
@@ -66,7 +75,7 @@ export const decodeMessage = (bytes: Uint8Array): Message | Malformed => {
   const from = reader.string()
   const to = reader.string()
   const term = reader.varint()
-  return reader.finish(readBody(reader, tag, from, to, term))
+  return reader.finish(readBody(reader, tag, from, to, term, limit))
 }
 
 const writeBody = (writer: Writer, message: Message): void => {
@@ -122,11 +131,12 @@ const readBody = (
   _tag: Message["_tag"],
   from: IncarnationId,
   to: IncarnationId,
-  term: Term
+  term: Term,
+  limit?: EntryLimit
 ): Message => {
   switch (_tag) {
     case "App":
-      return readApp(reader, from, to, term)
+      return readApp(reader, from, to, term, limit)
     case "AppResp":
       return { _tag, from, to, term, index: reader.varint(), hint: readHint(reader) }
     case "Heartbeat":
@@ -157,11 +167,17 @@ const readCommitPosition = (reader: Reader) => ({
   commitTerm: reader.varint()
 })
 
-const readApp = (reader: Reader, from: IncarnationId, to: IncarnationId, term: Term): App => {
+const readApp = (
+  reader: Reader,
+  from: IncarnationId,
+  to: IncarnationId,
+  term: Term,
+  limit?: EntryLimit
+): App => {
   const prevIndex = reader.varint()
   const prevTerm = reader.varint()
   const commit = reader.varint()
-  const entries = readEntries(reader, prevIndex + 1, prevTerm)
+  const entries = readEntries(reader, prevIndex + 1, prevTerm, limit)
   return { _tag: "App", from, to, term, prevIndex, prevTerm, entries, commit }
 }
 

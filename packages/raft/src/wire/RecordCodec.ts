@@ -6,7 +6,13 @@ import type { Entry } from "../Entry.ts"
 import type { HardState } from "../HardState.ts"
 import type { Batch } from "../Output.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"
-import { estimateEntriesBytes, readEntries, writeEntries } from "./EntryCodec.ts"
+import {
+  type Decode,
+  type EntryLimit,
+  estimateEntriesBytes,
+  readEntries,
+  writeEntries
+} from "./EntryCodec.ts"
 import type { Malformed } from "./Malformed.ts"
 import { Reader } from "./Reader.ts"
 import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
@@ -30,7 +36,8 @@ export const encodeBatch = (batch: StoredBatch): Uint8Array => {
 }
 
 /** @since 0.1.0 */
-export const decodeBatch = (bytes: Uint8Array): StoredBatch | Malformed => decode(bytes, readBatch)
+export const decodeBatch: Decode<StoredBatch> = (bytes: Uint8Array, limit?: EntryLimit) =>
+  decode(bytes, (reader) => readBatch(reader, limit))
 
 /** @since 0.1.0 */
 export const encodeHardState = (hardState: HardState): Uint8Array => {
@@ -62,9 +69,9 @@ export const encodeEntry = (entry: Entry): Uint8Array => {
 }
 
 /** @since 0.1.0 */
-export const decodeEntry = (bytes: Uint8Array): Entry | Malformed =>
+export const decodeEntry: Decode<Entry> = (bytes: Uint8Array, limit?: EntryLimit) =>
   decode(bytes, (reader) => {
-    const entries = readIndexedEntries(reader)
+    const entries = readIndexedEntries(reader, limit)
     if (entries.length !== 1) reader.fail("not one entry")
     return entries[0]!
   })
@@ -90,11 +97,11 @@ const writeBatch = (writer: Writer, batch: StoredBatch): void => {
   writeIndexedEntries(writer, batch.entries)
 }
 
-const readBatch = (reader: Reader): StoredBatch => ({
+const readBatch = (reader: Reader, limit?: EntryLimit): StoredBatch => ({
   hardState: readHardState(reader),
   truncateFrom: reader.boolean() ? reader.varint() : undefined,
   snapshot: reader.boolean() ? readSnapshot(reader) : undefined,
-  entries: readIndexedEntries(reader)
+  entries: readIndexedEntries(reader, limit)
 })
 
 const writeHardState = (writer: Writer, { term, vote, commit }: HardState): void => {
@@ -117,9 +124,9 @@ const writeIndexedEntries = (writer: Writer, entries: ReadonlyArray<Entry>): voi
   writeEntries(writer, entries, firstIndex, 0)
 }
 
-const readIndexedEntries = (reader: Reader): ReadonlyArray<Entry> => {
+const readIndexedEntries = (reader: Reader, limit?: EntryLimit): ReadonlyArray<Entry> => {
   const firstIndex = reader.varint()
-  const entries = readEntries(reader, firstIndex, 0)
+  const entries = readEntries(reader, firstIndex, 0, limit)
   if (entries.length === 0 && firstIndex !== 0) reader.fail("no entry where some begin")
   return entries
 }

@@ -5,6 +5,7 @@ import { InvariantViolation } from "../../src/invariant.ts"
 import type { App, Message } from "../../src/Message.ts"
 import { defaults } from "../../src/RaftConfig.ts"
 import { decodeMessage, encodeMessage } from "../../src/wire/MessageCodec.ts"
+import * as RecordCodec from "../../src/wire/RecordCodec.ts"
 import { anyMessage, damaged, messages, runs } from "./arbitrary.ts"
 
 const entry = (index: number, data: Uint8Array, more?: Partial<Entry>): Entry => ({
@@ -141,6 +142,18 @@ describe("MessageCodec", () => {
       encodeMessage(app([entry(10, new Uint8Array(defaults.entryMaxBytes + 1))])),
       "entry is too long"
     )
+  })
+
+  it("[RA15] decodes entries up to the configured limit, in messages and records", () => {
+    const config = { entryMaxBytes: defaults.entryMaxBytes + 1 }
+    const long = entry(10, new Uint8Array(config.entryMaxBytes))
+    const hardState = { term: long.term, vote: undefined, commit: 0 }
+    const batch = { hardState, entries: [long], truncateFrom: undefined, snapshot: undefined }
+    assert.property(decodeMessage(encodeMessage(app([long])), config), "entries")
+    assert.property(RecordCodec.decodeBatch(RecordCodec.encodeBatch(batch), config), "entries")
+    assert.property(RecordCodec.decodeEntry(RecordCodec.encodeEntry(long), config), "data")
+    const short = encodeMessage(app([entry(10, new Uint8Array(11))]))
+    assert.strictEqual(decodeMessage(short, { entryMaxBytes: 10 })._tag, "Malformed")
   })
 
   it("refuses lists of ids that are not in order or hold one twice", () => {
