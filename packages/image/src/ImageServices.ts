@@ -6,6 +6,7 @@
  * `Hide` is safer: the caller encrypts, and the node sees only ciphertext.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
+import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Service from "@distri/core/rpc/Service"
 import * as Aead from "effect/crypto/Aead"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -45,9 +46,7 @@ const OptionsParameter = Schema.Struct({
   )
 })
 
-const parseOptions = Schema.decodeEffect(
-  Schema.fromJsonString(Schema.toCodecJson(OptionsParameter))
-)
+const decodeOptions = Schema.decodeUnknownEffect(Schema.toCodecJson(OptionsParameter))
 
 /** Decodes a `sendData` request. Its optional parameter holds the options as JSON. */
 const decodeRequest = Effect.fnUntraced(function* (
@@ -55,7 +54,11 @@ const decodeRequest = Effect.fnUntraced(function* (
   [parameter]: ReadonlyArray<string>
 ): Effect.fn.Return<{ readonly data: Uint8Array; readonly options: HideOptions }, string> {
   if (parameter === undefined) return { data, options: {} }
-  const options = yield* Effect.mapError(parseOptions(parameter), ({ message }) => message)
+  const json = yield* Effect.mapError(
+    JsonCodec.jsonOf(parameter),
+    (issue) => `the options: ${issue}`
+  )
+  const options = yield* Effect.mapError(decodeOptions(json), ({ message }) => message)
   const bytes = options.cover?.bytes
   if (typeof bytes !== "number") return { data, options: options as HideOptions }
   const coverOffset = data.length - bytes

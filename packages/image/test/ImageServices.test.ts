@@ -67,6 +67,16 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
       })
   )
 
+  it.effect("[LI28] options that are not JSON are rejected with the position", () =>
+    Effect.gen(function* () {
+      const { decode } = Service.optionsOf(Encrypt).bytes
+      assert.match(
+        yield* Effect.flip(decode(noise(1), ['{"bits":4,}'])),
+        /options.*line 1, column 11/
+      )
+    })
+  )
+
   it.effect("[IM1] takes 1 byte to 4 MiB, and every answer fits 16 MiB", () =>
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
