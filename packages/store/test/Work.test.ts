@@ -6,7 +6,7 @@ import * as Filter from "../src/filter/Filter.ts"
 import type { Query } from "../src/query/Query.ts"
 import * as Reader from "../src/query/Reader.ts"
 import * as Snapshot from "../src/snapshot/Snapshot.ts"
-import { digest } from "../src/state/Digest.ts"
+import { digest, digestInSteps } from "../src/state/Digest.ts"
 import * as Tree from "../src/tree/Tree.ts"
 import type { Fields } from "../src/value/Value.ts"
 import * as Work from "../src/Work.ts"
@@ -61,6 +61,21 @@ it("[LI11] the indexes of a restored collection are built with pauses", () => {
   const pushed = chunks.map((chunk) => inSteps(() => decoder.pushInSteps(chunk), 5000))
   assert.isAbove(pushed.at(-1)!.pauses, 20)
   assert.strictEqual(decoder.finish()._tag, "State")
+})
+
+it("[LI11] the digest pauses between sessions with many results", () => {
+  const [paced, whole] = times(2, () => {
+    const node = new Node()
+    for (const session of times(10, String)) {
+      node.run({ _tag: "OpenSession", session, owner: "o" })
+      for (let seq = 1; seq <= 30; seq += 1)
+        node.run(add("1"), { _tag: "Session", session, seq, ack: 0 })
+    }
+    return node.state
+  })
+  const { pauses, result } = inSteps(() => digestInSteps(paced!), 5000)
+  assert.isAtLeast(pauses, 10)
+  assert.strictEqual(result, digest(whole!))
 })
 
 it("[LI10] a NaN cost, as from a malformed command, causes no pause", () => {

@@ -98,7 +98,7 @@ export const awaitCaughtUp = (
   })
 }
 
-const timeoutMs = 120_000
+const timeoutMs = 600_000
 
 const pollUntil = async <A>(
   description: string,

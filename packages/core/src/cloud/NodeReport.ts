@@ -157,7 +157,8 @@ export const make = Effect.fnUntraced(function* (options: {
   })
   const placementInputs = { state: tracker.state, load, log: member.status }
   const { collections, digest, version } = database
-  const readStatus = Effect.all({ ...placementInputs, digest, collections })
+  // The digest comes first: it may pause, and the rest must be current.
+  const readStatus = Effect.all({ digest, ...placementInputs, collections })
 
   const current = Effect.gen(function* () {
     const { digest, log, ...rest } = yield* readStatus

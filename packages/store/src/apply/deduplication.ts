@@ -93,7 +93,7 @@ export const makesRoom = (
   const first = session === undefined ? undefined : Tree.first(session.results)
   return session === undefined || first === undefined || first[0] <= ack
     ? true
-    : bytesOfSession(session) <= shareBytes
+    : session.resultBytes <= shareBytes
 }
 
 /** Stores the result, and deletes the results that the sender has acknowledged. @category combinators */
@@ -124,7 +124,7 @@ const rememberInSession = (
   if (before === undefined) return
   const remembered: Remembered = { index: state.index, time: state.time, fingerprint: 0, result }
   let results = Tree.set(before.results, seq, remembered, edit)
-  let bytes = state.resultBytes + bytesOfResult(remembered)
+  let bytes = before.resultBytes + bytesOfResult(remembered)
   let first = Tree.first(results)
   while (first !== undefined && first[0] <= ack) {
     bytes -= bytesOfResult(first[1])
@@ -132,9 +132,15 @@ const rememberInSession = (
     first = Tree.first(results)
   }
   const { lowest, owner } = before
-  const session: Session = { owner, lowest: Math.max(lowest, ack + 1), results, seen: state.time }
+  const session: Session = {
+    owner,
+    lowest: Math.max(lowest, ack + 1),
+    results,
+    resultBytes: bytes,
+    seen: state.time
+  }
   state.sessions = Tree.set(state.sessions, id, session, edit)
-  state.resultBytes = bytes
+  state.resultBytes += bytes - before.resultBytes
 }
 
 /** Counts the results with a sequence number above `ack`. */
@@ -158,10 +164,3 @@ export const bytesOfResult = ({ result }: Remembered): number =>
   overheadBytes +
   Footprint.ofReturned(result) +
   (result._tag === "Written" ? (result.id?.length ?? 0) : JSON.stringify(result).length)
-
-/** Estimates the memory of all unacknowledged results of a session. @category getters */
-export const bytesOfSession = ({ results }: Session): number => {
-  let all = 0
-  for (const [, remembered] of Tree.entries(results)) all += bytesOfResult(remembered)
-  return all
-}

@@ -8,7 +8,6 @@ import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import * as Transaction from "./Transaction.ts"
-import { bytesOfSession } from "./deduplication.ts"
 
 /** Opens a session. Does nothing if the same owner has already opened it. @category combinators */
 export const open = (
@@ -21,7 +20,13 @@ export const open = (
   if (known !== undefined && known.owner !== owner)
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
   if (known !== undefined) return Transaction.writtenResult(tx, 0, 0)
-  const session: Session = { owner, lowest: 1, results: emptyResults, seen: state.time }
+  const session: Session = {
+    owner,
+    lowest: 1,
+    results: emptyResults,
+    resultBytes: 0,
+    seen: state.time
+  }
   state.sessions = Tree.set(state.sessions, id, session, edit)
   return Transaction.writtenResult(tx, 0, 0)
 }
@@ -45,7 +50,7 @@ export const expire = (
     if (deletedCount >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
     deletedCount += 1 + session.results.size
-    bytes -= bytesOfSession(session)
+    bytes -= session.resultBytes
     sessions = Tree.remove(sessions, id, edit)
   }
   const keysMin = keys.size - forgetMax

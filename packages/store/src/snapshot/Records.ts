@@ -14,6 +14,7 @@ import { Refusal } from "../command/Refusal.ts"
 import { WrittenV2 } from "../command/Result.ts"
 import { ownIndexes } from "../state/Collections.ts"
 import { digest } from "../state/Digest.ts"
+import { ofSession } from "../state/resultFingerprints.ts"
 import type { Collection, Remembered, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
@@ -162,7 +163,10 @@ export function* contents(state: State): Generator<SizedRecord, void> {
       yield { record: ["d", rev, sortFields(document)], bytes: bytes + recordOverheadBytes }
     }
   }
-  for (const [id, { lowest, owner, results, seen }] of Tree.entries(state.sessions)) {
+  for (const [id, session] of Tree.entries(state.sessions)) {
+    // Cache the fingerprint now, so that the digest in the footer need not hash all sessions at once.
+    ofSession(id, session)
+    const { lowest, owner, results, seen } = session
     yield withSize(["s", id, owner, lowest, seen])
     for (const [seq, { index, result, time }] of Tree.entries(results))
       yield withSize(["r", seq, index, time, resultToValue(result)])

@@ -179,12 +179,19 @@ const makeSessions = (last: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = empty.sessions
   let resultBytes = 0
-  let open: { readonly id: string; readonly session: Session } | undefined
+  let open:
+    | { readonly id: string; readonly session: Omit<Session, "results" | "resultBytes"> }
+    | undefined
   let results: Array<readonly [number, Remembered]> = []
 
   const close = () => {
     if (open === undefined) return
-    const session = { ...open.session, results: Tree.fromSorted(emptyResults.compare, results) }
+    const session = {
+      ...open.session,
+      results: Tree.fromSorted(emptyResults.compare, results),
+      resultBytes: results.reduce((sum, [, result]) => sum + bytesOfResult(result), 0)
+    }
+    resultBytes += session.resultBytes
     sessions = Tree.set(sessions, open.id, session, edit)
     // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
     // hash all sessions without a pause.
@@ -199,7 +206,7 @@ const makeSessions = (last: LogIndex) => {
       if (read._tag === "Failure") return read.failure.message
       const [, id, owner, lowest, seen] = read.success
       if (open !== undefined && open.id >= id) return "sessions are out of order"
-      open = { id, session: { owner, lowest, results: emptyResults, seen } }
+      open = { id, session: { owner, lowest, seen } }
       return
     },
     addResult: (record: Value): string | undefined => {
@@ -212,7 +219,6 @@ const makeSessions = (last: LogIndex) => {
         return `a result of session "${open.id}" refers to a later entry than the snapshot`
       const remembered = { index, time, fingerprint: 0, result }
       results.push([seq, remembered])
-      resultBytes += bytesOfResult(remembered)
       return
     },
     finish: (): Pick<State, "sessions" | "resultBytes"> => {

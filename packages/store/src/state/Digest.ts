@@ -7,6 +7,7 @@
  */
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
+import * as Work from "../Work.ts"
 import { ofSessions } from "./resultFingerprints.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
 
@@ -23,7 +24,13 @@ export const documentHash = ({ fingerprint, rev }: Stored): number => {
 }
 
 /** Returns the hash of the state as 13 hexadecimal digits. @category getters */
-export const digest = (state: State): string => {
+export const digest = (state: State): string => Work.finish(digestInSteps(state))
+
+/** Like `digest`, with pauses between the sessions that have changed. @category getters */
+export const digestInSteps = (state: State): Work.Work<string> =>
+  Work.andThen(ofSessions(state.sessions), (sessionsSum) => hashState(state, sessionsSum))
+
+const hashState = (state: State, sessionsSum: number): string => {
   const { bytes, documents, index, keysSum, language, sessions, time } = state
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
     collectionSummary(collection)
@@ -36,7 +43,7 @@ export const digest = (state: State): string => {
     bytes,
     sessions.size,
     state.keys.size,
-    Fingerprint.add(keysSum, ofSessions(sessions)),
+    Fingerprint.add(keysSum, sessionsSum),
     collections
   ]
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify(all)))

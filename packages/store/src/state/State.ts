@@ -91,6 +91,8 @@ export interface Session {
   /** Results below this sequence number have been acknowledged and deleted. */
   readonly lowest: number
   readonly results: Tree.Tree<number, Remembered>
+  /** Invariant: the total size of `results` (see `apply/deduplication.ts`). */
+  readonly resultBytes: number
   /** The timestamp of the log entry with its last command. */
   readonly seen: LogTime
 }

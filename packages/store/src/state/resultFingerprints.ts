@@ -12,6 +12,7 @@ import type { Result, Written } from "../command/Result.ts"
 import { byText, type Remembered, type Session, type State } from "./State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
+import * as Work from "../Work.ts"
 
 /** Combines an owner and an idempotency key into one string that is unique to the pair. @category getters */
 export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }>): string =>
@@ -27,38 +28,43 @@ export const ofKey = (name: string, remembered: Remembered): number =>
  *
  * @category getters
  */
-export const ofSessions = ({ root }: State["sessions"]): number =>
+export const ofSessions = ({ root }: State["sessions"]): Work.Work<number> =>
   root === undefined ? 0 : ofNode(root)
 
 /** Cached fingerprints of tree nodes and sessions. A change creates a new object, so no entry goes stale. */
 const cache = new WeakMap<object, number>()
 
-const getOrCompute = <A extends object>(part: A, make: (part: A) => number): number => {
-  const before = cache.get(part)
-  if (before !== undefined) return before
-  const hash = make(part)
-  cache.set(part, hash)
-  return hash
-}
-
-const ofNode = (node: Tree.Node<string, Session>): number =>
-  getOrCompute(node, ({ children, keys, values }) =>
+const ofNode = (node: Tree.Node<string, Session>): Work.Work<number> => {
+  const cached = cache.get(node)
+  if (cached !== undefined) return cached
+  const { children, keys, values } = node
+  const sum =
     children === undefined
       ? sumOf(values, (session, at) => ofSession(keys[at]!, session))
       : sumOf(children, ofNode)
+  return Work.andThen(sum, (hash) => {
+    cache.set(node, hash)
+    return hash
+  })
+}
+
+const sumOf = <A>(parts: ReadonlyArray<A>, hashOf: (part: A, at: number) => Work.Work<number>) =>
+  Work.reduce(parts, 0, (sum, part, at) =>
+    Work.andThen(hashOf(part, at), (hash) => Fingerprint.add(sum, hash))
   )
 
-const sumOf = <A>(parts: ReadonlyArray<A>, hash: (part: A, at: number) => number): number =>
-  parts.reduce((sum, part, at) => Fingerprint.add(sum, hash(part, at)), 0)
-
 /** The fingerprint of one session and its results. @category getters */
-export const ofSession = (id: string, session: Session): number =>
-  getOrCompute(session, ({ lowest, owner, results, seen }) => {
-    let all = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
-    for (const [seq, remembered] of Tree.entries(results))
-      all = Fingerprint.add(all, ofRemembered(`${seq} ${id}`, remembered))
-    return all
-  })
+export const ofSession = (id: string, session: Session): number => {
+  const cached = cache.get(session)
+  if (cached !== undefined) return cached
+  const { lowest, owner, resultBytes, results, seen } = session
+  Work.spend(Work.entryCost + resultBytes)
+  let sum = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
+  for (const [seq, remembered] of Tree.entries(results))
+    sum = Fingerprint.add(sum, ofRemembered(`${seq} ${id}`, remembered))
+  cache.set(session, sum)
+  return sum
+}
 
 const ofRemembered = (name: string, { fingerprint, index, result, time }: Remembered) =>
   Fingerprint.of(`${index} ${time} ${fingerprint} ${textOf(result)} ${name}`)

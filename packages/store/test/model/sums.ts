@@ -1,5 +1,5 @@
 /** Recomputes the totals that a state maintains incrementally. */
-import { bytesOfSession } from "../../src/apply/deduplication.ts"
+import { bytesOfResult } from "../../src/apply/deduplication.ts"
 import { ofKey } from "../../src/state/resultFingerprints.ts"
 import type { State } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
@@ -9,4 +9,6 @@ export const ofKeys = (keys: State["keys"]): number =>
   [...Tree.entries(keys)].reduce((sum, [name, kept]) => Fingerprint.add(sum, ofKey(name, kept)), 0)
 
 export const resultBytesOf = ({ sessions }: State): number =>
-  [...Tree.entries(sessions)].reduce((sum, [, session]) => sum + bytesOfSession(session), 0)
+  [...Tree.entries(sessions)]
+    .flatMap(([, { results }]) => [...Tree.entries(results)])
+    .reduce((sum, [, result]) => sum + bytesOfResult(result), 0)
