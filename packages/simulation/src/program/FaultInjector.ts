@@ -144,7 +144,7 @@ export class FaultInjector {
   /** The lowest bandwidth that the active faults allow on a link. */
   private bytesPerMs({ from, to }: SlowLink): number {
     let lowest = Infinity
-    for (const fault of this.)
+    for (const fault of this.activeFaults)
       if (fault.kind === "slowLink" && fault.from === from && fault.to === to)
         lowest = Math.min(lowest, fault.bytesPerSecond ?? Infinity)
     return lowest / 1_000
