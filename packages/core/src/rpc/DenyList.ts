@@ -23,7 +23,7 @@ export interface LogVersion {
 }
 
 interface Waiter {
-  readonly seen: LogVersion | undefined
+  readonly remoteVersion: LogVersion | undefined
   readonly notify: () => void
 }
 
@@ -36,7 +36,7 @@ export class DenyList {
   readonly selfDenied = Latch.makeUnsafe(false)
 
   /**
-   * Whether `name` is refused. `remoteVersion` comes from that node's hello, and overrides entries up to its
+   * Whether `name` is denied. `remoteVersion` comes from that node's hello, and overrides entries up to its
    * version.
    */
   has(name: string, remoteVersion?: LogVersion): boolean {
@@ -46,7 +46,7 @@ export class DenyList {
     return localVersion?.log !== remoteVersion.log || remoteVersion.version < version
   }
 
-  /** The `seen` field for the hello of the local node, `node`. Undefined if the local list refuses the node. */
+  /** The `seen` field for the hello of the local node, `node`. Undefined if the local list denies the node. */
   versionForHello(node: string): LogVersion | undefined {
     const localVersion = this.localVersion()
     return localVersion === undefined || localVersion.log === "" || this.has(nodeName(node))
@@ -54,16 +54,15 @@ export class DenyList {
       : localVersion
   }
 
-  /** Replaces the list. `versions` maps each name to the database version at which it was refused. */
+  /** Replaces the list. `versions` maps each name to the database version at which it was denied. */
   set(versions: ReadonlyMap<string, number>): void {
     this.#deniedAtVersion = versions
     for (const [name, waiters] of this.#waitersByName)
       if (versions.has(name))
-        for (const { notify, seen: remoteVersion } of waiters)
-          if (this.has(name, remoteVersion)) notify()
+        for (const { notify, remoteVersion } of waiters) if (this.has(name, remoteVersion)) notify()
   }
 
-  /** Completes when `has(name, seen)` becomes true. */
+  /** Completes when `has(name, remoteVersion)` becomes true. */
   awaitDenied(name: string, remoteVersion?: LogVersion): Effect.Effect<void> {
     return Effect.callback((resume) => {
       if (this.has(name, remoteVersion)) return resume(Effect.void)
@@ -77,7 +76,7 @@ export class DenyList {
         unsubscribe()
         resume(Effect.void)
       }
-      const waiter = { seen: remoteVersion, notify }
+      const waiter = { remoteVersion, notify }
       this.#waitersByName.set(name, waiters.add(waiter))
       return Effect.sync(unsubscribe)
     })
@@ -89,15 +88,15 @@ export const CurrentDenyList = Context.Reference<DenyList>("@distri/core/rpc/Ref
   defaultValue: () => new DenyList()
 })
 
-/** The name by which a caller can be refused, if it has one. @category getters */
+/** The name by which a caller can be denied, if it has one. @category getters */
 export const denyListName = (identity: Identity): string | undefined => {
   if (identity._tag === "Node") return nodeName(identity.node)
   return identity._tag === "Client" ? `client/${identity.name}` : undefined
 }
 
-/** The name by which a node can be refused. @category getters */
+/** The name by which a node can be denied. @category getters */
 export const nodeName = (node: string): string => `node/${node}`
 
-/** The error message for a refused caller. @category getters */
+/** The error message for a denied caller. @category getters */
 export const denialMessage = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`

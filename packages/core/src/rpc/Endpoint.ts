@@ -229,7 +229,7 @@ const makeEncoders = (
   const defectResponse = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
     yield* Effect.logError(`${service} failed (${reference})`, cause)
-    return errorResponse(new ServiceFailed({ service: service, node, reference }))
+    return errorResponse(new ServiceFailed({ service, node, reference }))
   })
   const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt

@@ -270,17 +270,13 @@ const bulkheadOptionsOf = (
 ) =>
   Array.from(
     endpoints.values(),
-    ({
-      streamKind,
-      name,
-      options: { access, always, bodyBytesMax, concurrency, waits: isLongLived }
-    }) => ({
+    ({ streamKind, name, options: { access, always, bodyBytesMax, concurrency, waits } }) => ({
       service: name,
       concurrency: concurrency === "cores" ? cores : concurrency,
       isSheddable: !always,
       decodingBytesMax:
         access === "database" ? memoryShares(memory?.heapBytes).decoding : undefined,
-      isLongLived: isLongLived || streamKind !== undefined,
+      isLongLived: waits || streamKind !== undefined,
       isStream: streamKind !== undefined,
       bodyBytesMax
     })

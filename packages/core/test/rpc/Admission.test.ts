@@ -145,7 +145,7 @@ describe("Admission", () => {
     take(state, 1, { remainingMs: 5000 })
     take(state, 2, { remainingMs: 10 })
     const commands = Admission.finish(state, 1, true, 100)
-    assert.deepStrictEqual(commands, [{ _tag: "Answer", id: 2, reason: "DeadlineExceeded" }])
+    assert.deepStrictEqual(commands, [{ _tag: "Reject", id: 2, reason: "DeadlineExceeded" }])
   })
 
   it("a tick fails expired queued requests and interrupts expired handlers", () => {
@@ -155,7 +155,7 @@ describe("Admission", () => {
     assert.deepStrictEqual(Admission.tick(state, 9), [])
     assert.deepStrictEqual(Admission.tick(state, 30), [
       { _tag: "Interrupt", id: 1, reason: "deadline" },
-      { _tag: "Answer", id: 2, reason: "DeadlineExceeded" }
+      { _tag: "Reject", id: 2, reason: "DeadlineExceeded" }
     ])
     assert.deepStrictEqual(Admission.tick(state, 40), [])
     Admission.finish(state, 1, false, 41)
@@ -167,9 +167,9 @@ describe("Admission", () => {
     for (const id of [1, 2, 3]) take(state, id)
     Admission.admit(state, arrival(4))
     assert.deepStrictEqual(Admission.drain(state), [
-      { _tag: "Answer", id: 2, reason: "Draining" },
-      { _tag: "Answer", id: 3, reason: "Draining" },
-      { _tag: "Answer", id: 4, reason: "Draining" }
+      { _tag: "Reject", id: 2, reason: "Draining" },
+      { _tag: "Reject", id: 3, reason: "Draining" },
+      { _tag: "Reject", id: 4, reason: "Draining" }
     ])
     assert.deepInclude(Admission.admit(state, arrival(5)), { _tag: "Refused", reason: "Draining" })
     assert.deepStrictEqual(Admission.finish(state, 1, true, 1), [])
@@ -189,7 +189,7 @@ describe("Admission", () => {
     assert.deepStrictEqual(Admission.drain(state), [
       { _tag: "Interrupt", id: 2, reason: "draining" },
       { _tag: "Interrupt", id: 3, reason: "draining" },
-      { _tag: "Answer", id: 5, reason: "Draining" }
+      { _tag: "Reject", id: 5, reason: "Draining" }
     ])
     for (const id of [2, 3, 4]) Admission.finish(state, id, false, 9)
     assert.deepStrictEqual([state.running, state.longLived], [1, 0])
@@ -257,7 +257,7 @@ describe("Admission", () => {
     for (const id of [1, 2]) Admission.admit(state, arrival(id))
     Admission.recordProgress(state, 2, 80)
     assert.deepStrictEqual(Admission.tick(state, 120), [
-      { _tag: "Answer", id: 1, reason: "DeadlineExceeded" }
+      { _tag: "Reject", id: 1, reason: "DeadlineExceeded" }
     ])
     Admission.completeUpload(state, 2, 150)
     assert.deepStrictEqual(Admission.tick(state, 500), [])
@@ -314,7 +314,7 @@ describe("Admission", () => {
         const execute = (commands: ReadonlyArray<Admission.Command>) => {
           for (const { _tag, id } of commands) {
             if (_tag === "Start") running.add(id)
-            if (_tag === "Answer") end(id)
+            if (_tag === "Reject") end(id)
           }
         }
         for (const { afterMs, bytes, kind, ok, pick, remainingMs, service } of events) {

@@ -159,6 +159,7 @@ const makeFetchNodeList = (
     const reply = yield* Effect.timeout(request, pollTimeout)
     for (const report of reply.reports) yield* table.report(report)
     if (reply.up !== undefined) {
+      // A node that the leader no longer lists becomes suspect, as if its connection had broken.
       const stillUp = new Set(reply.up.map(({ node }) => node))
       for (const { node } of up) if (!stillUp.has(node)) yield* table.broke(node)
       up = reply.up.filter(({ node }) => node !== ownNode)
@@ -167,6 +168,7 @@ const makeFetchNodeList = (
     missing = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
     for (const { node } of up) {
       if (missing.includes(node)) continue
+      // Being listed counts as a heartbeat.
       const markUp = table.heard?.(node)
       if (markUp !== undefined) yield* markUp
     }

@@ -149,7 +149,6 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     }
     yield* round
     const isEager = raftNode() === undefined && (yield* transport.addresses).length < fullMeshMax
-
     // Jitter keeps nodes that started together from polling in lockstep.
     yield* Effect.sleep((isEager ? eagerPollMs : pollMs) * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)

@@ -39,7 +39,7 @@ import { Signed } from "../Signed.ts"
 
 const _id = Schema.String
 /** The database deletes the document at this time, by the timestamps of the replicated log. */
-const expiresAt = Schema.NullOr(Schema.DateTimeUtcFromDate)
+const ExpiryTime = Schema.NullOr(Schema.DateTimeUtcFromDate)
 const indexOn = <const Key extends string>(key: Key, unique = false) => ({
   name: key,
   keys: [key] as const,
@@ -72,7 +72,7 @@ export const collections = {
     document: Schema.Struct({
       _id,
       ...Struct.omit(ResourceRequest.fields, ["id"]),
-      until: expiresAt
+      until: ExpiryTime
     }),
     indexes: [indexOn("owner"), indexOn("viewer")],
     expires: "until"
@@ -93,14 +93,14 @@ export const collections = {
       }),
       /** The grant's revision: it counts the owner's changes. */
       changes: Schema.Natural,
-      until: expiresAt
+      until: ExpiryTime
     }),
     indexes: [indexOn("slot", true), indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
   /** The shares of active grants. */
   shares: Collection.make(`${systemPrefix}shares`, {
-    document: Schema.Struct({ _id: GrantId, share: SealedShare, until: expiresAt }),
+    document: Schema.Struct({ _id: GrantId, share: SealedShare, until: ExpiryTime }),
     expires: "until"
   }),
   /**
@@ -112,7 +112,7 @@ export const collections = {
       share: SealedShare,
       used: Schema.Natural,
       remaining: Schema.Natural,
-      until: expiresAt
+      until: ExpiryTime
     }),
     expires: "until"
   }),
@@ -125,7 +125,7 @@ export const collections = {
       _id,
       ...ConnectRequest.fields,
       answer: Schema.NullOr(Addresses),
-      until: expiresAt
+      until: ExpiryTime
     }),
     expires: "until"
   }),

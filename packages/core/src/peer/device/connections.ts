@@ -136,7 +136,7 @@ const sendNegotiatingEncoding = (
         ...options,
         countsTowardLimits
       })
-      if (reply.head.refusal === undefined) return { form: request, reply }
+      if (reply.head.refusal === undefined) return { request, reply }
       if (!renegotiate(connection, request, reply)) return yield* reply.head.refusal
     }
   })
@@ -149,7 +149,7 @@ export const callOnConnection = <S extends Service.Any>(
   remainingMs: number
 ): Effect.Effect<Service.Success<S>, Service.Error<S> | RpcError | ClientConnection.RequestLost> =>
   sendNegotiatingEncoding(peerConnection, service, payload, { remainingMs }).pipe(
-    Effect.flatMap(({ form: request, reply }) => request.codecs.decode(reply)),
+    Effect.flatMap(({ request, reply }) => request.codecs.decode(reply)),
     Effect.timeoutOrElse({
       duration: remainingMs,
       orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started: true }))
@@ -173,14 +173,14 @@ export const makeCallMethods = (connections: Connections) => {
     Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
       Effect.map(
         sendWithReconnect(connections, [peer, service, fields, options], onOpen),
-        ({ form: request }) => request
+        ({ request }) => request
       )
     )
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
     if (ServiceCodec.of(args[1]).streamKind !== undefined) return yield* upload(...args)
     const sent = Effect.scoped(sendWithReconnect(connections, args))
-    const result = Effect.flatMap(sent, ({ form, reply }) => form.codecs.decode(reply))
+    const result = Effect.flatMap(sent, ({ request, reply }) => request.codecs.decode(reply))
     return yield* Tracing.withCallSpan(result, args[1]._tag)
   })
   return {

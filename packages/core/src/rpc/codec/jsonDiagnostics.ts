@@ -12,7 +12,7 @@ const valuesPerStep = 20_000
 /** Describes the position and cause of the first syntax error in `text`. */
 export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
-  const { at: position, expected = "JSON" } = (yield* scan(text, () => false)) ?? { at: 0 }
+  const { position, expected = "JSON" } = (yield* scan(text, () => false)) ?? { position: 0 }
   const lines = text.slice(0, position).split(/\r\n?|\n/)
   const location = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
   return `the data is not JSON: at ${location}, expected ${expected}, found ${excerpt(text, position)}`
@@ -40,7 +40,7 @@ export function* roundingIssue(
   if (large.size === 0) return undefined
   const result = yield* scan(text, (literal) => large.has(Number(literal)) && isRounded(literal))
   if (result === undefined) return undefined
-  const literal = text.slice(result.at, endOf(number, text, result.at))
+  const literal = text.slice(result.position, endOf(number, text, result.position))
   const segments = result.path.map((segment) =>
     typeof segment === "number" ? `[${segment}]` : `.${segment}`
   )
@@ -90,7 +90,7 @@ const endOf = (token: RegExp, text: string, position: number): number => {
 
 /** Where `scan` stopped. */
 interface ScanResult {
-  readonly at: number
+  readonly position: number
   /** The property names and array indexes that lead to `position`. */
   readonly path: ReadonlyArray<string | number>
   /** The valid syntax at `position`. Absent if the scan stopped at a number instead of a syntax error. */
@@ -107,7 +107,7 @@ function* scan(
 ): Steps<ScanResult | undefined> {
   const path: Array<string | number> = []
   let position = 0
-  const syntaxError = (expected: string): ScanResult => ({ at: position, path, expected })
+  const syntaxError = (expected: string): ScanResult => ({ position, path, expected })
   const skip = (token: RegExp) => position < (position = endOf(token, text, position))
   const consume = (char: string) => {
     if (text.charCodeAt(position) <= 32) skip(space)
@@ -146,7 +146,7 @@ function* scan(
     if (consume('"')) return scanRestOfString() ?? scanAfterValue()
     const from = position
     if (skip(number))
-      return shouldStopAt(text.slice(from, position)) ? { at: from, path } : scanAfterValue()
+      return shouldStopAt(text.slice(from, position)) ? { position: from, path } : scanAfterValue()
     return skip(keyword) ? scanAfterValue() : syntaxError("a value")
   }
   let result = scanValue()

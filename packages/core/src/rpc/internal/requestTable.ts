@@ -146,7 +146,7 @@ export class RequestTable {
         fork(entry.caller.disconnect ?? Effect.void)
         return
       }
-      case "Answer": {
+      case "Reject": {
         this.#entries.delete(command.id)
         const refusal =
           command.reason === "Draining" ? new Draining({ node }) : deadlineError(entry.head, false)

@@ -41,7 +41,7 @@ export type Command =
   | { readonly _tag: "Disconnect"; readonly id: number }
   /** Reply with the error `reason` to a request that has not started. */
   | {
-      readonly _tag: "Answer"
+      readonly _tag: "Reject"
       readonly id: number
       readonly reason: "Draining" | "DeadlineExceeded"
     }
@@ -200,7 +200,7 @@ export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
       commands.push({ _tag: "Interrupt", id: request.id, reason: "deadline" })
     } else {
       dequeueAndEnd(state, request, "failed")
-      commands.push({ _tag: "Answer", id: request.id, reason: "DeadlineExceeded" })
+      commands.push({ _tag: "Reject", id: request.id, reason: "DeadlineExceeded" })
     }
   }
   if (state.isMemoryShort)
@@ -238,7 +238,7 @@ export const drain = (state: State): ReadonlyArray<Command> => {
       continue
     }
     dequeueAndEnd(state, request, "handedBack")
-    commands.push({ _tag: "Answer", id: request.id, reason: "Draining" })
+    commands.push({ _tag: "Reject", id: request.id, reason: "Draining" })
   }
   checkInvariants(state)
   return commands
@@ -279,7 +279,7 @@ const startNext = (
     const request = bulkhead.queue.shift()!
     if (request.deadlineMs <= nowMs) {
       endUnstarted(state, request, "failed")
-      commands.push({ _tag: "Answer", id: request.id, reason: "DeadlineExceeded" })
+      commands.push({ _tag: "Reject", id: request.id, reason: "DeadlineExceeded" })
       continue
     }
     request.phase = "running"
