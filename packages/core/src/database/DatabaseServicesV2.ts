@@ -63,7 +63,6 @@ export class DatabaseServicesV2 extends RpcGroup.make(ExecuteV2, ExecuteAllV2, P
 
 export const makeHandlersV2 = (database: Database["Service"]) => {
   const { execute, executeAll } = makeWriteHandlers(database)
-  const host = database.transactionHost
   return DatabaseServicesV2.of({
     "distri/Execute": ({ operation }) => execute(operation),
     "distri/ExecuteAll": executeAll,
@@ -71,10 +70,10 @@ export const makeHandlersV2 = (database: Database["Service"]) => {
       const { read, write } = request
       const refused = (write && systemWriteError(write)) ?? (read && systemAccessError(read))
       return refused === undefined
-        ? serveRead(({ timeout }) => host.preview(request, timeout))
+        ? serveRead(({ timeout }) => database.preview(request, timeout))
         : Effect.fromResult(reject(refused))
     },
-    "distri/Reserve": (reservation) => host.reserve(reservation)
+    "distri/Reserve": database.reserve
   })
 }
 

@@ -1,5 +1,4 @@
 import { assert, it } from "@effect/vitest"
-import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
@@ -23,10 +22,10 @@ it.effect.each([
         Effect.fail(
           node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
         )) as RemoteDocuments.Call
-      const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
+      const { read } = yield* RemoteDocuments.make(call)
       const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
       assert.strictEqual(error._tag, expected)
-    }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
+    })
 )
 
 it.effect("[DB19] retries a snapshot read if only the connection to its node was lost", () =>
@@ -41,7 +40,7 @@ it.effect("[DB19] retries a snapshot read if only the connection to its node was
           : Effect.succeed(page)
       )
     }) as RemoteDocuments.Call
-    const { read } = yield* RemoteDocuments.make(call, () => Effect.never)
+    const { read } = yield* RemoteDocuments.make(call)
     assert.strictEqual((yield* read({ collection: "a" }, { cursor: "c" })).version, page.version)
-  }).pipe(Effect.scoped, Effect.provide(SecureRandom.layerWebCrypto))
+  })
 )

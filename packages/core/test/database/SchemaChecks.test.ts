@@ -234,3 +234,18 @@ simulated("[WR12] documents of earlier schemas are read, updated and migrated", 
     )
   })
 )
+
+simulated(
+  "[WR6] [WR10] only an `inc` near the limit enables language 2",
+  () =>
+    Effect.gen(function* () {
+      const { things } = yield* open(Schema.Int)
+      const { version } = yield* things.add({ _id: "x", f: 0 })
+      assert.strictEqual((yield* things.update("x", { inc: { f: 1 } })).version, version + 1)
+      yield* things.update("x", { set: { f: Number.MAX_SAFE_INTEGER } })
+      assert.include(
+        String(yield* Effect.flip(things.update("x", { inc: { f: 2 } }))),
+        "is not exact"
+      )
+    }) as never
+)

@@ -207,8 +207,6 @@ it.effect("[ST7] a write of unknown outcome can be retried with the key in its e
       id: "1",
       inc: { n: 1 }
     }
-    // The first `inc` enables language 2. That entry is not the one to lose.
-    yield* other.documents.execute({ ...count, inc: { n: 0 } })
     lost = true
     const doubt = yield* passing(Effect.flip(other.documents.execute(count)))
     lost = false
@@ -246,8 +244,6 @@ it.effect(
       yield* other.documents.execute(add("1"))
       const inc: UserOperation = { _tag: "UpdateDocument", collection: "a", id: "1", inc: { n: 1 } }
       const session = yield* other.openSession("mine")
-      // The first `inc` enables language 2. That entry is not the one to lose.
-      yield* other.documents.execute({ ...inc, inc: { n: 0 } })
       lost = true
       const own = yield* passing(Effect.flip(other.documents.execute(inc)))
       yield* other.openSession("mine")

@@ -51,9 +51,3 @@ export const withoutSchemaChecks = <O extends Operation>(operation: O): O => {
   if (operation._tag === "Batch") rest["operations"] = operation.operations.map(withoutSchemaChecks)
   return rest as O
 }
-
-/** Whether the operation has an `inc`, which must be exact once version 2 is enabled. @category predicates */
-export const hasIncrement = (operation: Operation): boolean =>
-  operation._tag === "Batch"
-    ? operation.operations.some(hasIncrement)
-    : operation._tag === "UpdateDocument" && operation.inc !== undefined

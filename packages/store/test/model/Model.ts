@@ -234,6 +234,8 @@ export class Model {
         for (const id of found) this.take(name, id, "deleted")
         return this.written(found.length, found.length)
       }
+      default:
+        throw new Error(`the model has only language 1, and no ${op._tag}`)
     }
   }
 

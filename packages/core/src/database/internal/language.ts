@@ -11,6 +11,9 @@ import type { Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
 import { InvalidCommand } from "@distri/store/command/Refusal"
+import { parsePath, step } from "@distri/store/filter/Path"
+import { get } from "@distri/store/query/locate"
+import type { State } from "@distri/store/state/State"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
 import { OtherNodes } from "./otherNodes.ts"
 import { type Proposal, type Propose, proposeValid } from "./propose.ts"
@@ -25,6 +28,10 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
   const isEnabled = () => replica.current().language === Language.latest
+  const usesLatest = (operation: Operation) =>
+    Language.of(operation) > 1 || mayBeInexact(replica.current(), operation)
+  const isForLatest = ({ command }: Proposal) =>
+    command.language > 1 || mayBeInexact(replica.current(), command.operation)
 
   /** Returns the nodes that prevent it, if any. */
   const enable = Effect.fnUntraced(function* (isRequired: boolean, timeout: Duration.Duration) {
@@ -77,11 +84,25 @@ const setLanguageId = `language/${Language.latest}`
 export const requiresLatest = (operation: Operation): boolean =>
   Language.of(operation) > 1 && Language.of(Language.withoutSchemaChecks(operation)) > 1
 
-const usesLatest = (operation: Operation) =>
-  Language.of(operation) > 1 || Language.hasIncrement(operation)
-
-const isForLatest = ({ command }: Proposal) =>
-  command.language > 1 || Language.hasIncrement(command.operation)
+/**
+ * Language 2 refuses an inexact `inc`. Ordinary counters must not end the possibility of a downgrade, so only
+ * an increment near the limit enables it. The margins allow for the increments that are still in flight.
+ */
+const mayBeInexact = (state: State, operation: Operation): boolean => {
+  if (operation._tag === "Batch")
+    return operation.operations.some((each) => mayBeInexact(state, each))
+  if (operation._tag !== "UpdateDocument" || operation.inc === undefined) return false
+  const found = get(state, operation.collection, operation.id)
+  const document = found._tag === "Got" ? found.stored?.document : undefined
+  return Object.entries(operation.inc).some(([text, operand]) => {
+    const path = parsePath(text)
+    const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
+    const by = Math.abs(Number(operand)) || 1
+    return (
+      by > 2 ** 40 || (typeof value === "number" && Math.abs(value) > 2 ** 50 * Math.min(1, by))
+    )
+  })
+}
 
 const adapt = (
   operation: Operation,
