@@ -33,6 +33,8 @@ export interface CloudRun {
   readonly hasDisk?: boolean
   /** The clients are peers, and the nodes have disks: see `peerOptions`. */
   readonly hasPeers?: boolean
+  /** The clients run transactions: see `bankOptions`. */
+  readonly hasTransactions?: boolean
   /** Bugs to inject into the nodes, to test that the checks detect them. */
   readonly injectedBugs?: CloudBugs
   readonly faults: FaultPlan | ReadonlyArray<Fault>
@@ -83,6 +85,7 @@ const raftBugs: Record<keyof RaftBugs, true> = {
 const logBugs: Record<keyof InjectedBugs, true> = {
   acknowledgeBeforeSync: true,
   skipSessions: true,
+  skipRangeChecks: true,
   readLocally: true,
   joinRunningRound: true
 }

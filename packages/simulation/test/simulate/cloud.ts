@@ -8,6 +8,7 @@ import { describeFailure } from "../../src/program/describe.ts"
 import type { Report } from "../../src/program/Report.ts"
 import { shrinkRun } from "../../src/program/shrinkRun.ts"
 import * as Sim from "../../src/program/Sim.ts"
+import { bankOptions } from "../cloud/bank.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
 import { peerOptions } from "../peer/search.ts"
 import { help, parse, runsOf } from "./cloudOptions.ts"
@@ -43,8 +44,10 @@ const nothing: Done = {
 /** One in this many seeds is run twice, and both runs must have the same hash (SIM1). */
 const twiceEvery = 20
 
-const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> =>
-  run.hasPeers === true ? peerOptions(run) : cloudOptions(run)
+const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> => {
+  if (run.hasPeers === true) return peerOptions(run)
+  return run.hasTransactions === true ? bankOptions(run) : cloudOptions(run)
+}
 
 const runOne = async (run: CloudRun): Promise<Done> => {
   const runOnce = run.seed % twiceEvery === 0 ? Sim.runTwice : Sim.run
@@ -88,6 +91,7 @@ export const repeatLine = (run: CloudRun, faultsFile: string | undefined): strin
     ...(seconds === 60 ? [] : [`--seconds ${seconds}`]),
     ...(hasDisk === true ? ["--disk"] : []),
     ...(run.hasPeers === true ? ["--peers"] : []),
+    ...(run.hasTransactions === true ? ["--transactions"] : []),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
     ...Object.keys(injectedBugs).map((name) => `--break ${name}`),

@@ -33,6 +33,8 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   --disk           nodes keep their log on a simulated disk, instead of in memory
   --peers          the clients are peers that grant, revoke and view; on disks, and by default without
                    clocks, because a nonce expires after 2 minutes of log time
+  --transactions   the clients run transfers, audits and range reads in transactions, which must be
+                   strictly serializable
   --break NAME     injects a bug; may be repeated: ${breakNames.join(", ")}
   --clients N      the number of clients (default: drawn from the seed)
   --rounds N       operations of each client (default: as many as fit)
@@ -59,6 +61,7 @@ export const parse = (args: ReadonlyArray<string>) =>
       faults: { type: "string" },
       disk: { type: "boolean", default: false },
       peers: { type: "boolean", default: false },
+      transactions: { type: "boolean", default: false },
       break: { type: "string", multiple: true, default: [] },
       clients: { type: "string" },
       rounds: { type: "string" },
@@ -111,6 +114,7 @@ const faultsOf = (path: string, run: CloudRun): ReadonlyArray<Fault> => {
 
 export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
   if (values.peers && values.break.length > 0) complain("--break does not go with --peers")
+  if (values.peers && values.transactions) complain("--transactions does not go with --peers")
   const sizes = values.nodes.split(",").map((size) => wholeOf("nodes", size, 1))
   const only = values.seed === undefined ? undefined : wholeOf("seed", values.seed, 0)
   const from = only ?? wholeOf("from", values.from, 0)
@@ -122,6 +126,7 @@ export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
     ...(rounds === undefined ? {} : { rounds: wholeOf("rounds", rounds, 1) }),
     ...(values.disk ? { hasDisk: true } : {}),
     ...(values.peers ? { hasPeers: true } : {}),
+    ...(values.transactions ? { hasTransactions: true } : {}),
     ...(values.break.length === 0 ? {} : { injectedBugs: parseBugs(values.break) }),
     faults: planOf(
       values.kinds ??

@@ -10,6 +10,8 @@ export interface InjectedBugs {
   readonly acknowledgeBeforeSync?: boolean
   /** Skips deduplication, so that a retried write is applied again (ST7). */
   readonly skipSessions?: boolean
+  /** Validates only the reads by id of a transaction, so that phantoms go unnoticed (WR8). */
+  readonly skipRangeChecks?: boolean
   /** Serves a linearizable read from local state, without asking the leader for its commit index (RL5). */
   readonly readLocally?: boolean
   /** Lets a read join a leadership check (`internal/readIndex.ts`) that has already started (RL5). */
