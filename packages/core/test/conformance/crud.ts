@@ -1,5 +1,5 @@
 /**
- * Runs the CRUD specification tests of MongoDB that fit the store.
+ * Runs the CRUD specification tests of MongoDB through a client and a node.
  *
  *   pnpm conformance:crud DIR      DIR holds the unified test files, `*.json`
  *
@@ -10,8 +10,12 @@ import { existsSync, globSync, readFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import type { Fields, Value } from "@distri/store/value/Value"
-import { answerHelp } from "../help.ts"
-import { noCounts, Driver, Refusal, type Change, type Counts, type Find } from "./Driver.ts"
+import * as Effect from "effect/Effect"
+import { answerHelp } from "../../../../scripts/help.ts"
+import { print } from "../../../simulation/test/simulate/progress.ts"
+import type { Client } from "../../src/client/Client.ts"
+import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { makeDriver, Refusal } from "./Driver.ts"
 
 answerHelp()
 
@@ -44,7 +48,7 @@ const leftOut: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [/"rawData"/, "raw data of time series"],
   [/"arrayFilters"/, "array filters"],
   [/"pipeline"|"update":\[/, "aggregation pipelines"],
-  [/"name":"(aggregate|distinct)"/, "aggregation"],
+  [/"name":"aggregate"/, "aggregation"],
   [/"name":"(clientBulkWrite)"/, "client bulk writes: commands over several databases"],
   [
     /"name":"(failPoint|modifyCollection|createCollection|createIndex)"/,
@@ -54,24 +58,30 @@ const leftOut: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
     /"comment"|"allowDiskUse"|"maxTimeMS"|"bypassDocumentValidation"/,
     "options of a MongoDB server"
   ],
-  [/"skip"/, "skip: pages begin at a cursor, not at an offset"],
+  [/"name":"count.*"skip"/, "a count with skip and limit"],
   [/"writeConcern"/, "unacknowledged writes: every write is acknowledged"],
-  [/"name":"bulkWrite".*"sort"/, "sorted writes in a bulk"],
   [/\$db|\$out|\$merge/, "aggregation"]
 ]
 
 const directory = process.argv[2]
 if (directory === undefined || !existsSync(directory)) {
   const why = directory === undefined ? "no folder was given" : `there is no folder ${directory}`
-  console.log(`skipped: ${why}. Usage: pnpm conformance:crud DIR (with the unified test files)`)
-} else run(directory)
+  print(`skipped: ${why}. Usage: pnpm conformance:crud DIR (with the unified test files)`)
+} else
+  await Effect.andThen(startNode(7400), startClient([7400])).pipe(
+    Effect.flatMap((client) => Effect.promise(() => run(client, directory))),
+    Effect.scoped,
+    Effect.provide(Base),
+    Effect.runPromise
+  )
 
-function run(folder: string) {
+async function run(client: Client["Service"], folder: string) {
   const reasons = new Map<string, number>()
+  let collections = 0
   let passed = 0
   let failed = 0
   for (const path of globSync(join(folder, "*.json")).toSorted()) {
-    const file: File = JSON.parse(readFileSync(path, "utf8"))
+    const file: File = JSON.parse(readFileSync(path, "utf8"), withTextId)
     const line = { passed: 0, failed: 0, left: 0 }
     for (const test of file.tests) {
       const reason = reasonToLeaveOut(basename(path), file, test)
@@ -80,24 +90,24 @@ function run(folder: string) {
         reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
         continue
       }
-      const issue = issueOf(file, test)
+      const issue = await issueOf(makeDriver(client, `c${collections++}`), file, test)
       if (issue === undefined) line.passed += 1
       else {
         line.failed += 1
-        console.log(`FAILED ${basename(path)}: ${test.description}\n  ${issue}`)
+        print(`FAILED ${basename(path)}: ${test.description}\n  ${issue}`)
       }
     }
     passed += line.passed
     failed += line.failed
     if (line.passed + line.failed > 0)
-      console.log(
+      print(
         `${basename(path)}: ${line.passed} passed, ${line.failed} failed, ${line.left} left out`
       )
   }
   const left = [...reasons.values()].reduce((sum, count) => sum + count, 0)
-  console.log(`\n${passed + failed} ran: ${passed} passed, ${failed} failed. ${left} left out:`)
+  print(`\n${passed + failed} ran: ${passed} passed, ${failed} failed. ${left} left out:`)
   for (const [reason, count] of [...reasons].toSorted(([, a], [, b]) => b - a))
-    console.log(`  ${String(count).padStart(4)}  ${reason}`)
+    print(`  ${String(count).padStart(4)}  ${reason}`)
   if (failed > 0 || passed === 0) process.exitCode = 1
 }
 
@@ -120,13 +130,18 @@ function reasonToLeaveOut(name: string, { createEntities, initialData = [] }: Fi
 }
 
 /** Runs a test. Returns the first mismatch, or undefined if the test passes. */
-function issueOf({ initialData = [] }: File, test: Test): string | undefined {
-  const driver = new Driver((initialData[0]?.documents ?? []).map(withTextId))
+async function issueOf(
+  { create, perform }: ReturnType<typeof makeDriver>,
+  { initialData = [] }: File,
+  test: Test
+) {
+  await create()
+  await perform("insertMany", { documents: initialData[0]?.documents ?? [] })
   for (const { arguments: args = {}, expectError, expectResult, name } of test.operations) {
     let result: unknown
     let error: Refusal | undefined
     try {
-      result = perform(driver, name, args)
+      result = await perform(name, args)
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown
       error = thrown
@@ -142,117 +157,11 @@ function issueOf({ initialData = [] }: File, test: Test): string | undefined {
       return `${name} gave ${JSON.stringify(result)}, not ${JSON.stringify(expectResult)}`
   }
   const [outcome] = test.outcome ?? []
-  const expected = outcome?.documents.map(withTextId)
-  return expected === undefined || isDeepStrictEqual(driver.all(), expected)
+  const expected = outcome?.documents
+  const stored = await perform("find", {})
+  return expected === undefined || isDeepStrictEqual(stored, expected)
     ? undefined
-    : `the collection is ${JSON.stringify(driver.all())}, not ${JSON.stringify(expected)}`
-}
-
-function perform(driver: Driver, name: string, args: Fields): unknown {
-  const find = findOf(args)
-  switch (name) {
-    case "find":
-      return driver.find(find)
-    case "findOne":
-      return driver.find({ ...find, limit: 1 })[0] ?? null
-    case "count":
-    case "countDocuments":
-      return driver.count(find.filter)
-    case "estimatedDocumentCount":
-      return driver.count({})
-    case "insertOne":
-      return { insertedId: driver.insert(withTextId(args["document"] as Fields)) }
-    case "insertMany":
-      return bulk(
-        driver,
-        (args["documents"] as ReadonlyArray<Fields>).map((document) => ({
-          insertOne: { document }
-        })),
-        args["ordered"] !== false
-      )
-    case "bulkWrite":
-      return bulk(driver, args["requests"] as ReadonlyArray<Fields>, args["ordered"] !== false)
-    case "findOneAndDelete": {
-      const [first] = driver.find({ ...find, limit: 1 })
-      driver.delete(find, false)
-      return first ?? null
-    }
-    case "findOneAndReplace":
-    case "findOneAndUpdate": {
-      const [before] = driver.find({ ...find, limit: 1, projection: undefined })
-      const { upserted } = driver.change(find, changeOf(args), { upsert: args["upsert"] === true })
-      const id = before?.["_id"] ?? upserted
-      const after = args["returnDocument"] === "After"
-      if (!after) return before === undefined ? null : project(before, find)
-      return id === undefined ? null : (driver.find({ ...find, filter: { _id: id } })[0] ?? null)
-    }
-    default: {
-      const counts = noCounts()
-      writeOne(driver, { [name]: args }, 0, counts)
-      const { upsertedIds, ...rest } = counts
-      return "0" in upsertedIds ? { ...rest, upsertedId: upsertedIds["0"] } : rest
-    }
-  }
-}
-
-/** Applies the projection locally, because the stored document has already changed. */
-function project(document: Fields, { projection }: Find): Fields {
-  return projection === undefined
-    ? document
-    : Object.fromEntries(Object.entries(document).filter(([field]) => projection[field] === 1))
-}
-
-function bulk(driver: Driver, requests: ReadonlyArray<Fields>, ordered: boolean): Counts {
-  const counts = noCounts()
-  let refused: Refusal | undefined
-  for (const [at, request] of requests.entries()) {
-    try {
-      writeOne(driver, request, at, counts)
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error
-      refused = new Refusal(JSON.parse(error.message), counts)
-      if (ordered) break
-    }
-  }
-  if (refused !== undefined) throw refused
-  return counts
-}
-
-function writeOne(driver: Driver, request: Fields, at: number, counts: Counts): void {
-  const [[name, value] = ["", {}]] = Object.entries(request)
-  const args = value as Fields
-  const find = findOf(args)
-  if (name === "insertOne") {
-    counts.insertedIds[at] = driver.insert(withTextId(args["document"] as Fields))
-    counts.insertedCount += 1
-  } else if (name.startsWith("delete")) {
-    counts.deletedCount += driver.delete(find, name === "deleteMany")
-  } else {
-    const options = { many: name === "updateMany", upsert: args["upsert"] === true }
-    const change = changeOf(args)
-    if ((name === "replaceOne") !== "replacement" in change) throw new Refusal({ _tag: "NoChange" })
-    const { matched, modified, upserted } = driver.change(find, change, options)
-    counts.matchedCount += matched
-    counts.modifiedCount += modified
-    if (upserted === undefined) return
-    counts.upsertedCount += 1
-    counts.upsertedIds[at] = upserted
-  }
-}
-
-function findOf(args: Fields): Find {
-  return {
-    filter: withTextId((args["filter"] ?? {}) as Fields),
-    sort: args["sort"] as Fields | undefined,
-    limit: args["limit"] as number | undefined,
-    projection: args["projection"] as Fields | undefined
-  }
-}
-
-function changeOf(args: Fields): Change {
-  return "replacement" in args
-    ? { replacement: withTextId(args["replacement"] as Fields) }
-    : { update: args["update"] as Fields }
+    : `the collection is ${JSON.stringify(stored)}, not ${JSON.stringify(expected)}`
 }
 
 /** Converts numeric ids to strings with the same sort order, also inside `{$gt: 1}` and arrays. */
@@ -264,8 +173,10 @@ function textId(value: Value): Value {
     : value
 }
 
-function withTextId(fields: Fields): Fields {
-  return "_id" in fields ? { ...fields, _id: textId(fields["_id"]!) } : fields
+/** A reviver for `JSON.parse`. In a sort or a projection, `_id` is not followed by an id. */
+function withTextId(key: string, value: Fields | null) {
+  const hasId = value?.["_id"] !== undefined && key !== "sort" && key !== "projection"
+  return hasId ? { ...value, _id: textId(value["_id"]!) } : value
 }
 
 /** Whether `actual` is what a unified test expects: extra fields are allowed. */
@@ -277,7 +188,7 @@ function matches(expected: Value, actual: unknown, path = ""): boolean {
       expected.every((item, at) => matches(item, actual[at]))
     )
   if (typeof expected !== "object" || expected === null) {
-    const isId = path === "_id" || path === "insertedId" || path === "upsertedId"
+    const isId = path === "insertedId" || path === "upsertedId"
     const inIds = path.endsWith("Ids")
     return isDeepStrictEqual(isId || inIds ? textId(expected) : expected, actual)
   }
