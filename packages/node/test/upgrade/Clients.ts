@@ -15,12 +15,13 @@ export interface Options {
   readonly timeout: number
   readonly releases: ReadonlyArray<Release.Release>
   readonly tally: Tally
+  readonly usesLanguage2?: boolean
 }
 
 type Message = Called | { readonly _tag: "Ready" | "Done" }
 
 const start = Effect.fnUntraced(function* (
-  { addresses, folder, tally, timeout }: Options,
+  { addresses, folder, tally, timeout, usesLanguage2 }: Options,
   { programs, side }: Release.Release
 ) {
   const answers = yield* Queue.unbounded<void>()
@@ -31,6 +32,7 @@ const start = Effect.fnUntraced(function* (
       side,
       "--timeout",
       String(timeout),
+      ...(usesLanguage2 === true && side === "new" ? ["--language2"] : []),
       ...addresses.flatMap((address) => ["--node", address])
     ],
     logFile: path.join(folder, `${side}-client.log`),

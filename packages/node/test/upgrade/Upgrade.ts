@@ -32,6 +32,8 @@ export interface Options {
   readonly hasData: boolean
   /** Ends once all nodes run this checkout. */
   readonly onlyUp: boolean
+  /** The new client also writes in language 2, which the earlier release lacks. Needs `onlyUp`. */
+  readonly usesLanguage2?: boolean
   /** Goes on after a failure. */
   readonly goesOn: boolean
   /** Keeps the folder with the logs and the data of the nodes. */
@@ -123,7 +125,10 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
     releases: earlier === undefined ? [later] : [earlier, later]
   })
   const load = Effect.sleep(seconds * 1000)
+  const tryNewWrites = (upgraded: number) =>
+    clients.order({ older: earlier === undefined ? [] : addresses.slice(upgraded) })
   yield* load
+  yield* tryNewWrites(0)
   done(`for ${seconds} s`, calling.before)
 
   const replace = Effect.fnUntraced(function* (name: string, release: Release.Release) {
@@ -136,6 +141,7 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
     yield* nodes.whole
     const whole = since(beganMs)
     yield* load
+    yield* tryNewWrites(nodes.names.indexOf(name) + 1)
     done(`it stopped after ${stopped}, the cloud is whole after ${whole}`, before)
   })
   const check = Effect.fnUntraced(function* ({ side }: Release.Release) {

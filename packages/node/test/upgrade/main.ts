@@ -18,6 +18,8 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
   --seconds N  how long the load goes on before the first replacement, and after each (10)
   --timeout N  seconds that a call may take before it counts as failed (60); a busy machine is slow
   --only-up    ends once all nodes run this checkout
+  --language2  also tries the operators that DIR lacks: they must name the older nodes, and work once none is
+               left. Implies --only-up
   --go-on      goes on after a failure; default: the run ends 3 s later
   --keep       keeps the temporary folder, with the logs and the data of the nodes
   --help
@@ -42,6 +44,7 @@ const { positionals, values } = parsed({
     seconds: { type: "string", default: "10" },
     timeout: { type: "string", default: "60" },
     "only-up": { type: "boolean", default: false },
+    language2: { type: "boolean", default: false },
     "go-on": { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
     help: { type: "boolean", default: false }
@@ -63,7 +66,8 @@ const program = Upgrade.run({
   seconds: wholeOf("seconds", values.seconds, 1),
   timeout: wholeOf("timeout", values.timeout, 1),
   hasData: values.data,
-  onlyUp: values["only-up"],
+  onlyUp: values["only-up"] || values.language2,
+  usesLanguage2: values.language2,
   goesOn: values["go-on"],
   keeps: values.keep,
   say: (line) => void process.stdout.write(`${line}\n`)

@@ -9,6 +9,7 @@ import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Latch, Layer, Queue, Schedule } from "effect"
 import { parseArgs } from "node:util"
+import * as Language2 from "./language2.ts"
 import * as Load from "./load.ts"
 import { cluster } from "./services.ts"
 import * as Watcher from "./watcher.ts"
@@ -16,8 +17,9 @@ import * as Watcher from "./watcher.ts"
 /**
  * - `Pause`: makes no call until `Resume`, and answers once the last one has ended.
  * - `Check`: while all clients pause, compares what is stored with what was acknowledged.
+ * - `older`: with `--language2`, tries writes that these nodes lack.
  */
-export type Order = "Pause" | "Check" | "Resume"
+export type Order = "Pause" | "Check" | "Resume" | { readonly older: ReadonlyArray<string> }
 
 export interface Called {
   readonly _tag: "Called"
@@ -32,6 +34,7 @@ const { values } = parseArgs({
   options: {
     name: { type: "string", default: "" },
     node: { type: "string", multiple: true, default: [] },
+    language2: { type: "boolean", default: false },
     timeout: { type: "string", default: "30" }
   }
 })
@@ -63,9 +66,11 @@ const program = Effect.gen(function* () {
     timeoutMs
   )
 
+  const language2 = values.language2 ? yield* Language2.make(timeoutMs) : undefined
+
   const gate = yield* Latch.make(true)
   let underWay = 0
-  yield* Effect.forEach(load.kinds, ({ call, everyMs, kind }) => {
+  yield* Effect.forEach([...load.kinds, ...(language2?.kinds ?? [])], ({ call, everyMs, kind }) => {
     let number = 0
     const next = Effect.suspend(() => {
       underWay++
@@ -96,6 +101,10 @@ const program = Effect.gen(function* () {
         )
       case "Resume":
         return gate.open
+      default:
+        return language2 === undefined
+          ? Effect.void
+          : counted("check: new operators", language2.tryNewWrites(order.older))
     }
   }
   yield* Queue.take(orders).pipe(
