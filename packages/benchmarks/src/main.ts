@@ -1,6 +1,7 @@
 /** `pnpm bench`: compares Distri with similar systems and with raw baselines. See `--help`. */
 import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
+import { contention } from "./contention/contention.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
 import * as Harness from "./harness.ts"
@@ -103,6 +104,7 @@ const benchmarks = [
   peer,
   ...database,
   ...raft,
+  ...contention,
   ...log
 ]
 

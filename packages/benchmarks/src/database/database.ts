@@ -46,8 +46,17 @@ export const database: ReadonlyArray<Benchmark> = [
     loadLabel: "documents",
     metrics: [usPerOperation],
     inFlight: sizes,
-    contenders: ["get", "find", "page", "insert", "update"].map((task) =>
-      contender(task, "growth", task)
-    )
+    contenders: [
+      "get",
+      "find",
+      "page",
+      "insert",
+      "update",
+      "guard",
+      "push",
+      "take",
+      "updateAll",
+      "transaction"
+    ].map((task) => contender(task, "growth", task))
   }
 ]

@@ -1,10 +1,26 @@
 /** Measures the cost of one operation by collection size. `load.inFlight` is the number of documents. */
+import { type Preview, preview } from "@distri/store/apply/preview"
+import type { Operation } from "@distri/store/command/Command"
+import * as Work from "@distri/store/Work"
 import type { State } from "@distri/store/state/State"
 import { get } from "@distri/store/query/locate"
 import type { Contender } from "../Benchmark.ts"
 import { loopSync } from "../closedLoop.ts"
 import { makeFilledState, readFirstPage, applyOperation } from "./distri.ts"
 import { idOf, makePerson, randomBelow } from "./documents.ts"
+
+const byId = { _tag: "UpdateDocument", collection: "people" } as const
+const byFilter = { _tag: "UpdateDocuments", collection: "people" } as const
+
+/** A task that applies one operation after the other. `make` gets a random id and a counter. */
+const writing =
+  (make: (id: string, count: number, state: State) => Operation) =>
+  (state: State, size: number) => {
+    let current = state
+    let count = 0
+    return () =>
+      (current = applyOperation(current, make(idOf(randomBelow(size)), ++count, current)))
+  }
 
 /** Each task returns the operation to measure on a state of `size` documents. */
 const tasks: Readonly<Record<string, (state: State, size: number) => () => unknown>> = {
@@ -22,15 +38,34 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
       current = applyOperation(current, { _tag: "AddDocument", collection: "people", document })
     }
   },
-  update: (state, size) => {
-    let current = state
-    let age = 0
-    return () => {
-      const id = idOf(randomBelow(size))
-      const set = { age: ++age }
-      current = applyOperation(current, { _tag: "UpdateDocument", collection: "people", id, set })
+  update: writing((id, age) => ({ ...byId, id, set: { age } })),
+  guard: writing((id) => ({ ...byId, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
+  push: writing((id) => ({ ...byId, id, push: { tags: { $each: [id], $slice: -5 } } })),
+  take: writing((_, n) => ({
+    ...byFilter,
+    filter: {},
+    sort: [["age", 1]],
+    limit: 1,
+    set: { age: 100 + n },
+    returning: "after"
+  })),
+  updateAll: writing((id, age) => ({
+    ...byFilter,
+    filter: { _id: { $gte: id } },
+    limit: 10,
+    set: { age }
+  })),
+  transaction: writing((id, age, state) => {
+    const read = { collection: "people", filter: { _id: id } }
+    const { hash } = Work.finish(
+      preview(state, 0, { _tag: "Batch", operations: [] }, read)
+    ) as Preview
+    return {
+      _tag: "Batch",
+      reads: [{ ...read, position: 0, hash }],
+      operations: [{ ...byId, id, set: { age } }]
     }
-  }
+  })
 }
 
 export const connect: Contender["connect"] = async () => {

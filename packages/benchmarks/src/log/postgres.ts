@@ -1,90 +1,19 @@
-/**
- * One PostgreSQL server in the write benchmarks, with a transaction per value. Needs Debian's `postgresql`.
- *
- * Each write in flight has its own connection, up to `connectionsMax`, because group commit only combines
- * transactions from different connections. With memory storage, the server runs with `fsync=off`.
- */
-import { execFileSync } from "node:child_process"
-import { existsSync, readdirSync } from "node:fs"
-import { join } from "node:path"
-import postgres from "postgres"
+/** One PostgreSQL server in the write benchmarks, with a transaction per value. */
 import type { Contender } from "../Benchmark.ts"
-import { freePort } from "../freePorts.ts"
-import * as Programs from "../programs.ts"
+import { connectPostgres, servePostgres } from "../postgres.ts"
 import { storageOf } from "./storage.ts"
 import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
-const storage = storageOf(import.meta.url)
-const connectionsMax = 64
-const installHint = "apt-get install postgresql"
+export { version } from "../postgres.ts"
 
-export const serve: NonNullable<Contender["serve"]> = async () => {
-  const binFolder = findBinFolder()
-  const user = serverUser()
-  const folder = Programs.makeTempFolder("postgres", storage, user)
-  const options = { ...user, cwd: folder }
-  const initdbArgs = ["-D", folder, "-A", "trust", "-U", "benchmark", "-E", "UTF8"]
-  execFileSync(join(binFolder, "initdb"), initdbArgs, { ...options, stdio: "ignore" })
-  const port = await freePort()
-  const settings = {
-    listen_addresses: "127.0.0.1",
-    unix_socket_directories: "",
-    max_connections: String(connectionsMax + 10),
-    shared_buffers: "512MB",
-    max_wal_size: "8GB",
-    ...(storage === "memory" && { fsync: "off" })
-  }
-  const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
-  await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
-    ...options,
-    installHint,
-    // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
-    stopSignal: "SIGINT"
-  })
-  await createTable(port)
-  return port
-}
-
-export const version = () => Programs.versionOf(join(findBinFolder(), "postgres"))
+export const serve = () => servePostgres(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {
-  const sql = makePool(port, connectionsMax)
+  const sql = connectPostgres(port)
+  await sql`create table entries (key text primary key, value text not null)`
   const nextKey = makeKeyGenerator()
   const count = async () => Number((await sql`select count(*) from entries`)[0]!["count"])
   return loopPromiseWrites(() => sql`insert into entries values (${nextKey()}, ${value})`, {
     count
   })
 }
-
-const makePool = (port: number, max: number) =>
-  postgres({ host: "127.0.0.1", port, user: "benchmark", database: "postgres", max })
-
-const createTable = async (port: number): Promise<void> => {
-  const sql = makePool(port, 1)
-  for (;;) {
-    try {
-      await sql`create table entries (key text primary key, value text not null)`
-      return await sql.end()
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 50))
-    }
-  }
-}
-
-/** Debian installs the PostgreSQL binaries outside PATH, in one folder per version. */
-const findBinFolder = (): string => {
-  const root = "/usr/lib/postgresql"
-  const versions = existsSync(root) ? readdirSync(root) : []
-  const newest = versions.toSorted((a, b) => Number(b) - Number(a))[0]
-  if (newest === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
-  return join(root, newest, "bin")
-}
-
-/** PostgreSQL does not run as root, so root uses the `postgres` user that the package creates. */
-const serverUser = (): Programs.User | undefined =>
-  process.getuid?.() === 0
-    ? { uid: postgresUserId("--user"), gid: postgresUserId("--group") }
-    : undefined
-
-const postgresUserId = (option: string): number =>
-  Number(execFileSync("id", [option, "postgres"], { encoding: "utf8" }))

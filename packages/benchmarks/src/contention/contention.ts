@@ -1,0 +1,37 @@
+/** Benchmarks durable writes that compete for the same documents, beside Redis and PostgreSQL. */
+import { type Benchmark, contenderUrl } from "../Benchmark.ts"
+import { cpu, p50, p99, perSecond } from "../metrics.ts"
+
+const moduleUrl = (file: string, task: string) => contenderUrl(import.meta.url, file, { task })
+
+const beside = (task: string, title: string): Benchmark => ({
+  name: `contention-${task}`,
+  title,
+  warmUpOperations: 10_000,
+  metrics: [perSecond(), p50, p99, cpu],
+  inFlight: [64],
+  contenders: [
+    ["distri, 3 nodes", moduleUrl("distri", task)],
+    ["Redis, one server, Lua", moduleUrl("redis", task)],
+    ["PostgreSQL, one server", moduleUrl("postgres", task)]
+  ]
+})
+
+export const contention: ReadonlyArray<Benchmark> = [
+  beside("decrement", "Decrements of one counter, if it is above 0"),
+  beside("take", "Takes the job that has waited longest of 10,000, and hides it for a minute"),
+  {
+    name: "contention-sale",
+    title: "64 buyers of 10 lamps",
+    metrics: [
+      { name: "slowest answer, ms", better: "less", compute: ({ seconds }) => seconds * 1000 }
+    ],
+    inFlight: [64],
+    rounds: 20,
+    warmUpRounds: 0,
+    contenders: ["guard", "filter", "transaction"].map((task) => [task, moduleUrl("distri", task)])
+  }
+]
+
+export const initialStock = 1e9
+export const jobCount = 10_000

@@ -1,0 +1,77 @@
+/** Distri in the contention benchmarks: three nodes with disks, and the typed client. */
+import * as Collection from "@distri/core/database/Collection"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type { Contender, Load, Run } from "../Benchmark.ts"
+import { loopEffect } from "../closedLoop.ts"
+import * as Cloud from "../log/Cloud.ts"
+import { serveWithStorage } from "../log/distri.ts"
+import { initialStock, jobCount } from "./contention.ts"
+
+class Products extends Collection.make("products", {
+  document: Schema.Struct({ _id: Schema.String, stock: Schema.Int })
+}) {}
+
+class Jobs extends Collection.make("jobs", {
+  document: Schema.Struct({ _id: Schema.String, due: Schema.Date }),
+  indexes: [{ name: "due", keys: ["due"] }]
+}) {}
+
+const takeOne = { inc: { stock: -1 } }
+const inStock = { stock: { $gte: 1 } }
+
+export const serve = () => serveWithStorage("disk")
+
+export const connect: Contender["connect"] = async (port) => {
+  const { collection, transaction } = await Cloud.connect([Cloud.addressOf(port)])
+  const [products, jobs] = [collection(Products), collection(Jobs)]
+  const setStock = (stock: number) =>
+    Effect.runPromise(products.replace({ _id: "lamp", stock }, { upsert: true }))
+  await Effect.runPromise(Effect.all([products.create, jobs.create]))
+  const decrement = products.update("lamp", takeOne, { if: inStock })
+
+  /** One run is one sale. `buy` returns the number of lamps that it got. */
+  const sale =
+    <E>(buy: Effect.Effect<number, E>) =>
+    async ({ inFlight }: Load): Promise<Run> => {
+      await setStock(10)
+      const startMs = performance.now()
+      const bought = await Effect.runPromise(
+        Effect.replicateEffect(buy, inFlight, { concurrency: "unbounded" })
+      )
+      const seconds = (performance.now() - startMs) / 1000
+      const sold = bought.reduce((sum, count) => sum + count)
+      if (sold !== 10) throw new Error(`${sold} of 10 lamps were sold`)
+      return { operations: inFlight, seconds, p50Us: NaN, p99Us: NaN }
+    }
+
+  switch (new URL(import.meta.url).searchParams.get("task")) {
+    case "decrement":
+      await setStock(initialStock)
+      return loopEffect(Effect.suspend(() => products.update("lamp", takeOne, { if: inStock })))
+    case "take": {
+      await Effect.runPromise(
+        jobs.addAll(Array.from({ length: jobCount }, () => ({ due: new Date(0) })))
+      )
+      const take = () =>
+        jobs.findOneAndUpdate({}, { currentDate: { due: "1 minute" } }, { sort: [["due", 1]] })
+      return loopEffect(Effect.flatMap(Effect.suspend(take), (job) => Effect.fromOption(job)))
+    }
+    case "guard":
+      return sale(
+        Effect.catchTag(Effect.as(decrement, 1), "ConditionFailed", () => Effect.succeed(0))
+      )
+    case "filter":
+      return sale(Effect.map(products.updateOne(inStock, takeOne), ({ modified }) => modified))
+    default:
+      return sale(
+        transaction(function* (tx) {
+          const { stock } = Option.getOrThrow(yield* tx.collection(Products).get("lamp"))
+          if (stock === 0) return 0
+          yield* tx.collection(Products).update("lamp", { set: { stock: stock - 1 } })
+          return 1
+        })
+      )
+  }
+}

@@ -1,0 +1,27 @@
+/** PostgreSQL in the contention benchmarks: one statement for each operation, and a connection for each caller. */
+import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
+import { connectPostgres, servePostgres } from "../postgres.ts"
+import { initialStock, jobCount } from "./contention.ts"
+
+export { version } from "../postgres.ts"
+
+export const serve = () => servePostgres("disk")
+
+export const connect: Contender["connect"] = async (port) => {
+  const sql = connectPostgres(port)
+  await sql.unsafe(`
+    create table products (id text primary key, stock int);
+    insert into products values ('lamp', ${initialStock});
+    create table jobs (id int primary key, due timestamptz);
+    create index on jobs (due);
+    insert into jobs select generate_series(1, ${jobCount}), now();
+    analyze`)
+  return new URL(import.meta.url).searchParams.get("task") === "decrement"
+    ? loopPromise(() => sql`update products set stock = stock - 1 where id = 'lamp' and stock >= 1`)
+    : loopPromise(
+        () => sql`
+          update jobs set due = now() + interval '1 minute'
+          where id = (select id from jobs order by due limit 1 for update skip locked) returning *`
+      )
+}

@@ -1,0 +1,40 @@
+/** Redis in the contention benchmarks: a Lua script for each operation, and a sync before each reply. */
+import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
+import * as Programs from "../programs.ts"
+import { connectRedis, serveRedis } from "../redis.ts"
+import { initialStock, jobCount } from "./contention.ts"
+
+export { version } from "../redis.ts"
+
+export const serve = () =>
+  serveRedis(Programs.makeTempFolder("redis", "disk"), [
+    "--appendonly",
+    "yes",
+    "--appendfsync",
+    "always"
+  ])
+
+const scripts: Readonly<Record<string, string>> = {
+  decrement: `
+    if tonumber(redis.call("GET", "stock")) < 1 then return redis.error_reply("sold out") end
+    return redis.call("DECR", "stock")`,
+  take: `
+    local job = redis.call("ZRANGE", "jobs", 0, 0)[1]
+    local now = redis.call("TIME")
+    redis.call("ZADD", "jobs", now[1] + 60 + now[2] / 1e6, job)
+    return job`
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const client = await connectRedis(port)
+  await client.set("stock", initialStock)
+  await client.zAdd(
+    "jobs",
+    Array.from({ length: jobCount }, (_, n) => ({ score: 0, value: `job ${n}` }))
+  )
+  const script = await client.scriptLoad(
+    scripts[new URL(import.meta.url).searchParams.get("task")!]!
+  )
+  return loopPromise(() => client.evalSha(script))
+}

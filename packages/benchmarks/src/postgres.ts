@@ -1,0 +1,74 @@
+/** Runs PostgreSQL on loopback; with memory storage, with `fsync=off`. Needs Debian's `postgresql`. */
+import { execFileSync } from "node:child_process"
+import { existsSync, readdirSync } from "node:fs"
+import { join } from "node:path"
+import postgres from "postgres"
+import { freePort } from "./freePorts.ts"
+import * as Programs from "./programs.ts"
+
+const connectionsMax = 64
+const installHint = "apt-get install postgresql"
+
+/** Starts the server, and resolves with its port once it accepts connections. */
+export const servePostgres = async (storage: Programs.Storage): Promise<number> => {
+  const binFolder = findBinFolder()
+  const user = serverUser()
+  const folder = Programs.makeTempFolder("postgres", storage, user)
+  const options = { ...user, cwd: folder }
+  const initdbArgs = ["-D", folder, "-A", "trust", "-U", "benchmark", "-E", "UTF8"]
+  execFileSync(join(binFolder, "initdb"), initdbArgs, { ...options, stdio: "ignore" })
+  const port = await freePort()
+  const settings = {
+    listen_addresses: "127.0.0.1",
+    unix_socket_directories: "",
+    max_connections: String(connectionsMax + 10),
+    shared_buffers: "512MB",
+    max_wal_size: "8GB",
+    ...(storage === "memory" && { fsync: "off" })
+  }
+  const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
+  await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
+    ...options,
+    installHint,
+    // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
+    stopSignal: "SIGINT"
+  })
+  await awaitReady(port)
+  return port
+}
+
+export const version = () => Programs.versionOf(join(findBinFolder(), "postgres"))
+
+/** A connection for each caller, because group commit only combines transactions of different connections. */
+export const connectPostgres = (port: number, max = connectionsMax) =>
+  postgres({ host: "127.0.0.1", port, user: "benchmark", database: "postgres", max })
+
+const awaitReady = async (port: number): Promise<void> => {
+  const sql = connectPostgres(port, 1)
+  for (;;) {
+    try {
+      await sql`select 1`
+      return await sql.end()
+    } catch {
+      await new Promise((resolve) => setTimeout(resolve, 50))
+    }
+  }
+}
+
+/** Debian installs the PostgreSQL binaries outside PATH, in one folder per version. */
+const findBinFolder = (): string => {
+  const root = "/usr/lib/postgresql"
+  const versions = existsSync(root) ? readdirSync(root) : []
+  const newest = versions.toSorted((a, b) => Number(b) - Number(a))[0]
+  if (newest === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
+  return join(root, newest, "bin")
+}
+
+/** PostgreSQL does not run as root, so root uses the `postgres` user that the package creates. */
+const serverUser = (): Programs.User | undefined =>
+  process.getuid?.() === 0
+    ? { uid: postgresUserId("--user"), gid: postgresUserId("--group") }
+    : undefined
+
+const postgresUserId = (option: string): number =>
+  Number(execFileSync("id", [option, "postgres"], { encoding: "utf8" }))
