@@ -4,11 +4,19 @@ import { DistriNode } from "@distri/node"
 import { Console, Effect, Layer } from "effect"
 import * as FreePorts from "./FreePorts.ts"
 import * as Changing from "./guide/Changing.ts"
+import * as Growing from "./guide/Growing.ts"
 import * as Nodes from "./guide/Nodes.ts"
 import * as Once from "./guide/Once.ts"
 import * as Reading from "./guide/Reading.ts"
 import * as Watching from "./guide/Watching.ts"
 import * as Writing from "./guide/Writing.ts"
+import { auditTrail } from "./recipes/AuditTrail.ts"
+import { cache } from "./recipes/Cache.ts"
+import { leaderboard } from "./recipes/Leaderboard.ts"
+import { ledger } from "./recipes/Ledger.ts"
+import { lock } from "./recipes/Lock.ts"
+import { queue } from "./recipes/Queue.ts"
+import { shop } from "./recipes/Shop.ts"
 import * as ShopNode from "./ShopNode.ts"
 
 type Section = Effect.Effect<void, unknown, Client | Database>
@@ -30,7 +38,8 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["Update", Changing.updating],
   ["Replace", Changing.replacing],
   ["Upsert", Changing.upserting],
-  ["Compare and set", Changing.compareAndSet],
+  ["Guards", Changing.guarding],
+  ["By filter", Changing.byFilter],
   ["Delete", Writing.deleting],
   ["Watch", Watching.watching],
   ["Expire", Watching.expiring],
@@ -40,7 +49,15 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["By bytes", Nodes.bytes],
   ["From a handler", Nodes.handler],
   ["Back up", Nodes.backup],
-  ["Drop", Writing.dropping]
+  ["Change a definition", Growing.growing],
+  ["Drop", Writing.dropping],
+  ["Shop", shop],
+  ["Ledger", ledger],
+  ["Queue", queue],
+  ["Leaderboard", leaderboard],
+  ["Lock", lock],
+  ["Cache", cache],
+  ["Audit trail", auditTrail]
 ]
 
 const program = Effect.gen(function* () {

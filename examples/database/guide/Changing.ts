@@ -1,6 +1,6 @@
-/** Updating documents: by field, as a whole, and with compare-and-set. */
+/** Updating documents: by field, as a whole, with guards and by filter. */
 import { Client } from "@distri/core"
-import { Console, Effect, Option, Schedule } from "effect"
+import { Effect, Option } from "effect"
 import * as assert from "node:assert/strict"
 import { Orders, Totals, Users } from "../collections.ts"
 
@@ -34,24 +34,27 @@ export const upserting = Effect.gen(function* () {
   assert.equal(document.spent, 10)
 })
 
-/** Adds a tag at the end of the list. */
-const addTag = Effect.fnUntraced(
-  function* (id: string, tag: string) {
-    const users = (yield* Client).collection(Users)
-    const { document, rev } = Option.getOrThrow(yield* users.get(id))
-    yield* users.update(id, { set: { tags: [...document.tags, tag] } }, { ifRev: rev })
-  },
-  Effect.retry({
-    while: ({ _tag }) => _tag === "RevisionMismatch",
-    schedule: Schedule.jittered(Schedule.exponential("5 millis"))
-  })
-)
-
-export const compareAndSet = Effect.gen(function* () {
+export const guarding = Effect.gen(function* () {
   const users = (yield* Client).collection(Users)
-  const tags = ["a", "b", "c", "d", "e", "f", "g", "h"]
-  yield* Effect.forEach(tags, (tag) => addTag("user-001", tag), { concurrency: "unbounded" })
-  const { document } = Option.getOrThrow(yield* users.get("user-001"))
-  yield* Console.log(`${document.tags.length} tags, none lost`)
-  assert.deepEqual(document.tags.toSorted(), [...tags, "odd"])
+  const redeem = users.update(
+    "ada",
+    { inc: { points: -10 }, push: { tags: "gold" } },
+    { if: { points: { $gte: 10 } }, returning: "after" }
+  )
+  assert.equal((yield* redeem).document?.points, 3)
+  assert.equal((yield* Effect.flip(redeem))._tag, "ConditionFailed")
+})
+
+export const byFilter = Effect.gen(function* () {
+  const users = (yield* Client).collection(Users)
+  const bonus = { inc: { points: 1 } }
+  const oldest = yield* users.findOneAndUpdate({}, bonus, { sort: [["age", -1]] })
+  assert.equal(Option.getOrThrow(oldest).document.name, "Grace")
+
+  let cursor: string | undefined
+  do {
+    const { next } = yield* users.updateAll({ tags: "even" }, bonus, { limit: 50, cursor })
+    cursor = next
+  } while (cursor !== undefined)
+  assert.equal(yield* users.count({ tags: "even", points: { $ne: 1 } }), 0)
 })
