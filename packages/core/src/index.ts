@@ -21,6 +21,9 @@ export {
   NodeState,
   UpdateInfo
 } from "./rpc/UpdateInfo.ts"
+export { TakeBackup } from "./cloud/BackupService.ts"
+export * as Backup from "./database/Backup.ts"
+export { bulkLoad, type LoadOptions } from "./database/BulkLoad.ts"
 export * as Collection from "./database/Collection.ts"
 export type { CollectionClient } from "./database/CollectionClient.ts"
 export * from "./database/CollectionError.ts"

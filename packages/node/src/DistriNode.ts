@@ -73,6 +73,7 @@ const loadTlsLayer = (key: string, source: string) =>
  * - `DISTRI_SELF`: where others reach this node, if it cannot be found or is not in the list.
  * - `DISTRI_NAME`: the node's name. Default: its address. Set it if the node has moved to a new address.
  * - `DISTRI_DATA`: the folder for its data. Default: memory.
+ * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  *
  * The node listens on all interfaces, unless its address is a loopback address. Fails with `SettingRefused`.
  *

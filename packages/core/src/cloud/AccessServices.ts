@@ -42,7 +42,7 @@ const always = true
 const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
 
-const requireCloudKey = ({ _tag }: Identity) =>
+export const requireCloudKey = ({ _tag }: Identity) =>
   _tag === "Cloud" ? undefined : "this service is for the holder of the cloud key"
 
 /**

@@ -59,10 +59,12 @@ import { NodeId, type NodeState } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import { type ListenFailed, type Transport, transportOf } from "../transport/Transport.ts"
 import { AccessServices } from "./AccessServices.ts"
+import * as BackupService from "./BackupService.ts"
 import { Extension } from "./Extension.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
 import { startNode } from "./internal/lifecycle.ts"
 import * as OtherNodes from "./internal/otherNodes.ts"
+import { initialState } from "./internal/restore.ts"
 import * as NodeList from "./internal/nodeList.ts"
 import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validation.ts"
 import { layerRaftTransport } from "./NodeCall.ts"
@@ -101,9 +103,15 @@ export interface CloudNodeOptions {
    * admitted.
    */
   readonly data?: string | undefined
+  /**
+   * The path of a backup that a new cloud starts from. Give the same backup to every node. Such a node joins
+   * no other cloud, and refuses to start if its `data` folder holds one.
+   */
+  readonly restore?: string | undefined
   /** The log's retention, timing and voters. Each field documents its default. */
   readonly log?:
-    | (Omit<RaftLog.Options, "cluster" | "node"> & Pick<DiskStorage.Options, "segmentBytes">)
+    | (Omit<RaftLog.Options, "cluster" | "initial" | "node"> &
+        Pick<DiskStorage.Options, "segmentBytes">)
     | undefined
   /**
    * Whether a stopping node gives up its vote. Default: true without `data`. With `data`, only if the node is
@@ -124,6 +132,11 @@ export interface CloudNodeOptions {
    * services.
    */
   readonly database?: Callers | undefined
+  /**
+   * The callers that may take a backup. Default: holders of the cloud key. In a cloud without a key: the
+   * callers that may use the database.
+   */
+  readonly backup?: Callers | undefined
   /** Limits of the database. Each node checks the writes that it receives, so give all nodes the same. */
   readonly databaseLimits?:
     | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
@@ -198,6 +211,7 @@ export class CloudNode extends Context.Service<
 }
 
 const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
+  BackupService.TakeBackup,
   NodeList.ListNodes
 )
 
@@ -234,7 +248,10 @@ const assemble = Effect.fnUntraced(function* (
   const memoryBudgets = memoryShares(memory?.heapBytes)
   const { retainedMaxBytes = memoryBudgets.log, segmentBytes = memoryBudgets.log } =
     options.log ?? {}
-  const Log = RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node }).pipe(
+  const Log = Effect.map(initialState(options.restore), (initial) =>
+    RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node, initial })
+  ).pipe(
+    Layer.unwrap,
     Layer.provide(layerRaftTransport),
     Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
   )
@@ -242,16 +259,12 @@ const assemble = Effect.fnUntraced(function* (
     DatabaseServices.layer,
     LogServices.layer,
     Layer.provide(AccessServices.layer(node), layerRaftTransport),
+    BackupService.layer,
     NodeReport.layerStats,
     NodeList.layer,
     yield* Extension
   )
-  const { database } = options
-  const callers = new Map(
-    database === undefined
-      ? []
-      : Array.from(DatabaseServices.requests.keys(), (name) => [name, database])
-  )
+  const callers = configuredCallers(options, transport.isProven === true)
   const RpcServer = Server.layer(group.merge(builtInFor(options)), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
@@ -275,6 +288,16 @@ const assemble = Effect.fnUntraced(function* (
     )
   )
 })
+
+/** The access rules that the options set, by service name. */
+const configuredCallers = (options: CloudNodeOptions, hasKey: boolean) => {
+  const { database, backup = hasKey || database !== "nodes" ? undefined : database } = options
+  const callers = new Map<string, Callers>()
+  if (database !== undefined)
+    for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
+  if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
+  return callers
+}
 
 /** Selects the log storage: on disk if `data` is set, otherwise in memory. */
 const storageOf = Effect.fnUntraced(function* (

@@ -42,6 +42,7 @@ import { Uptime } from "../Uptime.ts"
 import { LogMember } from "./LogMember.ts"
 import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
+import { type InitialState, replaces, replacedError } from "./membership/initialState.ts"
 import * as Member from "./membership/logMember.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
 import { nodeOf } from "./membership/pure/VoterPolicy.ts"
@@ -79,6 +80,8 @@ export interface Options {
   readonly tick?: Duration.Input | undefined
   /** Limits for choosing voters. Each field documents its default. */
   readonly membership?: Partial<VoterPolicy.Limits> | undefined
+  /** The node founds a log from this state, or joins one that was. Default: founds an empty one, joins any. */
+  readonly initial?: InitialState | undefined
   /** @internal Overrides of the Raft configuration, for tests. */
   readonly raft?: Partial<RaftConfig> | undefined
 }
@@ -149,6 +152,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { discovery, isIsolated, run } = yield* Bootstrap.make({
     ...shared,
     votersMax: limits.votersMax,
+    initial: options.initial,
     isLeaving: () => state.isLeaving,
     initialize: (log, restored) =>
       Effect.andThen(Effect.orDie(storage.begin(log, restored)), start(log, restored)),
@@ -328,7 +332,7 @@ const folderCheckTimeout = "500 millis"
 
 /**
  * Stops this node if its data folder lists it as the sole voter while another leader has more of the same
- * log. The folder is then an outdated copy, and using it would split the cloud in two.
+ * log, or if the cloud was restored since. The folder is then outdated, and would split the cloud in two.
  */
 const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   raftNode: RaftNode,
@@ -339,6 +343,9 @@ const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   /** The commit index that the node at `address` reports, or 0 without a reply. */
   const commitIndexAt = (address: string) =>
     barrierAt(address, LogId.make(raftNode.log)).pipe(
+      Effect.tapErrorTag("LogRegressed", ({ found }) =>
+        replaces(found, raftNode.log) ? Effect.die(replacedError(address)) : Effect.void
+      ),
       Effect.timeoutOption(folderCheckTimeout),
       Effect.map(Option.getOrElse(() => 0)),
       Effect.orElseSucceed(() => 0)

@@ -41,13 +41,15 @@ export interface Settings {
   readonly seeds: ReadonlyArray<string>
   /** The folder for the node's data. If undefined, the data is kept in memory. */
   readonly data: string | undefined
+  /** The backup that a new cloud starts from. */
+  readonly restore?: string
 }
 
 const defaultNodes = "127.0.0.1:7400"
 
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
-  const { DISTRI_DATA, DISTRI_NAME, DISTRI_SELF } = yield* Environment
+  const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF } = yield* Environment
   const data = DISTRI_DATA?.trim()
   if (data === "")
     return yield* settingError(
@@ -67,7 +69,8 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     advertise: self,
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
-    data
+    data,
+    ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })
 

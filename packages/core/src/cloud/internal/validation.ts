@@ -69,6 +69,12 @@ const NodeName = Schema.String.check(
   )
 )
 
+const Callers = Schema.Unknown.check(
+  Schema.makeFilter(
+    (callers) => isCallers(callers) || `write "anyone", "clients", "nodes", or a function`
+  )
+).pipe(Schema.optional)
+
 const Limit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
 
 /** The options whose invalid values would otherwise crash the node later, with an unhelpful error. */
@@ -86,11 +92,9 @@ const Options = Schema.Struct({
       changesMax: Limit
     })
   ),
-  database: Schema.Unknown.check(
-    Schema.makeFilter(
-      (callers) => isCallers(callers) || `write "anyone", "clients", "nodes", or a function`
-    )
-  ).pipe(Schema.optional)
+  database: Callers,
+  backup: Callers,
+  restore: Schema.optional(Schema.NonEmptyString)
 })
 const decodeOptions = Schema.decodeUnknownResult(Options)
 

@@ -12,6 +12,7 @@
  */
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { founding, joining, type Restored } from "@distri/raft/Restored"
+import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -20,6 +21,7 @@ import type { JoinResponse, JoinRequest } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId } from "../ReplicatedLog.ts"
+import { type InitialState, initialStateOf, install, newLogId } from "./initialState.ts"
 import * as PollPeers from "./pollPeers.ts"
 import type { PollResult } from "./pollPeers.ts"
 import { hasLogData, fullMeshMax } from "./pure/PollTargets.ts"
@@ -57,6 +59,7 @@ interface Options {
   readonly id: string
   readonly durability: JoinRequest["durability"]
   readonly votersMax: number
+  readonly initial?: InitialState | undefined
   readonly transport: RaftTransport["Service"]
   readonly raftNode: () => RaftNode | undefined
   /** Assigns this node's storage to `log`, and starts Raft from the state `restored`. */
@@ -130,8 +133,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
     }
     if (isLeaving()) return undefined
-    const mismatch = replies.find((reply) => reply.durability !== durability)
-    if (mismatch !== undefined) return yield* warn(durabilityWarning(mismatch, durability))
+    const mismatch = mismatchWarning(options, replies, joinableLog)
+    if (mismatch !== undefined) return yield* warn(mismatch)
     if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
     const isFirst = replies.every((other) => nodeOf(id) < nodeOf(other.id))
@@ -178,15 +181,18 @@ const isMember = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
 
 const createCloud = Effect.fnUntraced(function* (
-  { initialize, cluster, id, votersMax }: Options,
+  { initialize, cluster, id, initial, votersMax }: Options,
   random: typeof SecureRandom.SecureRandom.Service,
   others: ReadonlyArray<JoinResponse>
 ) {
-  const logId = LogId.make(yield* random.uuidV4())
+  const logId = newLogId(yield* random.uuidV4(), initial, yield* Clock.currentTimeMillis)
   const voterCount = voterCountFor(others.length + 1, votersMax)
   const ids = others.map((other) => other.id).toSorted()
   const voters = [id, ...ids.slice(0, voterCount - 1)]
-  yield* initialize(logId, founding(withVoters(voters)))
+  const empty = founding(withVoters(voters))
+  yield* initialize(logId, initial ? yield* install(initial, empty) : empty)
+  if (initial !== undefined)
+    yield* Effect.logInfo(`restored the backup of version ${initial.index}, digest ${initial.id}`)
   // Founding a single-node cloud is routine, so it is logged at debug level.
   const log = others.length === 0 ? Effect.logDebug : Effect.logInfo
   yield* log(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
@@ -222,6 +228,22 @@ const foundingWarning = (unreachable: ReadonlyArray<string>) =>
 const joiningWarning = (unreachable: ReadonlyArray<string>) =>
   `this node looks for a cloud to join; ${unreachable.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${unreachable.join(", ")} did not reply`}`
 
+/** Says why this node must not join `log` or found a cloud with the nodes that replied. */
+const mismatchWarning = (
+  { durability, initial }: Options,
+  replies: ReadonlyArray<JoinResponse>,
+  log: LogId | undefined
+): string | undefined => {
+  const other = replies.find((reply) => reply.durability !== durability)
+  if (other !== undefined) return durabilityWarning(other, durability)
+  if (initial === undefined || (log !== undefined && initialStateOf(log) === initial.id)) return
+  const foreign = replies.find(({ log }) => log !== undefined && initialStateOf(log) !== initial.id)
+  return (
+    foreign &&
+    `${nodeOf(foreign.id)} belongs to a cloud that was not restored from this node's backup; to restore, stop all nodes of that cloud, and start every node empty and with the same backup; to join that cloud, start this node without the backup`
+  )
+}
+
 const durabilityWarning = ({ id, durability: theirs }: JoinResponse, ours: string) =>
   `${nodeOf(id)} keeps its log ${describeStorage(theirs)}, and this node ${describeStorage(ours)}; give all nodes of a cloud a folder for data, or none`
 
@@ -232,8 +254,8 @@ const noLeaderWarning = (unreachable: ReadonlyArray<string>, durability: string)
     unreachable.length > 0
       ? `${unreachable.join(", ")} did not reply: start them again`
       : durability === "memory"
-        ? "if this lasts, too many voters have lost their in-memory log: restart all nodes to create a new, empty cloud"
-        : "if this lasts, too many voters have lost their data folders: restore the folders"
+        ? 'if this lasts, too many voters have lost their in-memory log: "distri recover" saves what is left; restart all nodes to create a new, empty cloud'
+        : 'if this lasts, too many voters have lost their data folders: restore the folders, or see "distri recover --help"'
   }`
 
 const founderLostWarning =

@@ -6,6 +6,7 @@
  * identity                    the cloud, node and incarnation that own the folder
  * <first record>.wal          segments of the write-ahead log
  * snapshot-<reference>.snap   complete snapshots; `.part` while being written
+ * restore.backup              the backup that a new cloud starts from; ignored once the folder has a log
  * damaged-<n>/                the files of a damaged log, kept for inspection
  * ```
  *
@@ -24,6 +25,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
+import { pathOf } from "./internal/dataFolder.ts"
 import { injectDiskBugs, type InjectedBugs } from "./internal/injectedBugs.ts"
 import { openFolder } from "./Recovery.ts"
 import { LogStorage } from "./LogStorage.ts"
@@ -51,6 +53,9 @@ export interface Options {
   /** Deliberate bugs, for tests only. */
   readonly injectedBugs?: InjectedBugs | undefined
 }
+
+/** @category configuration */
+export const backupName = "restore.backup"
 
 /** @category errors */
 export type OpenError = DiskFailed | StorageOpenError
@@ -81,13 +86,14 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { directory, injectedBugs = {} } = options
   const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
   const folder = { disk: injectDiskBugs(yield* Disk, injectedBugs), directory }
-  const { incarnation, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
+  const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
   const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
   return LogStorage.of({
     durability: "disk",
     incarnation,
     begun: recovered && { log: LogId.make(recovered.state.log), restored: recovered.restored },
+    backupFile: names.includes(backupName) ? pathOf(folder, backupName) : undefined,
     ...log,
     snapshots: { write: snapshots.write, read: snapshots.read }
   })

@@ -75,6 +75,9 @@ export class LogStorage extends Context.Service<
     /** The log that was recovered on opening. Undefined if `begin` has never been called on this storage. */
     readonly begun: StoredLog | undefined
 
+    /** The path of the backup that `distri restore --data` has put into the data folder, if any. */
+    readonly backupFile?: string | undefined
+
     /**
      * Initializes the storage: assigns it to `log`, and durably stores `restored` as the initial state. Call
      * it once. `MemoryStorage` allows another call if it has stored nothing of the previous log.

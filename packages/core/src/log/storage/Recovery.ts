@@ -82,6 +82,8 @@ export interface OpenedFolder {
   readonly incarnation: string
   readonly recovered: Recovered | undefined
   readonly tail: WalTail
+  /** The files that the folder had before recovery. */
+  readonly names: ReadonlyArray<string>
 }
 
 /**
@@ -118,7 +120,23 @@ export const openFolder = Effect.fnUntraced(function* (
   const tail =
     recovered === undefined ? emptyTail : yield* rewriteActiveSegment(folder, scope, recovered)
   const { incarnation } = identity ?? (yield* createIdentity(folder, owner))
-  return { incarnation, recovered, tail } satisfies OpenedFolder
+  return { incarnation, names, recovered, tail } satisfies OpenedFolder
+})
+
+/** Locks the folder of any node, and reads its log without changing it. A string says why there is none. */
+export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
+  const identity = yield* readIdentity(folder)
+  if (identity === undefined)
+    return "is not the data folder of a node: it has no readable file identity"
+  yield* folder.disk.lock(folder.directory)
+  const recovered = yield* replaySegments(folder, yield* folder.disk.list(folder.directory), {})
+  if (recovered?._tag === "Damage")
+    return `is damaged at byte ${recovered.offset} of ${recovered.file} (${recovered.problem}); use the folder of another node`
+  if (recovered === undefined || recovered.state.lastIndex === 0)
+    return "holds no log entries; use the folder of a node that was a voter"
+  const { restored, state } = recovered
+  const snapshot = SnapshotFiles.make(folder, state).read(restored.snapshot.reference)
+  return { cluster: identity.cluster, node: identity.node, log: state.log, restored, snapshot }
 })
 
 const emptyTail: WalTail = { sequence: 0, checksum: 0, sealed: [], active: undefined }

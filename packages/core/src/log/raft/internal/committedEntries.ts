@@ -105,7 +105,7 @@ const bytesAt = (log: LogView, index: LogIndex): number => {
 
 const noData = new Uint8Array()
 
-const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry =>
+export const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry =>
   ({
     index,
     time: entry?.time ?? 0,

@@ -47,8 +47,11 @@ export interface LogClient {
     options: { readonly id: string; readonly deadline: Duration.Input }
   ) => Effect.Effect<LogIndex, AppendError>
   readonly barrier: (target: Target) => Effect.Effect<LogIndex, Unavailable>
-  /** Like `barrier`, for a node that is known only by its address. */
-  readonly barrierAt: (address: string, log: LogId) => Effect.Effect<LogIndex, Unavailable>
+  /** Like `barrier`, for a node that is known only by its address. `LogRegressed` names its log. */
+  readonly barrierAt: (
+    address: string,
+    log: LogId
+  ) => Effect.Effect<LogIndex, Unavailable | LogRegressed>
   /** Long-polls for entries. Returns an empty array if there are no new ones. */
   readonly entries: (
     target: Target,
@@ -86,14 +89,15 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       )
   }
 
-  const requestBarrier = (call: Caller, log: LogId): Effect.Effect<LogIndex, Unavailable> =>
+  const requestBarrier = (call: Caller, log: LogId) =>
     withTimeout(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
       Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
+      Effect.catchTag("WrongCluster", toUnavailable)
     )
 
-  const barrier = ({ log, node }: Target) => requestBarrier(transport.call(node), log)
+  const barrier = ({ log, node }: Target) =>
+    Effect.catchTag(requestBarrier(transport.call(node), log), "LogRegressed", toUnavailable)
   const barrierAt = (address: string, log: LogId) => requestBarrier(callAt(transport, address), log)
 
   const entries: LogClient["entries"] = (target, from) =>

@@ -29,8 +29,8 @@ export type Owner = Pick<Identity, "cluster" | "node">
 
 const fileName = "identity"
 
-/** Returns undefined if the file is missing or damaged. Fails if it has another owner or a newer format. */
-export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: Owner) {
+/** Returns undefined if the file is missing or damaged. Fails if it has a newer format or another `owner`. */
+export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner?: Owner) {
   const bytes = yield* readFile(folder, fileName)
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes)
   if (identity === undefined) return undefined
@@ -39,6 +39,7 @@ export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner: 
     const file = pathOf(folder, fileName)
     return yield* new NewerFormat({ file, found: identity.newer, known: formatVersion })
   }
+  if (owner === undefined) return identity
   const { cluster, node } = identity
   if (cluster !== owner.cluster) {
     const expected = owner.cluster

@@ -1,0 +1,98 @@
+/** Turns the backup file of a starting node into the initial state of a new log. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import { forgetMax } from "@distri/store/command/Limits"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { LogTime } from "@distri/store/value/LogIndex"
+import * as Backup from "../../database/Backup.ts"
+import { type InitialState, initialStateOf } from "../../log/membership/initialState.ts"
+import { Disk } from "../../log/storage/Disk.ts"
+import { LogStorage } from "../../log/storage/LogStorage.ts"
+import { hex } from "../../log/storage/pure/SnapshotLayout.ts"
+import * as Sha256 from "../../sha256.ts"
+
+/**
+ * Verifies the backup that the option `restore` names, or else the one in the data folder. Returns undefined
+ * if there is nothing to restore.
+ *
+ * Like any other invalid option, an unusable backup is a defect that stops the start.
+ */
+export const initialState = Effect.fnUntraced(function* (restore: string | undefined) {
+  const { backupFile, begun } = yield* LogStorage
+  const path = restore ?? (begun === undefined ? backupFile : undefined)
+  if (path === undefined) return undefined
+  if (begun === undefined) return yield* load(path)
+  const restoredFrom = initialStateOf(begun.log)
+  // After a restore the file may be deleted, even if the option is still set.
+  const id = yield* load(path).pipe(
+    Effect.map(({ id }) => id),
+    Effect.orElseSucceed(() => restoredFrom)
+  )
+  if (restoredFrom !== undefined && id === restoredFrom) return undefined
+  return yield* new Backup.BackupError({
+    issue: `the data folder holds a cloud that was not restored from ${path}; to restore, give every node an empty folder; to keep the folder's data, leave out restore (DISTRI_RESTORE)`
+  })
+}, Effect.orDie)
+
+const load = Effect.fnUntraced(function* (path: string) {
+  const disk = yield* Effect.serviceOption(Disk)
+  if (disk._tag === "None")
+    return yield* new Backup.BackupError({
+      issue: `${path} cannot be read, since this program has no disk; provide DistriNode.layer`
+    })
+  yield* Effect.logInfo(`verifying the backup ${path}`)
+  const snapshot = streamFile(disk.value, path)
+  const hash = Sha256.make()
+  let bytes = 0
+  const measure = (piece: Uint8Array) =>
+    Effect.sync(() => {
+      hash.update(piece)
+      bytes += piece.length
+    })
+  const { digest, state, time, version } = yield* Backup.read(Stream.tap(snapshot, measure), path)
+  // Index 1 is the empty snapshot that every log starts with.
+  if (version <= 1)
+    return yield* new Backup.BackupError({
+      issue: `${path} is from a node that had no data yet; use the backup of another node`
+    })
+  const { incarnation, snapshots } = yield* LogStorage
+  // The founder reads the file again, and must find the same contents.
+  const verified = { bytes, digest: hex(hash.digest()) }
+  return {
+    id: digest,
+    index: version,
+    time,
+    store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, verified)),
+    commands: expireAllSessions(state)
+  } satisfies InitialState
+})
+
+const pieceBytes = 256 * 1024
+
+const streamFile = (disk: Disk["Service"], path: string) =>
+  Stream.unwrap(
+    Effect.map(disk.open(path, "read"), (file) =>
+      Stream.iterate(0, (offset) => offset + pieceBytes).pipe(
+        Stream.mapEffect((offset) => file.readAt(offset, pieceBytes)),
+        Stream.takeWhile((piece) => piece.length > 0)
+      )
+    )
+  )
+
+/**
+ * The commands that end the sessions of the original cloud (BK4). Idempotency keys stay, because the writes
+ * that they stand for are in the backup.
+ */
+const expireAllSessions = ({ language, sessions, time }: State): ReadonlyArray<Uint8Array> => {
+  let records = 0
+  for (const [, { results }] of Tree.entries(sessions)) records += 1 + results.size
+  return Array.from({ length: Math.ceil(records / forgetMax) }, () =>
+    CommandCodec.encode({
+      language,
+      sender: { _tag: "System" },
+      operation: { _tag: "ExpireSessions", sessionsBefore: time, keysBefore: 0 as LogTime }
+    })
+  )
+}

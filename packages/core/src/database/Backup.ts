@@ -1,0 +1,207 @@
+/**
+ * Reads a backup, and restores its collections into a running cloud. See `docs/backup.md`.
+ *
+ * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
+ * and `Database.backup` produce one. The option `restore` of `CloudNode` founds a new cloud from one.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { applyBatch } from "@distri/store/apply/apply"
+import type { CreateCollection } from "@distri/store/command/Command"
+import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import { ownIndexes } from "@distri/store/state/Collections"
+import { digest } from "@distri/store/state/Digest"
+import { empty, type State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { Document } from "@distri/store/value/Value"
+import { toLogEntry } from "../log/raft/internal/committedEntries.ts"
+import { Disk } from "../log/storage/Disk.ts"
+import { inspectFolder } from "../log/storage/Recovery.ts"
+import * as Sha256 from "../sha256.ts"
+import { bulkLoad, type LoadOptions } from "./BulkLoad.ts"
+import type { Documents } from "./Documents.ts"
+import { decodeAll } from "./internal/replica.ts"
+import * as Snapshots from "./internal/snapshots.ts"
+import { isSystemCollection } from "./internal/systemCollections.ts"
+
+/**
+ * A backup cannot be read or restored, and nothing was changed. `issue` has the cause and the fix.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
+  issue: Schema.String
+}) {
+  override get message() {
+    return this.issue
+  }
+}
+
+type Definition = Omit<typeof CreateCollection.Type, "_tag" | "collection">
+
+/** @category models @since 0.1.0 */
+export interface Collection {
+  readonly name: string
+  readonly definition: Definition
+  readonly count: number
+  /** In the order of their ids. */
+  readonly documents: Stream.Stream<Document>
+}
+
+/** A verified backup, in memory. @category models @since 0.1.0 */
+export interface Backup {
+  /** The name of the cloud that it was taken from. */
+  readonly cluster: string
+  readonly version: LogIndex
+  /** The timestamp of its last log entry, in ms since 1970. */
+  readonly time: number
+  /** What `Stats.digest` was at `version`. */
+  readonly digest: string
+  /** All collections except the system collections. */
+  readonly collections: ReadonlyArray<Collection>
+  /** The contents of its file. */
+  readonly bytes: Stream.Stream<Uint8Array>
+  /** The database as a value of `@distri/store`. */
+  readonly state: State
+}
+
+/**
+ * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const read = Effect.fnUntraced(function* <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source = "the input"
+): Effect.fn.Return<Backup, BackupError | E, R> {
+  const decoder = Snapshot.makeDecoder(Sha256.make)
+  yield* Stream.runForEachWhile(bytes, (piece) =>
+    Effect.as(Effect.yieldNow, decoder.push(piece) === undefined)
+  )
+  const decoded = decoder.finish()
+  if (decoded._tag === "State") return fromState(decoded.state, decoded.header.cluster)
+  return yield* new BackupError({
+    issue: `${source} is not a readable backup (${decoded.where}: ${decoded.issue}); use a complete, uncompressed file from "distri backup", and a release at least as new as the cloud's`
+  })
+})
+
+const fromState = (state: State, cluster: string): Backup => ({
+  cluster,
+  version: state.index,
+  time: state.time,
+  digest: digest(state),
+  collections: Array.from(Tree.entries(state.collections), ([name, collection]) => ({
+    name,
+    definition: {
+      ...collection.options,
+      indexes: ownIndexes(collection).map(({ keys, name, unique }) => ({ name, keys, unique }))
+    },
+    count: collection.documents.size,
+    documents: Stream.suspend(() => Stream.fromIterable(Tree.entries(collection.documents))).pipe(
+      Stream.map(([, { document }]) => document)
+    )
+  })).filter(({ name }) => !isSystemCollection(name)),
+  bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
+  state
+})
+
+/**
+ * Opens the data folder of a stopped node, without changing its log, and locks it until the scope closes.
+ *
+ * `term` and `version` are those of the last entry: of two copies of one `log`, the one with the higher term
+ * is newer, then the one with the higher version. `backup` replays all entries, also those after `committed`,
+ * because the leader may have acknowledged them without this node learning of it.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const openFolder = Effect.fnUntraced(function* (directory: string) {
+  const found = yield* inspectFolder({ disk: yield* Disk, directory })
+  if (typeof found === "string") return yield* new BackupError({ issue: `${directory} ${found}` })
+  const { entries, hardState, snapshot } = found.restored
+  const last = entries.at(-1) ?? snapshot
+  const backup = Effect.gen(function* () {
+    const before =
+      snapshot.reference === ""
+        ? { ...empty, index: snapshot.index as LogIndex }
+        : (yield* read(found.snapshot, `the snapshot in ${directory}`)).state
+    const { issue, supported } = decodeAll(
+      entries.filter(({ index }) => index > before.index).map((one) => toLogEntry(one, one.index))
+    )
+    if (issue !== undefined)
+      return yield* new BackupError({ issue: `${directory}: ${issue}; use a newer release` })
+    return fromState(applyBatch(before, supported).state, found.cluster)
+  })
+  const { log, node } = found
+  return { node, log, term: last.term, version: last.index, committed: hardState.commit, backup }
+})
+
+/** @category models @since 0.1.0 */
+export interface RestoreOptions extends LoadOptions {
+  /** Deletes each collection first, so that it ends up exactly as in the backup. Default false. */
+  readonly drop?: boolean | undefined
+}
+
+/**
+ * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
+ * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
+ *
+ * With `onConflict: "fail"`, nothing is written if any of the collections has a document. The restore is not
+ * atomic; to continue an interrupted one, repeat it with `keep`.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const restore = Effect.fnUntraced(function* <E>(
+  target: Documents<E>,
+  collections: ReadonlyArray<Collection>,
+  options: RestoreOptions = {}
+) {
+  const { drop = false, onConflict = "fail" } = options
+  if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
+  return yield* Effect.forEach(
+    collections,
+    Effect.fnUntraced(function* ({ definition, documents, name }) {
+      const created = yield* create(target, name, definition, drop)
+      return { collection: name, created, ...(yield* bulkLoad(target, name, documents, options)) }
+    })
+  )
+})
+
+const requireEmpty = Effect.fnUntraced(function* <E>(
+  target: Documents<E>,
+  collections: ReadonlyArray<Collection>
+) {
+  const used = yield* Effect.filter(collections, ({ name }) =>
+    target.count(name).pipe(
+      Effect.map((count) => count > 0),
+      Effect.catchIf(Schema.is(CollectionNotFound), () => Effect.succeed(false))
+    )
+  )
+  if (used.length > 0)
+    return yield* new BackupError({
+      issue: `the cloud already has documents in ${used.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
+    })
+})
+
+/** Returns false if the collection exists and stays. Dropping and creating are one atomic write. */
+const create = <E>(
+  { execute }: Documents<E>,
+  collection: string,
+  definition: Definition,
+  drop: boolean
+) => {
+  const creation = { _tag: "CreateCollection", collection, ...definition } as const
+  const operations = [{ _tag: "DeleteCollection", collection }, creation] as const
+  return execute(creation).pipe(
+    Effect.as(true),
+    Effect.catchIf(Schema.is(CollectionExists), () =>
+      drop ? Effect.as(execute({ _tag: "Batch", operations }), true) : Effect.succeed(false)
+    )
+  )
+}

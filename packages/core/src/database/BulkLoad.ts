@@ -1,0 +1,110 @@
+/** Writes a stream of documents into a collection, one atomic batch at a time and in order. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { SingleOperation } from "@distri/store/command/Command"
+import { batchMax, documentMaxBytes } from "@distri/store/command/Limits"
+import { BatchRefused } from "@distri/store/command/Refusal"
+import * as Canonical from "@distri/store/value/Canonical"
+import type { Fields } from "@distri/store/value/Value"
+import { AddAllFailed } from "./CollectionError.ts"
+import type { Documents } from "./Documents.ts"
+
+/** @category models @since 0.1.0 */
+export interface LoadOptions {
+  /**
+   * What happens if the collection has a document with the same id: the load fails (default), keeps the stored
+   * document, or replaces it. A conflict in a unique index always fails.
+   */
+  readonly onConflict?: "fail" | "keep" | "replace" | undefined
+  /** Called after each batch, with the number of documents in it. */
+  readonly onProgress?: ((documents: number) => Effect.Effect<void>) | undefined
+}
+
+/**
+ * Returns how many documents were added, replaced and kept. Holds one batch in memory. In `AddAllFailed`,
+ * `added` counts all three: the documents at the start of the stream that need not be loaded again.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
+  target: Documents<E>,
+  collection: string,
+  documents: Stream.Stream<Fields, E2, R>,
+  { onConflict = "fail", onProgress }: LoadOptions = {}
+) {
+  const counts = { added: 0, replaced: 0, kept: 0 }
+  const processed = () => counts.added + counts.replaced + counts.kept
+  const toOperation = (document: Fields): SingleOperation =>
+    onConflict === "replace" && typeof document["_id"] === "string"
+      ? { _tag: "UpdateDocument", collection, id: document["_id"], replace: document, upsert: true }
+      : { _tag: "AddDocument", collection, document }
+  const isMissing = ({ _id }: Fields) =>
+    typeof _id === "string"
+      ? Effect.mapBoth(target.get(collection, _id, { timeout }), {
+          onSuccess: Option.isNone,
+          onFailure: (reason) => new AddAllFailed<E>({ added: processed(), reason: reason as E })
+        })
+      : Effect.succeed(true)
+
+  const writeBatch = Effect.fnUntraced(function* (batch: ReadonlyArray<Fields>) {
+    const missing =
+      onConflict === "keep"
+        ? yield* Effect.forEach(batch, isMissing, { concurrency: "unbounded" })
+        : undefined
+    const pending = batch.filter((_, at) => missing?.[at] ?? true)
+    while (pending.length > 0) {
+      const operations = pending.map(toOperation)
+      const result = yield* Effect.result(
+        target.execute({ _tag: "Batch", operations }, { timeout })
+      )
+      if (result._tag === "Success") {
+        counts.replaced += result.success.matched
+        counts.added += pending.length - result.success.matched
+        break
+      }
+      const [added, error] = [processed(), result.failure]
+      if (!isBatchRefused(error)) return yield* new AddAllFailed<E>({ added, reason: error })
+      const { reason } = error
+      const position = added + batch.indexOf(pending[error.position]!)
+      const isSameId = reason._tag === "DuplicateKey" && reason.index === "_id"
+      if (onConflict !== "keep" || !isSameId)
+        return yield* new AddAllFailed<E>({ added, position, reason })
+      // The id occurs twice in the batch, or another writer has just added it.
+      pending.splice(error.position, 1)
+    }
+    counts.kept += batch.length - pending.length
+    if (onProgress !== undefined) yield* onProgress(batch.length)
+  })
+
+  yield* documents.pipe(
+    Stream.grouped(batchMax),
+    Stream.runForEach((group) => Effect.forEach(splitBySize(group), writeBatch, { discard: true }))
+  )
+  return counts
+})
+
+/** Long enough to outlast an election or a full log. */
+const timeout = "1 minute"
+
+const isBatchRefused = Schema.is(BatchRefused)
+
+/** Splits documents into batches that each fit into one log entry. */
+const splitBySize = (documents: ReadonlyArray<Fields>) => {
+  const batches: Array<Array<Fields>> = []
+  let room = -1
+  for (const document of documents) {
+    const measured = Canonical.measure(document)
+    // The write reports an invalid document.
+    const bytes = measured._tag === "Issue" ? 0 : measured.bytes
+    if (bytes > room) {
+      batches.push([])
+      room = documentMaxBytes
+    }
+    batches.at(-1)!.push(document)
+    room -= bytes
+  }
+  return batches
+}

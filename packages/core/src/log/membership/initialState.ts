@@ -1,0 +1,62 @@
+/**
+ * Lets a new log start from a snapshot instead of an empty state, which is how a backup becomes a cloud.
+ *
+ * The log gets a new id, so the nodes and resume tokens of the original log are foreign to it. The id is
+ * `<initial state>+<time of founding>+<uuid>`, so a node can tell whether another log was founded from the
+ * same backup, and whether it replaces the node's own (BK3).
+ */
+import type { Entry } from "@distri/raft/Entry"
+import type { Restored } from "@distri/raft/Restored"
+import * as Effect from "effect/Effect"
+import { LogId } from "../ReplicatedLog.ts"
+import type { StoredSnapshot } from "../storage/LogStorage.ts"
+
+export interface InitialState {
+  /** Equal for equal snapshots. */
+  readonly id: string
+  /** The index and timestamp of the last entry that the snapshot covers. */
+  readonly index: number
+  readonly time: number
+  /** Writes the snapshot to this node's storage. */
+  readonly store: Effect.Effect<StoredSnapshot>
+  /** The first entries of the new log. */
+  readonly commands: ReadonlyArray<Uint8Array>
+}
+
+export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs: number): LogId =>
+  LogId.make(initial === undefined ? uuid : `${initial.id}+${nowMs}+${uuid}`)
+
+/** The id of the initial state that `log` was founded from. Undefined if the log started empty. */
+export const initialStateOf = (log: string): string | undefined => /^(\w+)\+/.exec(log)?.[1]
+
+/** Whether `log` was restored from a backup, and `other` was not or was restored earlier. */
+export const replaces = (log: string, other: string): boolean =>
+  restoredAtMs(log) > restoredAtMs(other)
+
+const restoredAtMs = (log: string) => Number(log.split("+")[1] ?? -Infinity)
+
+export const replacedError = (address: string): Error =>
+  new Error(
+    `the cloud at ${address} was restored from a backup, and the folder (data) of this node is from before that; to join it, move the folder away and restart this node. If it is a separate cloud, give it another name (cluster)`
+  )
+
+/** Stores the snapshot, and returns the founder's Raft state with it in place of the `empty` one. */
+export const install = Effect.fnUntraced(function* (
+  { commands, index, store, time }: InitialState,
+  empty: Restored
+): Effect.fn.Return<Restored> {
+  const stored = yield* store
+  const { term } = empty.hardState
+  const entries = commands.map((data, at): Entry => ({
+    kind: "command",
+    term,
+    index: index + 1 + at,
+    time,
+    data
+  }))
+  return {
+    hardState: { ...empty.hardState, commit: index + entries.length },
+    snapshot: { ...empty.snapshot, ...stored, index, time },
+    entries
+  }
+})
