@@ -49,6 +49,7 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["By bytes", Nodes.bytes],
   ["From a handler", Nodes.handler],
   ["Back up", Nodes.backup],
+  ["Restore", Nodes.restore],
   ["Change a definition", Growing.growing],
   ["Drop", Writing.dropping],
   ["Shop", shop],

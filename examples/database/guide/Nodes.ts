@@ -1,5 +1,5 @@
 /** Using the database through the untyped JSON API, from a handler, and directly on a node. */
-import { Client, Database } from "@distri/core"
+import { Backup, Client, Database, TakeBackup } from "@distri/core"
 import { Console, Effect, Stream } from "effect"
 import * as assert from "node:assert/strict"
 import { SignUp } from "../services.ts"
@@ -41,4 +41,14 @@ export const backup = Effect.gen(function* () {
   )
   const names = (yield* collections).map(({ documents, name }) => `${name} ${documents}`)
   yield* Console.log(`${names.join(", ")}: ${bytes} bytes`)
+})
+
+export const restore = Effect.gen(function* () {
+  const client = yield* Client
+  const backup = yield* Backup.read(client.stream(TakeBackup, {}))
+  const results = yield* Backup.restore(client.documents, backup.collections, {
+    onConflict: "keep"
+  })
+  for (const { added, collection, kept } of results)
+    yield* Console.log(`${collection}: ${added} added, ${kept} kept`)
 })

@@ -5,6 +5,7 @@ import * as KeyFile from "@distri/node/KeyFile"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
+import { describe, report } from "./Output.ts"
 import { unusable } from "./Program.ts"
 
 const name = Argument.String("NAME").pipe(
@@ -17,18 +18,13 @@ export const client = Command.make(
   Effect.fnUntraced(function* ({ name }) {
     const key = yield* cloudKey
     const clientKey = yield* KeyFile.makeClient(name, key)
-    process.stdout.write(clientKey)
+    yield* report({ name, key: clientKey }, clientKey.trimEnd())
   })
 ).pipe(
-  Command.withDescription(
-    "Prints a key for a client, signed by the cloud key that DISTRI_KEY names. It needs no running cloud"
-  ),
-  Command.withExamples([
-    {
-      command: "DISTRI_KEY=cloud.key distri client web > web.key",
-      description: "The program of this client then runs with DISTRI_KEY=web.key"
-    }
-  ])
+  describe(
+    "Prints a key for a client. It is signed by the cloud key that DISTRI_KEY names, without a running cloud. The client then runs with its own key in DISTRI_KEY",
+    "DISTRI_KEY=cloud.key distri client web > web.key"
+  )
 )
 
 /** Reads the key file that the environment variable DISTRI_KEY names. Fails unless it holds the cloud key. */

@@ -8,7 +8,8 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Rpc from "effect/rpc/Rpc"
 import { pathToFileURL } from "node:url"
-import { print, unusable } from "./Program.ts"
+import { describe, report } from "./Output.ts"
+import { unusable } from "./Program.ts"
 
 /**
  * The services of a release, by name. A shape describes the types of a service's payload, result and errors.
@@ -32,33 +33,31 @@ export const compat = Command.make(
       yield* loadRelease(files.before),
       yield* loadRelease(files.after)
     ]
-    yield* print(
-      `Services: ${[...new Set([...oldRelease.keys(), ...newRelease.keys()])].join(", ")}`
-    )
-    const areOldClientsCompatible = yield* printDifferences(
-      "Old clients, new nodes",
-      oldRelease,
-      newRelease
-    )
-    const areNewClientsCompatible = yield* printDifferences(
-      "New clients, old nodes",
-      newRelease,
-      oldRelease
-    )
-    if (areOldClientsCompatible) {
-      const advice = areNewClientsCompatible ? "Deploy in any order." : "Deploy the nodes first."
+    const services = [...new Set([...oldRelease.keys(), ...newRelease.keys()])]
+    const oldClients = compareReleases(oldRelease, newRelease)
+    const newClients = compareReleases(newRelease, oldRelease)
+    const lines = [
+      `Services: ${services.join(", ")}`,
+      ...formatComparison("Old clients, new nodes", oldClients),
+      ...formatComparison("New clients, old nodes", newClients)
+    ]
+    if (oldClients.compatible)
+      lines.push(newClients.compatible ? "Deploy in any order." : "Deploy the nodes first.")
+    yield* report({ services, oldClients, newClients }, lines.join("\n"))
+    if (oldClients.compatible) {
       // Exit explicitly: a timer or a socket of the imported modules would keep the process alive.
-      return void process.stdout.write(`${advice}\n`, () => process.exit(0))
+      return void process.stdout.write("", () => process.exit(0))
     }
     return yield* unusable(
-      areNewClientsCompatible
+      newClients.compatible
         ? "calls of old clients can fail; deploy all clients first"
         : "calls can fail in either order; make new fields optional and keep old ones, or offer the changed service under a new name beside the old one"
     )
   })
 ).pipe(
-  Command.withDescription(
-    "Compares the services of two releases before a deploy. Exit status 0: old clients are compatible with the new nodes"
+  describe(
+    "Compares the services of two releases before a deploy. Exit status 0: old clients are compatible with the new nodes",
+    "distri compat ../deployed/services.ts services.ts"
   )
 )
 
@@ -102,23 +101,23 @@ const missingService: Difference = {
   severity: "all"
 }
 
-/** Prints the differences. Returns whether all calls are compatible. */
-const printDifferences = Effect.fnUntraced(function* (
-  title: string,
-  clients: Release,
-  nodes: Release
-) {
+const compareReleases = (clients: Release, nodes: Release) => {
   const differences = [...clients].flatMap(([name, shape]) =>
     (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((difference) => ({
       name,
       ...difference
     }))
   )
-  const isCompatible = differences.every(({ severity }) => severity === "ignored")
-  yield* print(`${title}:${isCompatible ? " all calls fit" : ""}`)
-  for (const { caller, name, node, path, severity } of differences)
-    yield* print(
+  return { compatible: differences.every(({ severity }) => severity === "ignored"), differences }
+}
+
+const formatComparison = (
+  title: string,
+  { compatible, differences }: ReturnType<typeof compareReleases>
+) => [
+  `${title}:${compatible ? " all calls fit" : ""}`,
+  ...differences.map(
+    ({ caller, name, node, path, severity }) =>
       `  ${severityLabels[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
-    )
-  return isCompatible
-})
+  )
+]

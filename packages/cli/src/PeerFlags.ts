@@ -1,12 +1,13 @@
 /** Flags and output formatting shared by the peer commands. */
 import { NodePeer } from "@distri/node"
 import * as Flag from "effect/cli/Flag"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as os from "node:os"
 import * as path from "node:path"
+import { AddressFlag } from "./Connection.ts"
+import { plural } from "./Output.ts"
 import { unusable } from "./Program.ts"
 
 export const folder = Flag.String("folder").pipe(
@@ -16,19 +17,20 @@ export const folder = Flag.String("folder").pipe(
 )
 
 /**
- * Returns the peer's folder and seeds (the node addresses to dial first). If DISTRI_NODES is set, it
- * overrides the addresses that `distri enrol` stored.
+ * Returns the peer's folder and seeds (the node addresses to dial first). `--address` and DISTRI_NODES
+ * override the addresses that `distri enrol` stored.
  */
-export const resolveHome = (folderFlag: Option.Option<string>): NodePeer.Home => {
-  const { DISTRI_NODES, DISTRI_PEER } = process.env
-  return {
-    folder:
-      Option.getOrUndefined(folderFlag) ||
-      DISTRI_PEER ||
-      path.join(os.homedir(), ".distri", "peer"),
-    seeds: DISTRI_NODES ? [DISTRI_NODES] : undefined
-  }
-}
+export const resolveHome = (folderFlag: Option.Option<string>) =>
+  Effect.map(AddressFlag, (address = process.env["DISTRI_NODES"]): NodePeer.Home => {
+    const { DISTRI_PEER } = process.env
+    return {
+      folder:
+        Option.getOrUndefined(folderFlag) ||
+        DISTRI_PEER ||
+        path.join(os.homedir(), ".distri", "peer"),
+      seeds: address ? [address] : undefined
+    }
+  })
 
 /** The flags of commands that run the peer. */
 export const peerFlags = {
@@ -45,7 +47,10 @@ export const peerLayer = (flags: {
   readonly folder: Option.Option<string>
   readonly relayed: boolean
 }) =>
-  NodePeer.layer({ ...resolveHome(flags.folder), direct: !flags.relayed }).pipe(
+  Effect.map(resolveHome(flags.folder), (home) =>
+    NodePeer.layer({ ...home, direct: !flags.relayed })
+  ).pipe(
+    Layer.unwrap,
     Layer.tapError((error) =>
       error._tag === "DiskFailed" && error.reason === "InUse"
         ? unusable(
@@ -65,31 +70,4 @@ export const viewsFlag = (name: string) =>
     )
   )
 
-const units = Object.entries({
-  seconds: Duration.seconds,
-  minutes: Duration.minutes,
-  hours: Duration.hours,
-  days: Duration.days,
-  weeks: Duration.weeks
-})
-
-export const durationFlag = (name: string) =>
-  Flag.String(name).pipe(
-    Flag.withMetavar("TIME"),
-    Flag.filterMap(
-      (text) => {
-        const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
-        const [, toDuration] =
-          units.find(([unitName]) => unit !== undefined && unitName.startsWith(unit)) ?? []
-        return toDuration !== undefined && Number(amount) > 0
-          ? Option.some(toDuration(Number(amount)))
-          : Option.none()
-      },
-      () => "a time such as 30m, 12h or 7d"
-    )
-  )
-
-export const formatViews = (views: number) => `${views} ${views === 1 ? "view" : "views"}`
-
-export const formatBytes = (bytes: number) =>
-  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
+export const formatViews = (views: number) => plural(views, "view")

@@ -5,21 +5,23 @@
  * nodes share.
  */
 import { Address, Client, directoryOf } from "@distri/core"
-import { DistriNode, Invite, NodePeer } from "@distri/node"
+import { Invite, NodePeer } from "@distri/node"
 import * as Arr from "effect/Array"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type * as Layer from "effect/Layer"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { text } from "node:stream/consumers"
 import { cloudKey } from "./ClientKey.ts"
-import { durationFlag, folder, resolveHome, formatBytes } from "./PeerFlags.ts"
-import { print, unusable, warn } from "./Program.ts"
-import { CloudClient } from "./Refusals.ts"
+import { type AddressFlag, CloudClient, seeds } from "./Connection.ts"
+import { durationFlag } from "./Flags.ts"
+import { describe, formatBytes, note, report } from "./Output.ts"
+import { folder, resolveHome } from "./PeerFlags.ts"
+import { unusable } from "./Program.ts"
 
 export const invite = Command.make(
   "invite",
@@ -33,23 +35,19 @@ export const invite = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ name, validFor }) {
-    const { seeds: nodes } = yield* Effect.try({
-      try: DistriNode.clientSettings,
-      catch: (error) => error as Error
-    })
-    yield* print(yield* Invite.make(name, yield* cloudKey, { nodes, validFor }))
+    const nodes = yield* seeds
+    const line = yield* Invite.make(name, yield* cloudKey, { nodes, validFor })
+    yield* report({ name, invite: line }, line)
     if (nodes.filter(Address.is).every(Address.isLoopback))
-      yield* warn(
+      yield* note(
         `this invite names ${nodes.join(", ")}, so it works on this machine only; DISTRI_NODES names other nodes`
       )
   })
 ).pipe(
-  Command.withDescription(
-    "Prints a line that lets one device join as a peer. Send it privately. It takes the cloud key in DISTRI_KEY and the nodes in DISTRI_NODES, and needs no running cloud"
-  ),
-  Command.withExamples([
-    { command: "DISTRI_KEY=cloud.key DISTRI_NODES=10.0.0.1:7400 distri invite ana" }
-  ])
+  describe(
+    "Prints a line that lets one device join as a peer. Send it privately. It takes the cloud key in DISTRI_KEY and the nodes in DISTRI_NODES, and needs no running cloud",
+    "DISTRI_KEY=cloud.key DISTRI_NODES=10.0.0.1:7400 distri invite ana"
+  )
 )
 
 export const enrol = Command.make(
@@ -71,16 +69,18 @@ export const enrol = Command.make(
     // PowerShell writes files as UTF-16, so remove the NUL bytes.
     const inviteText =
       words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
-    const home = resolveHome(folder)
+    const home = yield* resolveHome(folder)
     const { id, name } = yield* NodePeer.enrol(inviteText, { ...home, again })
-    yield* print(
+    yield* report(
+      { name, id, folder: home.folder },
       `enrolled as ${name}, with the id ${id}\nits keys are in ${home.folder}, and nowhere else`
     )
   })
 ).pipe(
   Command.withAlias("enroll"),
-  Command.withDescription(
-    "Makes the keys of a peer on this device, and joins the cloud of the invite"
+  describe(
+    "Makes the keys of a peer on this device, and joins the cloud of the invite",
+    "distri enrol < invite.txt"
   )
 )
 
@@ -89,14 +89,8 @@ const compareNames = (a: { readonly name: string }, b: { readonly name: string }
 
 export const peers = Command.make(
   "peers",
-  {
-    folder,
-    json: Flag.Boolean("json").pipe(
-      Flag.withDefault(false),
-      Flag.withDescription("One line of JSON for each peer")
-    )
-  },
-  Effect.fnUntraced(function* ({ json }) {
+  { folder },
+  Effect.fnUntraced(function* () {
     const { fetchCatalog, fetchPeers } = directoryOf(yield* Client)
     const catalog = Arr.groupBy(
       yield* Stream.runCollect(fetchCatalog()),
@@ -104,7 +98,7 @@ export const peers = Command.make(
     )
     const sortedPeers = (yield* Stream.runCollect(fetchPeers)).toSorted(compareNames)
     if (sortedPeers.length === 0)
-      yield* warn('no peer has enrolled; "distri invite NAME" makes an invite')
+      yield* note('no peer has enrolled; "distri invite NAME" makes an invite')
     for (const { id, name } of sortedPeers) {
       const resources = (catalog[id] ?? [])
         .map(({ bytes, name }) => ({ name, bytes }))
@@ -112,18 +106,17 @@ export const peers = Command.make(
       const lines = resources.map(
         (resource) => `\n  ${resource.name}  ${formatBytes(resource.bytes)}`
       )
-      yield* print(
-        json ? JSON.stringify({ id, name, resources }) : `${name}  ${id}${lines.join("")}`
-      )
+      yield* report({ id, name, resources }, `${name}  ${id}${lines.join("")}`)
     }
   })
 ).pipe(
-  Command.withDescription(
-    "Lists the peers of the cloud, with their ids and what they publish. Without --folder it uses DISTRI_KEY, if that is set"
+  describe(
+    "Lists the peers of the cloud, with their ids and what they publish. Without --folder it uses DISTRI_KEY, if that is set",
+    "distri peers"
   ),
-  Command.provide(({ folder }): Layer.Layer<Client, Error> =>
+  Command.provide(({ folder }): Layer.Layer<Client, Error, typeof AddressFlag.Identifier> =>
     Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
       ? CloudClient
-      : NodePeer.layerClient(resolveHome(folder))
+      : Layer.unwrap(Effect.map(resolveHome(folder), NodePeer.layerClient))
   )
 )

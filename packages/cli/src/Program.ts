@@ -14,11 +14,13 @@ import * as CliConfig from "effect/cli/CliConfig"
 import * as CliOutput from "effect/cli/CliOutput"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
+import type { Readable, Writable } from "node:stream"
 
 /** An error that the user can fix. `issue` explains how. */
 export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
@@ -57,8 +59,10 @@ export const main = <Name extends string, Input, E, R extends PlatformServices, 
 ) =>
   // `pnpm run x -- --flag` passes the `--` through.
   Command.runWith(command, { version: release })(args[0] === "--" ? args.slice(1) : args).pipe(
-    Effect.provide(Layer.mergeAll(NodeServices.layer, usageErrorPresenter, helpAndVersionFlags)),
-    Effect.tapCause(printFailure)
+    Effect.provide(
+      Layer.mergeAll(NodeServices.layer, usageErrorPresenter(args), helpAndVersionFlags)
+    ),
+    Effect.tapCause((cause) => printFailure(args, cause))
   ) as Effect.Effect<void, unknown>
 
 /** Stops the program when its output is closed, for example by `| head -1`. */
@@ -71,11 +75,38 @@ const stopOnClosedOutput = () => {
 /** The Effect services that a command may require. */
 type PlatformServices = Layer.Success<typeof NodeServices.layer>
 
-export const print = (line: string) => Effect.sync(() => void process.stdout.write(`${line}\n`))
-/** Prints a line to stderr. */
-export const warn = (line: string) => Effect.sync(() => void process.stderr.write(`${line}\n`))
+type Terminal = Partial<Pick<NodeJS.WriteStream, "columns" | "isTTY" | "rows">>
 
-const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
+/** The streams of the process. Tests replace them. */
+export const StandardStreams = Context.Reference<{
+  readonly stdin: Readable & Terminal
+  readonly stdout: Writable & Terminal
+  readonly stderr: Writable & Terminal
+}>("@distri/cli/Program/StandardStreams", { defaultValue: () => process })
+
+export const print = (line: string) =>
+  Effect.map(StandardStreams, ({ stdout }) => void stdout.write(`${line}\n`))
+/** Prints a line to stderr. */
+export const warn = (line: string) =>
+  Effect.map(StandardStreams, ({ stderr }) => void stderr.write(`${line}\n`))
+
+/** Looks at the arguments, because a usage error occurs before any flag is parsed. */
+const printError = (args: ReadonlyArray<string>, error: unknown) =>
+  warn(
+    args.includes("--json") && error instanceof Error
+      ? JSON.stringify({
+          error: {
+            ...(error instanceof Unusable ? { _tag: error._tag } : error),
+            message: error.message
+          }
+        })
+      : errorLine(error)
+  )
+
+const printFailure = (
+  args: ReadonlyArray<string>,
+  cause: Cause.Cause<unknown>
+): Effect.Effect<void> => {
   if (Cause.hasInterruptsOnly(cause)) return Effect.void
   const error = Cause.squash(cause)
   // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
@@ -83,7 +114,7 @@ const printFailure = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
     return warn(`internal error (a bug):\n${Cause.pretty(cause)}`)
   // `usageErrorPresenter`, below, has already printed usage errors.
   const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
-  return isPrinted ? Effect.void : warn(errorLine(error))
+  return isPrinted ? Effect.void : printError(args, error)
 }
 
 /**
@@ -97,11 +128,14 @@ const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, " ")
 const helpAndVersionFlags = CliConfig.layer({ builtIns: [GlobalFlag.Help, GlobalFlag.Version] })
 
 /** Prints a usage error as one line. The full help text would bury it. */
-const usageErrorPresenter = CliOutput.layerPresenter({
-  present: (event) =>
-    event._tag === "InvalidInvocation"
-      ? warn(
-          `error: ${event.errors.map(({ message }) => collapseWhitespace(message)).join("; ")} (--help shows all flags)`
-        )
-      : CliOutput.defaultPresenter.present(event)
-})
+const usageErrorPresenter = (args: ReadonlyArray<string>) =>
+  CliOutput.layerPresenter({
+    present: (event) => {
+      if (event._tag !== "InvalidInvocation") return CliOutput.defaultPresenter.present(event)
+      const issues = event.errors.map(({ message }) => collapseWhitespace(message))
+      return printError(
+        args,
+        new Unusable({ issue: `${issues.join("; ")} (--help shows all flags)` })
+      )
+    }
+  })

@@ -1,17 +1,16 @@
 /** `distri ready`: a readiness probe for process supervisors and Kubernetes. */
 import { Address, Client, StatsService } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
+import { AddressFlag } from "./Connection.ts"
+import { optionalArgument } from "./Flags.ts"
+import { describe, report } from "./Output.ts"
 import { unusable } from "./Program.ts"
 
-const address = Argument.String("ADDRESS").pipe(
-  Argument.optional,
-  Argument.withDescription(
-    "Where the node listens. Default: the node of this machine in DISTRI_NODES"
-  )
+const address = optionalArgument(
+  "ADDRESS",
+  "Where the node listens. Default: the node of this machine in DISTRI_NODES"
 )
 
 const localNodeAddress = Effect.tryPromise({
@@ -23,19 +22,21 @@ export const ready = Command.make(
   "ready",
   { address },
   Effect.fnUntraced(function* ({ address }) {
-    const target = yield* Option.match(address, {
-      onSome: (text) => Effect.fromResult(Address.parse(text)),
-      onNone: () => localNodeAddress
-    })
+    const given = address ?? (yield* AddressFlag)
+    const target = yield* given === undefined
+      ? localNodeAddress
+      : Effect.fromResult(Address.parse(given))
     const { state } = yield* Effect.flatMap(Client, ({ call }) =>
       call(StatsService, undefined, { node: target, timeout: "4 seconds" })
     ).pipe(Effect.provide(Client.layer({ seeds: [target] })))
     if (state !== "ready") return yield* unusable(`the node at ${target} is ${state}`)
-    process.stdout.write(`the node at ${target} is ready\n`)
+    yield* report({ address: target, state }, `the node at ${target} is ready`)
   })
 ).pipe(
-  Command.withDescription(
-    "Checks whether one node is ready. Exit status 0: ready; 1: not ready, or no response"
+  describe(
+    "Checks whether one node is ready. Exit status 0: ready; 1: not ready, or no response",
+    "distri ready",
+    "distri ready 10.0.0.1:7400"
   ),
   Command.provide(DistriNode.layer)
 )

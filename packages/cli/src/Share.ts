@@ -15,24 +15,12 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { createInterface } from "node:readline"
-import {
-  durationFlag,
-  peerLayer,
-  peerFlags,
-  formatBytes,
-  viewsFlag,
-  formatViews
-} from "./PeerFlags.ts"
-import { errorLine, print, unusable, warn } from "./Program.ts"
+import { durationFlag, repeatableFlag } from "./Flags.ts"
+import { describe, formatBytes, note, report } from "./Output.ts"
+import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
+import { errorLine, unusable } from "./Program.ts"
 
 const quotaWarning = "A quota binds honest programs only: a viewer can keep what it has seen once."
-
-const repeatableFlag = (name: string, value: string, description: string) =>
-  Flag.String(name).pipe(
-    Flag.withMetavar(value),
-    Flag.atLeast(0),
-    Flag.withDescription(`${description}. May be repeated`)
-  )
 
 export const share = Command.make(
   "share",
@@ -85,36 +73,43 @@ export const share = Command.make(
         (names.length === 0 || names.includes(name))
       if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })
-      yield* print(`revoked the grant of ${name} to ${viewerName}`)
+      yield* report(
+        { event: "revoked", name, viewer, viewerName },
+        `revoked the grant of ${name} to ${viewerName}`
+      )
     }
     for (const { id, name: viewer } of peersToGrant)
       for (const name of names) {
         yield* peer.grantResource(id, name, views, yield* grantOptions)
-        yield* print(`granted ${formatViews(views)} of ${name} to ${viewer} (${id})`)
+        yield* report(
+          { event: "granted", name, viewer: id, viewerName: viewer, views },
+          `granted ${formatViews(views)} of ${name} to ${viewer} (${id})`
+        )
       }
 
-    yield* print(`${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`)
+    yield* report(
+      { event: "serving" },
+      `${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`
+    )
     const answerRequests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
       promptAndGrant(request, grantOptions)
     )
     const printGrantUsage = Stream.runForEach(
       eachItem(peer.sharedImagesChanges),
-      ({ limit, name, state, used, viewerName }) =>
-        print(`${viewerName} has used ${used} of ${formatViews(limit)} of ${name} (${state})`)
+      ({ limit, name, state, used, viewer, viewerName }) =>
+        report(
+          { event: "used", name, viewer, viewerName, used, limit, state },
+          `${viewerName} has used ${used} of ${formatViews(limit)} of ${name} (${state})`
+        )
     )
     yield* Effect.all([answerRequests, printGrantUsage], { concurrency: 2 })
   })
 ).pipe(
-  Command.withDescription(
-    `Publishes files under their names, and serves them until it is stopped. On a terminal it asks you about each request. ${quotaWarning}`
+  describe(
+    `Publishes files under their names, and serves them until it is stopped. On a terminal it asks you about each request. ${quotaWarning}`,
+    "distri share cat.jpg --with ben --views 3",
+    "distri share --revoke ben"
   ),
-  Command.withExamples([
-    { command: "distri share cat.jpg --with ben --views 3" },
-    {
-      command: "distri share --revoke ben",
-      description: "Ends all grants to ben, and serves the others"
-    }
-  ]),
   Command.provide((flags) => peerLayer(flags))
 )
 
@@ -143,14 +138,21 @@ const publish = Effect.fnUntraced(function* (
   }
   for (const name of withdrawn.map(resourceNameOf)) {
     const { removed } = yield* publishInfo([], { keep: (other) => other !== name })
-    yield* removed.length > 0 ? print(`withdrew ${name}`) : warn(`${name} was not published`)
+    yield* removed.length > 0
+      ? report({ event: "withdrawn", name }, `withdrew ${name}`)
+      : note(`${name} was not published`)
   }
   for (const file of files) {
     const bytes = yield* fs.readFile(file)
     const { changed } = yield* publishInfo([{ name: resourceNameOf(file), bytes }], {
       keep: () => true
     })
-    yield* print(
+    yield* report(
+      {
+        event: changed.length > 0 ? "published" : "unchanged",
+        name: resourceNameOf(file),
+        bytes: bytes.length
+      },
       `${changed.length > 0 ? "published" : "unchanged:"} ${resourceNameOf(file)}, ${formatBytes(bytes.length)}`
     )
   }
@@ -160,17 +162,18 @@ const publish = Effect.fnUntraced(function* (
 const resourceNameOf = (file: string) => path.basename(file).normalize()
 
 const promptAndGrant = Effect.fnUntraced(function* (
-  { name, note, viewer, viewerName, views }: ResourceRequest,
+  { name, note: message, viewer, viewerName, views }: ResourceRequest,
   grantOptions: Effect.Effect<GrantOptions>
 ) {
   const { grantResource } = yield* Peer
-  yield* print(
-    `${viewerName} (${viewer}) asks for ${formatViews(views)} of ${name}${note && `: ${JSON.stringify(note)}`}`
+  yield* report(
+    { event: "requested", name, viewer, viewerName, views, note: message },
+    `${viewerName} (${viewer}) asks for ${formatViews(views)} of ${name}${message && `: ${JSON.stringify(message)}`}`
   )
   const grantedViews = yield* promptForViews
   if (grantedViews === undefined) return
   yield* grantResource(viewer, name, grantedViews, yield* grantOptions).pipe(
-    Effect.catch((error) => warn(errorLine(error)))
+    Effect.catch((error) => note(errorLine(error)))
   )
 })
 

@@ -2,7 +2,7 @@
  * `distri view`: downloads another peer's file, which uses up one view. A grant allows a limited number of
  * views.
  */
-import { type AccessOptions, Peer, type PeerInfo } from "@distri/core"
+import { Peer, type PeerInfo } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -10,8 +10,10 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { peerLayer, peerFlags, formatBytes, viewsFlag, formatViews } from "./PeerFlags.ts"
+import { describe, formatBytes, note, report } from "./Output.ts"
+import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
 import { unusable, warn } from "./Program.ts"
+import * as Progress from "./Progress.ts"
 
 export const view = Command.make(
   "view",
@@ -36,18 +38,23 @@ export const view = Command.make(
     ),
     ...peerFlags
   },
-  Effect.fnUntraced(function* ({ ask, name, note, out, ...args }) {
+  Effect.fnUntraced(function* ({ ask, name, out, ...args }) {
     const peer = yield* Peer
     const write = yield* Option.match(out, { onSome: openFile, onNone: () => openStdout })
     const owner = yield* peer.findPeer(args.owner)
-    if (Option.isSome(ask)) yield* requestGrantAndWait(owner, name, ask.value, note)
+    if (Option.isSome(ask)) yield* requestGrantAndWait(owner, name, ask.value, args.note)
     // `route`: directly from the owner, relayed by the cloud, or from the local cache.
     const {
       bytes,
       path: route,
       remaining
-    } = yield* peer.accessResource(owner.id, name, { onProgress: makeProgressPrinter() }).pipe(
-      Effect.ensuring(Effect.sync(() => process.stderr.isTTY && process.stderr.write(clearLine))),
+    } = yield* Effect.flatMap(Progress.line, (show) =>
+      peer.accessResource(owner.id, name, {
+        onProgress: ({ path, received, total }) =>
+          show(`${formatBytes(received)} of ${formatBytes(total)}, ${path}`)
+      })
+    ).pipe(
+      Effect.scoped,
       Effect.catchTag(
         ["NoSuchGrant", "Exhausted", "Revoked", "Expired", "ContentReplaced"],
         ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
@@ -58,18 +65,18 @@ export const view = Command.make(
         unusable(`the view is spent, but its bytes could not be written: ${message}`)
       )
     )
-    yield* warn(
-      `${name} of ${owner.name}: ${formatBytes(bytes.length)}, ${route}, ${formatViews(remaining)} left`
+    yield* report(
+      { name, owner: owner.id, bytes: bytes.length, route, remaining },
+      `${name} of ${owner.name}: ${formatBytes(bytes.length)}, ${route}, ${formatViews(remaining)} left`,
+      warn
     )
   })
 ).pipe(
-  Command.withDescription(
-    "Downloads a file that another peer shares, and uses up one view. A failed download costs no view, and resumes on the next run"
+  describe(
+    "Downloads a file that another peer shares, and uses up one view. A failed download costs no view, and resumes on the next run",
+    "distri view ana cat.jpg --ask 10 --out cat.jpg",
+    "distri view ana cat.jpg | feh -"
   ),
-  Command.withExamples([
-    { command: "distri view ana cat.jpg --ask 10 --out cat.jpg" },
-    { command: "distri view ana cat.jpg | feh -" }
-  ]),
   Command.provide((flags) => peerLayer(flags))
 )
 
@@ -109,10 +116,10 @@ const openStdout: OpenOutput = Effect.suspend(() =>
 )
 
 const requestGrantAndWait = Effect.fnUntraced(
-  function* (owner: PeerInfo, name: string, views: number, note: string) {
+  function* (owner: PeerInfo, name: string, views: number, message: string) {
     const peer = yield* Peer
-    const id = yield* peer.requestResource(owner.id, name, views, note)
-    yield* warn(
+    const id = yield* peer.requestResource(owner.id, name, views, message)
+    yield* note(
       `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays if you stop this`
     )
     const state = yield* peer.pendingApprovalChanges.pipe(
@@ -126,17 +133,3 @@ const requestGrantAndWait = Effect.fnUntraced(
   },
   Effect.catchTag("AlreadyGranted", () => Effect.void)
 )
-
-const clearLine = "\r\u001B[K"
-
-/** On a terminal, redraws one line. Otherwise prints a line every 5 s. */
-const makeProgressPrinter = (): AccessOptions["onProgress"] => {
-  let printedAtMs = performance.now()
-  return ({ path: route, received, total }) => {
-    const { isTTY } = process.stderr
-    if (!isTTY && performance.now() - printedAtMs < 5000) return
-    printedAtMs = performance.now()
-    const line = `${formatBytes(received)} of ${formatBytes(total)}, ${route}`
-    process.stderr.write(isTTY ? clearLine + line : `${line}\n`)
-  }
-}

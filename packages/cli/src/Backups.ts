@@ -1,0 +1,190 @@
+/** `distri backup` and `restore`. */
+import { Backup, Client, TakeBackup } from "@distri/core"
+import { backupName } from "@distri/core/log/storage/DiskStorage"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as FileSystem from "effect/FileSystem"
+import { sumAll } from "effect/Number"
+import * as Stream from "effect/Stream"
+import * as path from "node:path"
+import { atNode, CloudClient, withClient } from "./Connection.ts"
+import * as Files from "./Files.ts"
+import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
+import { describe, notFound, formatNumber, plural, report, reportAll, table } from "./Output.ts"
+import { print, StandardStreams, unusable, warn } from "./Program.ts"
+import * as Progress from "./Progress.ts"
+
+const countDocuments = (collections: ReadonlyArray<Backup.Collection>) =>
+  sumAll(collections.map(({ count }) => count))
+
+/** What a backup holds, as JSON and as text. */
+export const summarize = (
+  file: string,
+  { cluster, collections, digest, time, version }: Backup.Backup
+) => {
+  const lastEntry = new Date(time).toISOString()
+  return {
+    json: {
+      file,
+      cluster,
+      version,
+      digest,
+      lastEntry,
+      collections: collections.map(({ count, name }) => ({ name, documents: count }))
+    },
+    text: `${plural(countDocuments(collections), "document")} in ${plural(collections.length, "collection")}, version ${formatNumber(version)} of ${lastEntry}, digest ${digest}`
+  }
+}
+
+/** Writes a backup, and verifies it before the file appears. */
+export const save = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string, force: boolean) =>
+  Files.writeTo(file, force, (write) =>
+    Backup.read(Stream.tap(Progress.ofBytes(bytes, "saving"), write))
+  )
+
+export const backup = Command.make(
+  "backup",
+  {
+    file: argument("FILE", "The file to write, or - for standard output"),
+    node: textFlag("node", "NODE", "Takes the backup from this node"),
+    force
+  },
+  Effect.fnUntraced(function* ({ file, force, node }) {
+    if (file === "-" && (yield* StandardStreams).stdout.isTTY)
+      return yield* unusable("the backup would go to this terminal; name a file, or use a pipe")
+    const bytes = (yield* Client).stream(TakeBackup, {}, yield* atNode(node))
+    const saved = yield* save(bytes, file, force).pipe(
+      Effect.retry({ times: 2, while: ({ _tag }) => file !== "-" && _tag === "StreamBroken" }),
+      Effect.catchTags({
+        Unavailable: ({ reason }) =>
+          unusable(
+            `the node cannot confirm that it has all writes (${reason}); try another --node, or without a majority "distri recover"`
+          ),
+        ServiceNotFound: () =>
+          unusable("the nodes run a release without remote backups; upgrade one of them")
+      })
+    )
+    const { json, text } = summarize(file, saved)
+    yield* report(json, `saved and verified ${text}`, file === "-" ? warn : print)
+  })
+).pipe(
+  describe(
+    "Saves the whole database to a file, while writes continue. If the cloud has a key, this needs the cloud key. The file is not encrypted",
+    "distri backup shop.backup",
+    "distri backup - | gzip > shop.backup.gz"
+  ),
+  withClient
+)
+
+export const restore = Command.make(
+  "restore",
+  {
+    file: argument("FILE", "A file from distri backup, or - for standard input"),
+    check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
+    data: textFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
+    all: booleanFlag("all", "Running cloud: restores all collections"),
+    names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
+    rename: textFlag("as", "NAME", "Restores one collection under another name"),
+    onConflict,
+    drop: booleanFlag(
+      "drop",
+      "Deletes each collection first, including documents that the backup lacks"
+    )
+  },
+  Effect.fnUntraced(function* ({ all, check, data, file, names, rename, ...options }) {
+    if ([check, data !== undefined, all, names.length > 0].filter(Boolean).length !== 1)
+      return yield* unusable(
+        "give one of --data DIR (a new cloud), --all or --collection NAME (into the running cloud), and --check"
+      )
+    if (rename !== undefined && names.length !== 1)
+      return yield* unusable("--as needs exactly one --collection")
+    if (data !== undefined && (options.drop || options.onConflict))
+      return yield* unusable(
+        "--drop and --on-conflict are for a running cloud; leave them out with --data"
+      )
+    const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
+    if (data !== undefined) return yield* prepareFolder(data, bytes, file)
+
+    const backup = yield* Backup.read(bytes, Files.nameOf(file))
+    const { collections } = backup
+    if (check) {
+      const { json, text } = summarize(file, backup)
+      const list = table(collections, {
+        COLLECTION: ({ name }) => name,
+        DOCUMENTS: ({ count }) => count
+      })
+      return yield* report(json, `verified ${text}\n\n${list}`)
+    }
+    const known = collections.map(({ name }) => name)
+    for (const name of names)
+      if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
+    const selected = collections.filter(({ name }) => all || names.includes(name))
+    yield* intoRunningCloud(
+      selected.map((one) => ({ ...one, name: rename ?? one.name })),
+      options
+    )
+  })
+).pipe(
+  describe(
+    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead",
+    "distri restore shop.backup --data /var/lib/shop",
+    "distri restore shop.backup --collection orders --on-conflict keep",
+    "distri restore shop.backup --collection orders --as orders-old",
+    "gunzip < shop.backup.gz | distri restore - --check"
+  )
+)
+
+const prepareFolder = Effect.fnUntraced(function* <E, R>(
+  folder: string,
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  file: string
+) {
+  const fs = yield* FileSystem.FileSystem
+  const names = yield* Effect.andThen(
+    fs.makeDirectory(folder, { recursive: true, mode: 0o700 }),
+    fs.readDirectory(folder)
+  ).pipe(
+    Effect.catch(({ reason }) => unusable(`cannot use ${folder} as a folder (${reason._tag})`))
+  )
+  // A newly formatted volume has `lost+found`.
+  if (names.some((name) => name !== "lost+found"))
+    return yield* unusable(
+      `${folder} is not empty; stop its node and move the folder away, or name a new one`
+    )
+  const backup = yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
+    Backup.read(Stream.tap(bytes, write), Files.nameOf(file))
+  )
+  const { json, text } = summarize(file, backup)
+  yield* report(
+    { ...json, data: folder },
+    `prepared ${folder} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
+  )
+})
+
+const intoRunningCloud = Effect.fnUntraced(function* (
+  collections: ReadonlyArray<Backup.Collection>,
+  options: Backup.RestoreOptions
+) {
+  const { documents } = yield* Client
+  const results = yield* Progress.counter("restoring", countDocuments(collections)).pipe(
+    Effect.flatMap((onProgress) =>
+      Backup.restore(documents, collections, { ...options, onProgress })
+    ),
+    Effect.scoped,
+    Effect.catchTags({
+      BackupError: ({ message }) =>
+        unusable(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
+      AddAllFailed: ({ reason }) =>
+        unusable(
+          `the restore is incomplete: ${reason.message}\nfix that, then repeat it with --on-conflict keep or replace`
+        )
+    })
+  )
+  yield* reportAll(results, {
+    COLLECTION: ({ collection }) => collection,
+    ADDED: ({ added }) => added,
+    REPLACED: ({ replaced }) => replaced,
+    KEPT: ({ kept }) => kept,
+    DEFINITION: ({ created }) => (created ? "from the backup" : "unchanged")
+  })
+}, Effect.provide(CloudClient))

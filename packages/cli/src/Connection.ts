@@ -1,0 +1,109 @@
+/** Connects a command to the cloud that `--address` or the environment names. */
+import { Address, type CallError, Client, type Stats, StatsService } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import * as Command from "effect/cli/Command"
+import * as GlobalFlag from "effect/cli/GlobalFlag"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { textFlag } from "./Flags.ts"
+import { notFound } from "./Output.ts"
+import { unusable } from "./Program.ts"
+
+export const AddressFlag = GlobalFlag.Setting("address")({
+  flag: textFlag(
+    "address",
+    "HOST:PORT",
+    "One or more nodes. Default: DISTRI_NODES, else 127.0.0.1:7400"
+  )
+})
+
+/** The addresses to dial first. */
+export const seeds = Effect.flatMap(
+  AddressFlag,
+  (given): Effect.Effect<ReadonlyArray<string>, Error> =>
+    given === undefined
+      ? Effect.try({
+          try: () => DistriNode.clientSettings().seeds,
+          catch: (error) => error as Error
+        })
+      : Effect.fromResult(Address.list(given))
+)
+
+export const CloudClient = Layer.unwrap(Effect.map(seeds, (seeds) => Client.layer({ seeds }))).pipe(
+  Layer.provide(DistriNode.layer)
+)
+
+export const withClient = <Name extends string, Input, ContextInput, E, R>(
+  command: Command.Command<Name, Input, ContextInput, E, R>
+) => Command.provide(command, CloudClient)
+
+/** The latest report of each node. A node sends them before its first reply, so this waits for one. */
+export const nodeViews = Effect.gen(function* () {
+  const { nodes } = yield* Client
+  const current = Effect.map(Stream.runHead(nodes), (views) => [
+    ...Option.getOrThrow(views).values()
+  ])
+  if ((yield* current).length === 0) yield* firstReply
+  return yield* current
+})
+
+/** Addresses each seed directly, because placement would skip a node that is not ready. */
+const firstReply = Effect.gen(function* () {
+  const { call } = yield* Client
+  const failures: Array<string> = []
+  const ask = (address: string) =>
+    call(StatsService, undefined, {
+      node: Address.Address.make(address),
+      timeout: "5 seconds"
+    }).pipe(
+      Effect.tapError((error) =>
+        Effect.sync(() => failures.push(`${address}: ${whyNoReply(error)}`))
+      )
+    )
+  yield* Effect.raceAll((yield* seeds).map(ask)).pipe(
+    Effect.catch(() =>
+      unusable(
+        `no node answers (${failures.join("; ")}); start the cloud, or name a node with --address or DISTRI_NODES`
+      )
+    )
+  )
+})
+
+const whyNoReply = (error: CallError) =>
+  (error._tag === "CloudUnreachable" ? error.tried[0]?.why : undefined) ?? error.message
+
+/** The call options for the node of this name or address. Without one, placement chooses. */
+export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
+  if (name === undefined) return {}
+  const all = (yield* nodeViews).map(({ info }) => info)
+  const found = all.find(({ address, node }) => node === name || address === name)
+  if (found === undefined)
+    return yield* notFound(
+      "node",
+      name,
+      all.map(({ node }) => node)
+    )
+  return { node: Address.Address.make(found.address) }
+})
+
+/** The stats of each node, or why it did not reply. */
+export const nodeStats = Effect.gen(function* () {
+  const views = yield* nodeViews
+  const { collectStats } = yield* Client
+  return Array.from(yield* collectStats, ([address, result]): Stats.Stats | Unreachable => {
+    if (result._tag === "Success") return result.success
+    const node = views.find(({ info }) => info.address === address)?.info.node ?? address
+    return { node, address, state: "unreachable", error: whyNoReply(result.failure) }
+  }).toSorted((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }))
+})
+
+export interface Unreachable {
+  readonly node: string
+  readonly address: string
+  readonly state: "unreachable"
+  readonly error: string
+}
+
+export const hasReplied = (node: Stats.Stats | Unreachable) => node.state !== "unreachable"

@@ -1,0 +1,61 @@
+/** The command `distri`: its subcommands, and the flags that all of them take. */
+import * as Command from "effect/cli/Command"
+import * as GlobalFlag from "effect/cli/GlobalFlag"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import { backup, restore } from "./Backups.ts"
+import { client } from "./ClientKey.ts"
+import { compat } from "./Compat.ts"
+import { AddressFlag } from "./Connection.ts"
+import { exportCommand } from "./db/Export.ts"
+import { importCommand } from "./db/Import.ts"
+import { find, get, ls, watch } from "./db/Reads.ts"
+import { add, deleteCommand, drop, index, update } from "./db/Writes.ts"
+import { describe, JsonFlag } from "./Output.ts"
+import { enrol, invite, peers } from "./Peers.ts"
+import { ready } from "./Ready.ts"
+import { recover } from "./Recover.ts"
+import { allow, refuse, refused } from "./Refusals.ts"
+import { call, services } from "./Services.ts"
+import { share } from "./Share.ts"
+import { nodes, stats, top } from "./Status.ts"
+import { view } from "./View.ts"
+
+const db = Command.make("db").pipe(
+  describe(
+    `Reads, changes, exports and imports documents. Documents and filters are JSON, with dates as {"$date":"2026-01-31T12:00:00Z"}`,
+    `distri db add users '{"_id":"u1","age":36}'`,
+    `distri db find users '{"age":{"$gt":30}}'`
+  ),
+  Command.withSubcommands([
+    ls,
+    find,
+    get,
+    add,
+    update,
+    deleteCommand,
+    drop,
+    index,
+    watch,
+    exportCommand,
+    importCommand
+  ])
+)
+
+export const distri = Command.make("distri").pipe(
+  describe(
+    "Inspects and operates a Distri cloud. If the cloud has a key, DISTRI_KEY names the key file",
+    "distri nodes --address 10.0.0.1:7400",
+    "distri db import --help",
+    "source <(distri --completions bash)"
+  ),
+  Command.withSubcommands([
+    { group: "Cloud", commands: [nodes, stats, top, ready, services, call, compat] },
+    { group: "Data", commands: [db, backup, restore, recover] },
+    { group: "Access", commands: [client, refuse, allow, refused] },
+    { group: "Peers", commands: [invite, enrol, share, view, peers] }
+  ]),
+  Command.withGlobalFlags([AddressFlag, JsonFlag, GlobalFlag.Completions]),
+  // Logs go to stderr, because stdout may be redirected to a file.
+  Command.provide(Layer.succeed(Logger.LogToStderr, true))
+)

@@ -1,0 +1,115 @@
+/** Reads and writes the files that commands name. The name `-` stands for standard input or output. */
+import { sanitize } from "@distri/core/peer/pure/sanitize"
+import * as Effect from "effect/Effect"
+import * as FileSystem from "effect/FileSystem"
+import * as Stream from "effect/Stream"
+import * as fs from "node:fs"
+import { open, realpath, rename, rm, stat } from "node:fs/promises"
+import * as path from "node:path"
+import { getSystemErrorMap } from "node:util"
+import { StandardStreams, Unusable, unusable } from "./Program.ts"
+
+export type Bytes = Stream.Stream<Uint8Array, Unusable>
+
+const fileError = (action: string, file: string) => (error: unknown) => {
+  const { errno = 0, message } = error as NodeJS.ErrnoException
+  return new Unusable({
+    issue: `cannot ${action} ${file}: ${getSystemErrorMap().get(errno)?.[1] ?? message}`
+  })
+}
+
+export const nameOf = (file: string) => (file === "-" ? "standard input" : file)
+
+const statOf = (file: string) => Effect.promise(() => stat(file).catch(() => undefined))
+
+/** The size of a regular file. */
+export const sizeOf = (file: string) =>
+  Effect.map(statOf(file), (found) => (found?.isFile() ? found.size : undefined))
+
+export const read = (file: string): Bytes =>
+  Stream.unwrap(
+    Effect.map(StandardStreams, (streams) =>
+      Stream.fromAsyncIterable<Uint8Array, Unusable>(
+        file === "-" ? streams.stdin : fs.createReadStream(file),
+        fileError("read", nameOf(file))
+      )
+    )
+  )
+
+/** Reads an argument that is the data itself, `@FILE` or `-`. */
+export const readArgument = (given: string): Bytes =>
+  given === "-" || given.startsWith("@")
+    ? read(given.replace(/^@/, ""))
+    : Stream.make(Buffer.from(given))
+
+export const readAll = (bytes: Bytes, maxMiB: number) =>
+  Stream.mkUint8Array(
+    Stream.limitBytes(bytes, maxMiB * 1024 * 1024, () =>
+      Stream.fromEffect(unusable(`the input exceeds the limit of ${maxMiB} MiB`))
+    )
+  )
+
+/** Copies `data` to a temporary file, so that it can be read more than once. */
+export const spool = Effect.fnUntraced(function* <E, R>(
+  data: Stream.Stream<Uint8Array | string, E, R>
+) {
+  const { makeTempDirectoryScoped } = yield* FileSystem.FileSystem
+  const file = path.join(yield* makeTempDirectoryScoped({ prefix: "distri-" }), "data")
+  yield* writeTo(file, false, (write) => Stream.runForEach(data, write))
+  return read(file)
+})
+
+type Write = (data: Uint8Array | string) => Effect.Effect<void, Unusable>
+
+/**
+ * Waits until the data is written, so that a slow reader slows the command down. Text for a terminal loses its
+ * control characters (CM7).
+ */
+export const toStdout: Write = (data) =>
+  Effect.flatMap(StandardStreams, ({ stdout }) =>
+    Effect.callback<void, Unusable>((resume) => {
+      const safe =
+        stdout.isTTY && typeof data === "string" ? data.split("\n").map(sanitize).join("\n") : data
+      stdout.write(safe, (error?: NodeJS.ErrnoException | null) => {
+        if (error?.code === "EPIPE") resume(Effect.interrupt)
+        else resume(error ? Effect.fail(fileError("write", "standard output")(error)) : Effect.void)
+      })
+    })
+  )
+
+/**
+ * Runs `use` with a function that writes to `file`. The file appears only after `use` has succeeded and the
+ * data is on disk (CM3), and only its owner can read it.
+ */
+export const writeTo = Effect.fnUntraced(function* <A, E, R>(
+  file: string,
+  force: boolean,
+  use: (write: Write) => Effect.Effect<A, E, R>
+) {
+  if (file === "-") return yield* use(toStdout)
+  const attempt = <B>(run: () => Promise<B>) =>
+    Effect.tryPromise({ try: run, catch: fileError("write", file) })
+  const openScoped = (name: string, flags: string) =>
+    Effect.acquireRelease(
+      attempt(() => open(name, flags, 0o600)),
+      (handle) => Effect.promise(() => handle.close())
+    )
+  const existing = yield* statOf(file)
+  if (existing?.isFile() === false)
+    return yield* unusable(`${file} is not a regular file; name a file, or - for standard output`)
+  if (existing && !force)
+    return yield* unusable(`${file} exists; choose another name, or overwrite it with --force`)
+
+  const target = existing ? yield* attempt(() => realpath(file)) : file
+  const part = `${target}.${crypto.randomUUID()}.part`
+  yield* Effect.addFinalizer(() => Effect.ignore(attempt(() => rm(part))))
+  const handle = yield* openScoped(part, "wx")
+  const result = yield* use((data) => attempt(() => handle.appendFile(data)))
+  yield* attempt(() => handle.sync())
+  yield* attempt(() => rename(part, target))
+  // Makes the rename durable. Windows cannot sync a folder.
+  yield* Effect.ignore(
+    Effect.flatMap(openScoped(path.dirname(target), "r"), (folder) => attempt(() => folder.sync()))
+  )
+  return result
+}, Effect.scoped)

@@ -1,0 +1,83 @@
+/** Constructors for the kinds of flags and arguments that many commands have. */
+import * as Argument from "effect/cli/Argument"
+import * as Flag from "effect/cli/Flag"
+import * as Duration from "effect/Duration"
+import * as Option from "effect/Option"
+
+export const argument = (name: string, description: string) =>
+  Argument.String(name).pipe(Argument.withDescription(description))
+
+export const optionalArgument = (name: string, description: string) =>
+  argument(name, description).pipe(Argument.optional, Argument.map(Option.getOrUndefined))
+
+/** A flag whose value is undefined unless it is given. */
+export const optionalFlag = <A>(flag: Flag.Flag<A>, description: string) =>
+  flag.pipe(Flag.withDescription(description), Flag.optional, Flag.map(Option.getOrUndefined))
+
+export const textFlag = (name: string, value: string, description: string) =>
+  optionalFlag(Flag.withMetavar(Flag.String(name), value), description)
+
+export const countFlag = (name: string, description: string) =>
+  optionalFlag(
+    Flag.Int(name).pipe(
+      Flag.withMetavar("N"),
+      Flag.filter(
+        (count) => count >= 1,
+        () => "a number from 1"
+      )
+    ),
+    description
+  )
+
+export const booleanFlag = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDefault(false), Flag.withDescription(description))
+
+export const repeatableFlag = (name: string, value: string, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar(value),
+    Flag.atLeast(0),
+    Flag.withDescription(`${description}. May be repeated`)
+  )
+
+/** Takes values that are separated by commas, or given in repeated flags. */
+export const listFlag = (name: string, value: string, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar(`${value},...`),
+    Flag.atLeast(0),
+    Flag.withDescription(description),
+    Flag.map((lists) => lists.flatMap(splitList))
+  )
+
+export const splitList = (list: string) => list.split(",").map((item) => item.trim())
+
+export const force = booleanFlag("force", "Overwrites the file if it exists")
+
+export const onConflict = optionalFlag(
+  Flag.Literals("on-conflict", ["fail", "keep", "replace"]),
+  "What happens to a stored document with the same id. Default: fail"
+)
+
+const units = Object.entries({
+  seconds: Duration.seconds,
+  minutes: Duration.minutes,
+  hours: Duration.hours,
+  days: Duration.days,
+  weeks: Duration.weeks,
+  ms: Duration.millis
+})
+
+export const durationFlag = (name: string) =>
+  Flag.String(name).pipe(
+    Flag.withMetavar("TIME"),
+    Flag.filterMap(
+      (text) => {
+        const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
+        const [, toDuration] =
+          units.find(([unitName]) => unit !== undefined && unitName.startsWith(unit)) ?? []
+        return toDuration !== undefined && Number(amount) > 0
+          ? Option.some(toDuration(Number(amount)))
+          : Option.none()
+      },
+      () => "a time such as 30m, 12h or 7d"
+    )
+  )

@@ -1,0 +1,101 @@
+/** Formats what commands print: results as text or JSON, tables, quantities, help and suggestions. */
+import { sanitize } from "@distri/core/peer/pure/sanitize"
+import { displayWidth } from "effect/cli/CliOutput"
+import * as Command from "effect/cli/Command"
+import * as GlobalFlag from "effect/cli/GlobalFlag"
+import * as Effect from "effect/Effect"
+import { booleanFlag } from "./Flags.ts"
+import { stringify } from "./formats/extendedJson.ts"
+import { print, unusable, warn } from "./Program.ts"
+
+export const JsonFlag = GlobalFlag.Setting("json")({
+  flag: booleanFlag("json", "Prints results and errors as JSON, one value per line")
+})
+
+/** Prints a result: `text`, or `value` with `--json`. A command whose stdout carries data passes `warn`. */
+export const report = (value: unknown, text: string, output = print) =>
+  Effect.flatMap(JsonFlag, (json) => output(json ? stringify(value) : text))
+
+/** Prints a remark to stderr. */
+export const note = (text: string) => report({ note: text }, sanitize(text), warn)
+
+/** The heading of each column, and its cell for an item. */
+export type Columns<A> = Record<string, (item: A) => string | number>
+
+/** Prints a table, or one line per item with `--json`. */
+export const reportAll = Effect.fnUntraced(function* <A>(
+  items: ReadonlyArray<A>,
+  columns: Columns<A>
+) {
+  if (items.length > 0)
+    yield* print(
+      (yield* JsonFlag) ? items.map((item) => stringify(item)).join("\n") : table(items, columns)
+    )
+})
+
+/** Aligns quantities to the right, and other text to the left. */
+export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string => {
+  const padded = Object.entries(columns).map(([heading, cellOf]) => {
+    const cells = items
+      .map(cellOf)
+      .map((cell) => (typeof cell === "number" ? formatNumber(cell) : sanitize(cell)))
+    const isQuantity = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
+    const width = Math.max(heading.length, ...cells.map(displayWidth))
+    return [heading, ...cells].map((cell) => {
+      const padding = " ".repeat(width - displayWidth(cell))
+      return isQuantity ? padding + cell : cell + padding
+    })
+  })
+  return padded[0]!
+    .map((_, row) =>
+      padded
+        .map((cells) => cells[row])
+        .join("  ")
+        .trimEnd()
+    )
+    .join("\n")
+}
+
+export const formatNumber = (number: number) =>
+  number.toLocaleString("en", { maximumFractionDigits: 1 })
+
+export const plural = (count: number, noun: string) =>
+  `${formatNumber(count)} ${noun}${count === 1 ? "" : "s"}`
+
+export const formatBytes = (bytes: number) =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
+
+/** Sets the help of a command. The first sentence is its summary in the list of commands. */
+export const describe =
+  (description: string, ...examples: ReadonlyArray<string>) =>
+  <Name extends string, Input, ContextInput, E, R>(
+    command: Command.Command<Name, Input, ContextInput, E, R>
+  ) =>
+    command.pipe(
+      Command.withDescription(description.replaceAll(/(.{1,98})(?: |$)/g, "$1\n  ").trimEnd()),
+      Command.withShortDescription(description.split(". ")[0]!),
+      Command.withExamples(examples.map((command) => ({ command })))
+    )
+
+/** Fails with the nearest of the `known` names, or else with a list of them. */
+export const notFound = (kind: string, name: string, known: ReadonlyArray<string>) => {
+  const distances = known.map((other) => editDistance(name.toLowerCase(), other.toLowerCase()))
+  const least = Math.min(...distances)
+  const hint =
+    least <= Math.min(2, name.length / 2)
+      ? `did you mean "${known[distances.indexOf(least)]}"?`
+      : `known: ${known.slice(0, 20).join(", ") || "none"}${known.length > 20 ? ", ..." : ""}`
+  return unusable(`there is no ${kind} "${name}"; ${hint}`)
+}
+
+/** The Levenshtein distance. */
+const editDistance = (a: string, b: string): number => {
+  let above = Array.from({ length: b.length + 1 }, (_, at) => at)
+  for (let i = 0; i < a.length; i += 1) {
+    const row = [i + 1]
+    for (let j = 0; j < b.length; j += 1)
+      row.push(Math.min(row[j]! + 1, above[j + 1]! + 1, above[j]! + (a[i] === b[j] ? 0 : 1)))
+    above = row
+  }
+  return above[b.length]!
+}

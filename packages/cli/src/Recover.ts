@@ -1,0 +1,127 @@
+/**
+ * `distri recover`: after a majority of the voters is lost for good, saves the newest remaining copy of the
+ * database as a backup. It changes no copy, so it is safe to run even if the majority comes back.
+ */
+import { Address, Backup, Client, TakeBackup } from "@distri/core"
+import { NodeDisk } from "@distri/node"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { save, summarize } from "./Backups.ts"
+import { CloudClient, hasReplied, nodeStats } from "./Connection.ts"
+import { argument, force, repeatableFlag } from "./Flags.ts"
+import { describe, formatNumber, report, table } from "./Output.ts"
+import { unusable } from "./Program.ts"
+
+export const recover = Command.make(
+  "recover",
+  {
+    file: argument("FILE", "The backup to write"),
+    folders: repeatableFlag(
+      "from",
+      "DIR",
+      "The data folder of a stopped node, instead of the running nodes"
+    ),
+    force
+  },
+  Effect.fnUntraced(function* ({ file, folders, force }) {
+    if (file === "-") return yield* unusable("name a file for the backup")
+    const { backup, caveats, copies } =
+      folders.length > 0 ? yield* fromFolders(folders, file, force) : yield* fromNodes(file, force)
+    const { json, text } = summarize(file, backup)
+    const warnings = [
+      `Writes after version ${formatNumber(backup.version)} (${json.lastEntry}) may be missing, even if they were acknowledged.`,
+      ...caveats
+    ]
+    const lines = [
+      table<Copy>(copies, {
+        COPY: ({ source }) => source,
+        TERM: ({ term }) => term,
+        VERSION: ({ version }) => version
+      }),
+      "",
+      `saved the copy of ${copies[0]!.source}: ${text}`,
+      ...warnings,
+      "",
+      `Next, stop all old nodes. Start every new node empty, with DISTRI_RESTORE=${file}`
+    ]
+    yield* report({ ...json, copies, warnings }, lines.join("\n"))
+  })
+).pipe(
+  describe(
+    "Saves the newest remaining copy after a majority is lost for good. It says what may be missing, and changes nothing; a new cloud then starts from the file. Do not stop nodes that keep their data in memory before this has run",
+    "distri recover rescued.backup",
+    "distri recover rescued.backup --from /var/lib/shop --from /mnt/node-b"
+  )
+)
+
+interface Copy {
+  readonly source: string
+  readonly term: number
+  readonly version: number
+}
+
+/** Nodes apply only committed entries, so the highest version has everything that the others have. */
+const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
+  const replied = (yield* nodeStats).filter(hasReplied).toSorted((a, b) => b.version - a.version)
+  const [newest] = replied
+  if (newest === undefined || newest.version <= 1)
+    return yield* unusable(
+      "no running node has data; name a data folder with --from, or restore a backup"
+    )
+  const node = Address.Address.make(newest.address)
+  const backup = yield* save(
+    (yield* Client).stream(TakeBackup, { local: true }, { node }),
+    file,
+    force
+  )
+  const absent = newest.voters.filter((voter) => !replied.some(({ node }) => node === voter))
+  const leader = replied.find(({ role, survives }) => role === "leader" && survives >= 0)
+  const caveats = [
+    absent.length > 0 && `These voters did not reply, and may have more: ${absent.join(", ")}.`,
+    newest.durability === "disk" &&
+      "A data folder can hold more than its node has applied: stop the node, and use --from.",
+    leader !== undefined &&
+      `${leader.node} still leads a majority: check with "distri nodes" whether you need to recover.`
+  ].filter((caveat) => caveat !== false)
+  return {
+    backup,
+    caveats,
+    copies: replied.map(({ node, term, version }): Copy => ({ source: node, term, version }))
+  }
+}, Effect.provide(CloudClient))
+
+/** Orders the folders as a Raft election does: by the term of the last entry, then by its index. */
+const fromFolders = Effect.fnUntraced(
+  function* (folders: ReadonlyArray<string>, file: string, force: boolean) {
+    const opened = yield* Effect.forEach(folders, (source) =>
+      Effect.map(Backup.openFolder(source), (folder) => ({ ...folder, source }))
+    )
+    const sorted = opened.toSorted((a, b) => b.term - a.term || b.version - a.version)
+    const newest = sorted[0]!
+    const foreign = sorted.find(({ log }) => log !== newest.log)
+    if (foreign !== undefined)
+      return yield* unusable(
+        `${newest.source} and ${foreign.source} belong to different clouds; leave one out`
+      )
+    const backup = yield* save(
+      Stream.unwrap(Effect.map(newest.backup, ({ bytes }) => bytes)),
+      file,
+      force
+    )
+    const committed = Math.max(...sorted.map((folder) => folder.committed))
+    const caveats =
+      committed < newest.version
+        ? [
+            `Writes after version ${formatNumber(committed)} are included, though their callers may not have got a reply.`
+          ]
+        : []
+    return {
+      backup,
+      caveats,
+      copies: sorted.map(({ source, term, version }): Copy => ({ source, term, version }))
+    }
+  },
+  Effect.scoped,
+  Effect.provide(NodeDisk.layer)
+)

@@ -1,0 +1,171 @@
+/** `distri nodes`, `stats` and `top`: which nodes there are, and what they do. */
+import { Stats } from "@distri/core"
+import * as Command from "effect/cli/Command"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { sumAll } from "effect/Number"
+import { atNode, hasReplied, nodeStats, type Unreachable, withClient } from "./Connection.ts"
+import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
+import { type Columns, describe, JsonFlag, plural, report, reportAll, table } from "./Output.ts"
+import { print, StandardStreams } from "./Program.ts"
+
+type Node = Stats.Stats | Unreachable
+
+const orDash = (cell: (stats: Stats.Stats) => string | number) => (node: Node) =>
+  hasReplied(node) ? cell(node) : "-"
+
+const identity: Columns<Node> = {
+  NODE: ({ node }) => node,
+  STATE: ({ state }) => state,
+  ROLE: orDash(({ role }) => role)
+}
+
+/** Says whether writes work, and names the nodes that did not reply. */
+const health = (all: ReadonlyArray<Node>): string => {
+  const replied = all.filter(hasReplied)
+  const [leader] = replied
+    .filter(({ role }) => role === "leader")
+    .toSorted((a, b) => b.term - a.term)
+  const writes =
+    leader === undefined || leader.survives < 0
+      ? `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
+      : leader.survives === 0
+        ? "Writes work, but stop if one voter fails."
+        : `Writes work, and ${plural(leader.survives, "voter")} may fail.`
+  return [
+    ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
+    writes
+  ].join("\n")
+}
+
+const formatUptime = (ms: number) =>
+  Duration.format(Duration.seconds(Math.ceil(ms / 1000)))
+    .split(" ", 2)
+    .join(" ")
+
+export const nodes = Command.make(
+  "nodes",
+  {},
+  Effect.fnUntraced(function* () {
+    const all = yield* nodeStats
+    yield* reportAll(all, {
+      ...identity,
+      ...(all.some(({ address, node }) => address !== node) && {
+        ADDRESS: ({ address }: Node) => address
+      }),
+      UP: orDash(({ uptimeMs }) => formatUptime(uptimeMs)),
+      VERSION: orDash(({ version }) => version),
+      DIGEST: orDash(({ digest }) => digest),
+      STORAGE: orDash(({ durability }) => durability),
+      RELEASE: orDash(({ release }) => release)
+    })
+    if (!(yield* JsonFlag)) yield* print(`\n${health(all)}`)
+  })
+).pipe(
+  describe(
+    "Lists the nodes, and says whether writes work. VERSION is the last log entry that a node has applied; nodes at one version have the same DIGEST",
+    "distri nodes",
+    `distri nodes --json | jq -r 'select(.role == "leader").address'`
+  ),
+  withClient
+)
+
+export const stats = Command.make(
+  "stats",
+  { name: optionalArgument("NODE", "The name or address of one node. Default: all") },
+  Effect.fnUntraced(function* ({ name }) {
+    const { node: address } = yield* atNode(name)
+    for (const one of yield* nodeStats)
+      if (address === undefined || one.address === address)
+        yield* report(one, hasReplied(one) ? Stats.render(one) : `${one.node} (${one.error})`)
+  })
+).pipe(
+  describe(
+    "Shows the counters and latencies of each node since its start",
+    "distri stats",
+    "distri stats node-a --json"
+  ),
+  withClient
+)
+
+/** The growth of a counter per second. Undefined without an earlier sample of the same process. */
+const rate = (
+  before: ReadonlyArray<Stats.Stats>,
+  now: Stats.Stats,
+  counter: (stats: Stats.Stats) => number
+) => {
+  const last = before.find(
+    ({ incarnation, node }) => node === now.node && incarnation === now.incarnation
+  )
+  return last && (1000 * (counter(now) - counter(last))) / Math.max(1, now.uptimeMs - last.uptimeMs)
+}
+
+/** One screen of `top`. */
+export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<Node>): string => {
+  const replied = all.filter(hasReplied)
+  const newest = Math.max(...replied.map(({ version }) => version))
+  const perSecond = (counter: (stats: Stats.Stats) => number) =>
+    orDash((now) => rate(before, now, counter) ?? "-")
+  const nodeTable = table(all, {
+    ...identity,
+    "CALLS/S": perSecond(({ received }) => received),
+    "REFUSED/S": perSecond(({ accepted, received }) => received - accepted),
+    RUNNING: orDash(({ running }) => running),
+    QUEUED: orDash(({ queued }) => queued),
+    "LOOP P99": orDash(({ load }) => `${Math.round(load.eventLoopP99Ms)} ms`),
+    HEAP: orDash(({ load }) => `${Math.round(100 * load.heapRatio)} %`),
+    BEHIND: orDash(({ version }) => newest - version)
+  })
+  const used = replied.flatMap(({ services }) => services.filter(({ completed }) => completed > 0))
+  const rows = Array.from(new Set(used.map(({ name }) => name)), (name) => {
+    const own = (stats: Stats.Stats) => stats.services.find((one) => one.name === name)
+    const calls = (stats: Stats.Stats) => own(stats)?.completed ?? 0
+    return {
+      name,
+      total: sumAll(replied.map(calls)),
+      perSecond: sumAll(replied.map((now) => rate(before, now, calls) ?? 0)),
+      p99Ms: Math.max(...replied.map((stats) => own(stats)?.p99Ms ?? 0))
+    }
+  }).toSorted((a, b) => b.perSecond - a.perSecond || b.total - a.total)
+  const serviceTable = table(rows, {
+    SERVICE: ({ name }) => name,
+    "CALLS/S": (row) => (before.length === 0 ? "-" : row.perSecond),
+    TOTAL: ({ total }) => total,
+    "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
+  })
+  return `${health(all)}\n\n${nodeTable}\n\n${serviceTable}\n`
+}
+
+const clearScreen = "\u001B[H\u001B[J"
+
+export const top = Command.make(
+  "top",
+  {
+    interval: optionalFlag(durationFlag("interval"), "The time between two samples. Default 2s"),
+    count: countFlag("count", "Stops after N samples. Default: runs until Ctrl-C")
+  },
+  Effect.fnUntraced(function* ({ count = Infinity, interval = Duration.seconds(2) }) {
+    const { stdout } = yield* StandardStreams
+    let before: ReadonlyArray<Stats.Stats> = []
+    for (let sample = 0; sample < count; sample += 1) {
+      if (sample > 0) yield* Effect.sleep(interval)
+      const all = yield* nodeStats
+      const text = screen(before, all)
+      const visible = text
+        .split("\n", (stdout.rows || 1000) - 1)
+        .map((line) => line.slice(0, stdout.columns || undefined))
+      yield* report(
+        { time: new Date().toISOString(), nodes: all },
+        stdout.isTTY ? clearScreen + visible.join("\n") : text
+      )
+      before = all.filter(hasReplied)
+    }
+  })
+).pipe(
+  describe(
+    "Shows the load of nodes and services, live. LOOP P99 is the delay of the event loop, and BEHIND counts log entries",
+    "distri top",
+    "distri top --interval 10s --json >> load.jsonl"
+  ),
+  withClient
+)

@@ -1,0 +1,104 @@
+/** The arguments that the `db` commands share, and their lookups in the cloud. */
+import { Client, CollectionNotFound, type PageOptions } from "@distri/core"
+import type { Query } from "@distri/store/query/Query"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { hasReplied, nodeStats } from "../Connection.ts"
+import * as Files from "../Files.ts"
+import { argument, booleanFlag, countFlag, listFlag, optionalArgument } from "../Flags.ts"
+import { parse } from "../formats/extendedJson.ts"
+import { openText } from "../formats/text.ts"
+import { note, notFound } from "../Output.ts"
+import { unusable } from "../Program.ts"
+
+export const collection = argument("COLLECTION", "The name of the collection")
+export const id = argument("ID", "The _id of the document")
+export const filter = optionalArgument(
+  "FILTER",
+  "A MongoDB filter: JSON, @FILE, or - for standard input"
+)
+export const local = booleanFlag(
+  "local",
+  "Reads what one node has, which may be stale but needs no majority"
+)
+
+export const consistencyOf = (local: boolean) =>
+  ({ consistency: local ? "local" : "linearizable" }) as const
+
+/** Parses a JSON object that is given as the argument itself, `@FILE` or `-`. */
+export const readObject = Effect.fnUntraced(function* (name: string, given = "{}") {
+  const bytes = yield* Files.readAll(Files.readArgument(given), 4)
+  const { text } = yield* openText(Stream.make(bytes))
+  return yield* parse(yield* Stream.mkString(text)).pipe(
+    Effect.catch((issue) => unusable(`${name}: ${issue}`))
+  )
+})
+
+export const queryFlags = {
+  collection,
+  filter,
+  sort: listFlag("sort", "FIELD", "Sorts by these fields; age:desc for descending. Default: _id"),
+  fields: listFlag("fields", "FIELD", "Only these fields, and _id"),
+  limit: countFlag("limit", "At most N documents"),
+  local
+}
+
+export const queryOf = Effect.fnUntraced(function* (flags: {
+  readonly collection: string
+  readonly filter: string | undefined
+  readonly sort: ReadonlyArray<string>
+  readonly fields: ReadonlyArray<string>
+}) {
+  const sort = yield* Effect.forEach(flags.sort, (key) => {
+    const [, minus, path, order = ""] = /^(-?)([^:{}]+?)(?:[: ](asc|desc|-?1))?$/i.exec(key) ?? []
+    return path === undefined
+      ? unusable(`cannot sort by "${key}"; write it like --sort age:desc,name`)
+      : Effect.succeed([path, minus || /desc|-/i.test(order) ? -1 : 1] as const)
+  })
+  return {
+    collection: flags.collection,
+    filter: yield* readObject("FILTER", flags.filter),
+    ...(sort.length > 0 && { sort }),
+    ...(flags.fields.length > 0 && { projection: { include: flags.fields } })
+  } satisfies Query
+})
+
+/** The first `limit` documents of a query, read page by page. */
+export const results = (query: Query, limit: number, options: PageOptions) =>
+  Stream.paginate(
+    undefined as string | undefined,
+    Effect.fnUntraced(function* (cursor) {
+      const { documents } = yield* Client
+      const { found, next } = yield* documents.read(query, { ...options, cursor, limit })
+      return [found.map(({ document }) => document), Option.fromUndefinedOr(next)] as const
+    })
+  ).pipe(Stream.take(limit))
+
+/** The collections of the node with the newest version. */
+export const collections = Effect.map(
+  nodeStats,
+  (all) => all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections ?? []
+)
+
+/** Adds the nearest name to the error for a missing collection. */
+export const suggestCollection = <A, E, R>(command: Effect.Effect<A, E, R>) =>
+  Effect.tapError(command, (error) =>
+    error instanceof CollectionNotFound
+      ? Effect.flatMap(collections, (all) =>
+          notFound(
+            "collection",
+            error.collection,
+            all.map(({ name }) => name)
+          )
+        )
+      : Effect.void
+  )
+
+export const createIfMissing = Effect.fnUntraced(
+  function* (collection: string) {
+    yield* (yield* Client).documents.execute({ _tag: "CreateCollection", collection })
+    yield* note(`created the collection ${collection}`)
+  },
+  Effect.catchTag("CollectionExists", () => Effect.void)
+)

@@ -1,0 +1,75 @@
+/** `distri db export`: writes the documents of one version of a collection as JSON Lines, JSON or CSV. */
+import { Client } from "@distri/core"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { withClient } from "../Connection.ts"
+import * as Files from "../Files.ts"
+import { force, optionalFlag, textFlag } from "../Flags.ts"
+import { toCsv } from "../formats/csvWriter.ts"
+import { toArray, toLines } from "../formats/jsonRecords.ts"
+import { describe, plural, report } from "../Output.ts"
+import { print, StandardStreams, unusable, warn } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import { consistencyOf, queryFlags, queryOf, results, suggestCollection } from "./Arguments.ts"
+
+const formats = ["jsonl", "json", "csv"] as const
+
+export const exportCommand = Command.make(
+  "export",
+  {
+    ...queryFlags,
+    out: textFlag("out", "FILE", "The file to write. Default: standard output"),
+    format: optionalFlag(
+      Flag.Literals("format", formats),
+      "Default: by the extension of --out, else jsonl"
+    ),
+    force
+  },
+  Effect.fnUntraced(function* ({ force, limit = Infinity, local, out = "-", ...flags }) {
+    if (/^[^@{].*\.\w+$/.test(flags.filter ?? ""))
+      return yield* unusable(
+        `the second argument is a filter; to write a file, use --out ${flags.filter}`
+      )
+    if (/\.(gz|zip|xlsx?|tsv)$/i.test(out))
+      return yield* unusable(
+        `cannot write the format of ${out}; name a .jsonl, .json or .csv file, or use a pipe`
+      )
+    const format = flags.format ?? formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
+    const [query, options] = [yield* queryOf(flags), consistencyOf(local)]
+    const total = Math.min(
+      limit,
+      yield* (yield* Client).documents.count(query.collection, query.filter, options)
+    )
+    let exported = 0
+    const found = results(query, limit, { ...options, mode: "snapshot" }).pipe(
+      Stream.mapArray((page) => {
+        exported += page.length
+        return page
+      })
+    )
+    const isOnScreen = out === "-" && (yield* StandardStreams).stdout.isTTY
+    const documents = isOnScreen ? found : Progress.ofItems(found, "exporting", total)
+    const text =
+      format === "csv"
+        ? toCsv(documents, flags.fields)
+        : format === "json"
+          ? toArray(documents)
+          : toLines(documents)
+    yield* Files.writeTo(out, force, (write) => Stream.runForEach(text, write))
+    yield* report(
+      { collection: query.collection, exported },
+      `exported ${plural(exported, "document")}`,
+      out === "-" ? warn : print
+    )
+  }, suggestCollection)
+).pipe(
+  describe(
+    `Writes documents as JSON Lines, JSON or CSV. All are from one version of the collection. Indexes are not exported; "distri backup" has them`,
+    "distri db export users > users.jsonl",
+    `distri db export orders '{"status":"open"}' --fields customer,total --out open.csv`,
+    "distri db export users | distri db import users --address 10.0.1.1:7400"
+  ),
+  withClient
+)

@@ -1,0 +1,187 @@
+/**
+ * `distri db import`: loads a file into a collection.
+ *
+ * The file is streamed once to check it and once to write it, so a mistake in its last line leaves the
+ * collection untouched (CM5). A pipe is copied to a temporary file first.
+ */
+import { bulkLoad, Client, type LoadOptions } from "@distri/core"
+import { Refusal } from "@distri/store/command/Refusal"
+import * as Validate from "@distri/store/command/validate"
+import { isFields } from "@distri/store/value/Compare"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { CloudClient } from "../Connection.ts"
+import * as Files from "../Files.ts"
+import { booleanFlag, onConflict, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
+import { csvFlags, fromCsv } from "../formats/csvReader.ts"
+import { fromJson, type Located, toLines } from "../formats/jsonRecords.ts"
+import { openText } from "../formats/text.ts"
+import { describe, note, formatNumber, plural, report } from "../Output.ts"
+import { StandardStreams, type Unusable, unusable } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import { collection, createIfMissing } from "./Arguments.ts"
+
+type Records = Stream.Stream<Located, Unusable>
+
+export const importCommand = Command.make(
+  "import",
+  {
+    collection,
+    file: optionalArgument("FILE", "The file, which may be gzipped. Default: standard input"),
+    onConflict,
+    idField: textFlag(
+      "id",
+      "FIELD",
+      "Copies this field to _id. A document without an _id gets a new one"
+    ),
+    dryRun: booleanFlag("dry-run", "Prints the documents instead of writing them. Needs no cloud"),
+    format: optionalFlag(Flag.Literals("format", ["jsonl", "json", "csv"]), "Default: detected"),
+    encoding: textFlag(
+      "encoding",
+      "NAME",
+      "Such as windows-1252. Default: UTF-8 or UTF-16, detected"
+    ),
+    csv: csvFlags
+  },
+  Effect.fnUntraced(function* ({
+    collection,
+    csv,
+    dryRun,
+    encoding,
+    file = "-",
+    format,
+    idField,
+    onConflict = "fail"
+  }) {
+    if (file === "-" && (yield* StandardStreams).stdin.isTTY)
+      return yield* unusable("name the collection and then the file, or pipe the documents in")
+    const isPipe = (yield* Files.sizeOf(file)) === undefined
+    const { start, text } = yield* openText(
+      isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
+      encoding
+    )
+    // A failed command earlier in a pipe must not look like a successful import.
+    if (start.trim() === "") return yield* unusable(`${Files.nameOf(file)} is empty`)
+    const isCsv = format ? format === "csv" : looksLikeCsv(file, start)
+    const parsed = isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text)
+    const records = Stream.mapArrayEffect(parsed, (batch) =>
+      Effect.forEach(batch, (one) => withId(one, idField))
+    )
+    const checked = yield* check(records, onConflict === "fail")
+    if (checked.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
+    if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
+    const counts = yield* load(collection, records, checked, onConflict)
+    const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
+    yield* report({ collection, ...counts }, `${collection}: ${parts.join(", ")}`)
+  }, Effect.scoped)
+).pipe(
+  describe(
+    "Loads JSON Lines, JSON, CSV or the output of mongoexport. The whole file is checked before anything is written. A missing collection is created",
+    "distri db import users users.jsonl",
+    "distri db import products prices.csv --dry-run | head",
+    "distri db import products prices.csv --id sku --type zip=string --on-conflict replace",
+    "mongoexport --db shop --collection orders | distri db import orders"
+  )
+)
+
+const looksLikeCsv = (file: string, start: string) =>
+  /\.[ct]sv(\.gz)?$/i.test(file) ||
+  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(start))
+
+const documentsOf = (records: Records) => Stream.map(records, ({ document }) => document)
+
+/** Ids are strings, so a numeric id is converted. */
+const withId = (record: Located, field: string | undefined): Effect.Effect<Located, Unusable> => {
+  const { document, line } = record
+  const id = document[field ?? "_id"]
+  if (typeof id === "string" || typeof id === "number")
+    return Effect.succeed({ line, document: { ...document, _id: String(id) } })
+  return id === undefined && field === undefined
+    ? Effect.succeed(record)
+    : unusable(
+        `line ${line}: "${field ?? "_id"}" must be a string or a number to serve as the id; --id FIELD chooses one of ${Object.keys(document).join(", ")}`
+      )
+}
+
+/** Validates every document as a node would, and counts them. */
+const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
+  const lineOfId = new Map<unknown, number>()
+  const counts = { total: 0, withoutId: 0 }
+  yield* Stream.runForEach(Progress.ofItems(records, "checking"), ({ document, line }) => {
+    const refused = Validate.check({
+      _tag: "AddDocument",
+      collection: "any",
+      document,
+      newId: "any"
+    })
+    if (refused !== undefined)
+      return unusable(`line ${line}: ${Schema.decodeSync(Refusal)(refused).message}`)
+    const { _id } = document
+    if (lineOfId.has(_id))
+      return unusable(
+        `line ${line}: the id "${_id}" is also in line ${lineOfId.get(_id)}; --on-conflict keep takes the first, and replace the last`
+      )
+    counts.total += 1
+    if (_id === undefined) counts.withoutId += 1
+    else if (needsUniqueIds) lineOfId.set(_id, line)
+    return Effect.void
+  })
+  return counts
+})
+
+/** A file such as `{"items": [...]}` could be one document, or a wrapper around many. */
+const rejectWrapper = (records: Records) =>
+  Stream.runForEach(documentsOf(records), (document) => {
+    const [list] =
+      Object.entries(document).find(([, value]) => Array.isArray(value) && isFields(value[0])) ?? []
+    return list === undefined || "_id" in document
+      ? Effect.void
+      : unusable(
+          `the input is one object with a list "${list}"; to import the list, extract it first, for example with jq; to import the object, add --format jsonl`
+        )
+  })
+
+const load = Effect.fnUntraced(
+  function* (
+    collection: string,
+    records: Records,
+    { total, withoutId }: Effect.Success<ReturnType<typeof check>>,
+    onConflict: LoadOptions["onConflict"]
+  ) {
+    const { documents } = yield* Client
+    yield* createIfMissing(collection)
+    if (withoutId > 0)
+      yield* note(
+        `new ids are generated for ${plural(withoutId, "document")}; --id FIELD would make the import repeatable`
+      )
+    const onProgress = yield* Progress.counter("importing", total)
+    const lineAt = (position: number) =>
+      Effect.map(
+        Stream.runHead(Stream.drop(records, position)),
+        (record) => Option.getOrUndefined(record)?.line
+      )
+    return yield* bulkLoad(documents, collection, documentsOf(records), {
+      onConflict,
+      onProgress
+    }).pipe(
+      Effect.catchTag(
+        "AddAllFailed",
+        Effect.fnUntraced(function* ({ added, position, reason }) {
+          const where = position === undefined ? "" : `line ${yield* lineAt(position)}: `
+          const done = `imported ${formatNumber(added)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
+          const next =
+            withoutId > 0
+              ? `the rest begins in line ${yield* lineAt(added)}`
+              : "to continue, repeat the import with --on-conflict keep or replace"
+          return yield* unusable(`${where}${reason.message}\n${done}; ${next}`)
+        })
+      )
+    )
+  },
+  Effect.scoped,
+  Effect.provide(CloudClient)
+)

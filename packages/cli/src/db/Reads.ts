@@ -1,0 +1,136 @@
+/** `distri db ls`, `find`, `get` and `watch`. */
+import { Client, DocumentNotFound, ResumeToken } from "@distri/core"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { withClient } from "../Connection.ts"
+import { toStdout } from "../Files.ts"
+import { booleanFlag, countFlag, textFlag } from "../Flags.ts"
+import { stringify } from "../formats/extendedJson.ts"
+import { toLines } from "../formats/jsonRecords.ts"
+import {
+  describe,
+  JsonFlag,
+  note,
+  formatNumber,
+  report,
+  reportAll,
+  formatBytes
+} from "../Output.ts"
+import { print, StandardStreams } from "../Program.ts"
+import * as Arguments from "./Arguments.ts"
+
+const { collection, consistencyOf, filter, id, local, suggestCollection } = Arguments
+
+export const ls = Command.make(
+  "ls",
+  {},
+  Effect.fnUntraced(function* () {
+    const all = yield* Arguments.collections
+    if (all.length === 0)
+      yield* note(`there is no collection; "distri db add" and "distri db import" create one`)
+    yield* reportAll(all, {
+      COLLECTION: ({ name }) => name,
+      DOCUMENTS: ({ documents }) => documents,
+      SIZE: ({ bytes }) => formatBytes(bytes),
+      VERSION: ({ version }) => version
+    })
+  })
+).pipe(
+  describe("Lists the collections. VERSION is the log entry of the last change", "distri db ls"),
+  withClient
+)
+
+const terminalLimit = 20
+
+export const find = Command.make(
+  "find",
+  {
+    ...Arguments.queryFlags,
+    count: booleanFlag("count", "Prints only the number of matches"),
+    explain: booleanFlag("explain", "Prints only the plan of the query, and its cost")
+  },
+  Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
+    const { documents } = yield* Client
+    const [query, options] = [yield* Arguments.queryOf(flags), consistencyOf(local)]
+    const matches = documents.count(query.collection, query.filter, options)
+    if (count) return yield* print(String(yield* matches))
+    if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
+    const isPreview = limit === undefined && (yield* StandardStreams).stdout.isTTY
+    const found = Arguments.results(query, isPreview ? terminalLimit : (limit ?? Infinity), options)
+    yield* Stream.runForEach(toLines(found), toStdout)
+    if (!isPreview) return
+    const total = yield* matches
+    if (total === 0) yield* note("no document matches")
+    if (total > terminalLimit)
+      yield* note(
+        `${terminalLimit} of ${formatNumber(total)} documents; --limit N or a pipe shows more`
+      )
+  }, suggestCollection)
+).pipe(
+  describe(
+    `Prints the documents that match a filter, one per line. A terminal gets the first ${terminalLimit}, and a pipe all`,
+    `distri db find users '{"age":{"$gte":18}}' --sort age:desc --limit 10`,
+    "distri db find users --fields name,address.city | jq .name"
+  ),
+  withClient
+)
+
+export const get = Command.make(
+  "get",
+  {
+    collection,
+    id,
+    local,
+    rev: booleanFlag("rev", "Prints {document, rev}, with the revision for --if-rev")
+  },
+  Effect.fnUntraced(function* ({ collection, id, local, rev }) {
+    const found = yield* (yield* Client).documents.get(collection, id, consistencyOf(local))
+    if (Option.isNone(found)) return yield* new DocumentNotFound({ collection, id })
+    const value = rev ? found.value : found.value.document
+    yield* report(value, stringify(value, 2))
+  }, suggestCollection)
+).pipe(describe("Prints one document", "distri db get users u1"), withClient)
+
+export const watch = Command.make(
+  "watch",
+  {
+    collection,
+    filter,
+    from: textFlag(
+      "from",
+      "start|TOKEN",
+      "Begins with the stored documents, or after the event with this token. Default: now"
+    ),
+    limit: countFlag("limit", "Stops after N events. Default: runs until Ctrl-C")
+  },
+  Effect.fnUntraced(function* ({ collection, from = "now", limit = Infinity, ...flags }) {
+    const filter = yield* Arguments.readObject("FILTER", flags.filter)
+    const json = yield* JsonFlag
+    const events = (yield* Client).documents.watch({
+      collection,
+      filter,
+      from: ResumeToken.make(from)
+    })
+    let count = 0
+    yield* events.pipe(
+      Stream.takeUntil(({ kind }) => kind !== "ready" && ++count >= limit),
+      Stream.runForEach((event) => {
+        if (json) return toStdout(`${stringify(event)}\n`)
+        if (event.kind === "ready") return note(`watching ${collection}`)
+        if (event.kind === "initial") return toStdout(`stored   ${stringify(event.document)}\n`)
+        const what = event.kind === "left" && event.cause === "updated" ? "left" : event.cause
+        return toStdout(
+          `${what.padEnd(8)} ${stringify(event.after ?? event.before ?? { _id: event.id })}\n`
+        )
+      })
+    )
+  }, suggestCollection)
+).pipe(
+  describe(
+    `Prints the changes of a collection as they happen. "left" marks a document that no longer matches the filter. With --json, each change has a token for --from`,
+    `distri db watch orders '{"status":"open"}' --from start`
+  ),
+  withClient
+)

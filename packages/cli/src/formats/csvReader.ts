@@ -1,0 +1,181 @@
+/** Reads the rows of a CSV file as documents. One pass infers the types of the columns, and the next converts. */
+import { isFields } from "@distri/store/value/Compare"
+import type { Value } from "@distri/store/value/Value"
+import type * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
+import { note, notFound } from "../Output.ts"
+import { type Unusable, unusable } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import { filled, openTable, type Row } from "./csvTable.ts"
+import {
+  ColumnProfile,
+  type Parser,
+  parsersFor,
+  type Type,
+  types,
+  unescapeFormula
+} from "./csvTypes.ts"
+import type { Located } from "./jsonRecords.ts"
+import type { Text } from "./text.ts"
+
+export const csvFlags = {
+  delimiter: textFlag("delimiter", "CHAR", "CSV: a character, or tab. Default: detected"),
+  headerLine: countFlag(
+    "header-line",
+    "CSV: the line with the names of the columns. Default: detected"
+  ),
+  declared: listFlag(
+    "type",
+    "FIELD=TYPE",
+    `CSV: ${types.join(", ")}; * is every field. Default: inferred`
+  ),
+  empty: repeatableFlag("empty", "TEXT", "CSV: treats this text, such as N/A, as an empty cell"),
+  decimal: optionalFlag(
+    Flag.Literals("decimal", ["point", "comma"]),
+    "CSV: how to read 1.234 and 1,234"
+  ),
+  dateOrder: optionalFlag(
+    Flag.Literals("date-order", ["dmy", "mdy"]),
+    "CSV: how to read 01/02/2026"
+  ),
+  timeZone: optionalFlag(
+    Flag.String("time-zone").pipe(
+      Flag.withMetavar("ZONE"),
+      Flag.filterMap(DateTime.zoneFromString, () => "a time zone such as Europe/Berlin or +02:00")
+    ),
+    "CSV: the zone of dates without an offset. Default UTC"
+  )
+}
+
+type Options = Command.Command.Config.Infer<typeof csvFlags>
+
+export const fromCsv = Effect.fnUntraced(function* (
+  text: Text,
+  start: string,
+  options: Options,
+  idField = "_id"
+) {
+  const { delimiter, header, rows: raw } = yield* openTable(text, start, options)
+  const columns = yield* readHeader(header, options, idField)
+  // Spaces belong to a cell, unless the header shows that the file pads its cells.
+  const isPadded = header.cells.some((cell) => cell !== cell.trim())
+  const clean = (cell: string) =>
+    options.empty.includes(cell.trim()) ? "" : isPadded ? cell.trim() : cell
+  const rows = Stream.map(raw, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
+
+  let last: Row | undefined
+  yield* Stream.runForEach(Progress.ofItems(rows, "reading"), (row) => {
+    const { cells, line } = (last = row)
+    for (const { at, profile } of columns) {
+      const text = cells[at]?.trim()
+      if (text) profile.add({ text, line })
+    }
+    const extra = cells.find((cell, at) => cell.trim() !== "" && !header.cells[at]?.trim())
+    return extra === undefined
+      ? Effect.void
+      : unusable(
+          `line ${line}: "${extra.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
+        )
+  })
+
+  const known = new Set(
+    columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
+  )
+  const typed = yield* Effect.forEach(columns, ({ profile, ...column }) => {
+    const parser = profile.resolve(known, delimiter)
+    return typeof parser === "string" ? unusable(parser) : Effect.succeed({ ...column, parser })
+  })
+  yield* note(
+    `columns in line ${header.line}: ${typed.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
+  )
+  if (last !== undefined && looksLikeFooter(last, header))
+    yield* note(
+      `line ${last.line} may be a total, a footnote or cut short, and is read as a document too`
+    )
+  return Stream.mapArrayEffect(rows, (batch) =>
+    Effect.forEach(batch, (row) => toDocument(row, typed))
+  )
+})
+
+const looksLikeFooter = (row: Row, header: Row) =>
+  row.cells.length < filled(header) ||
+  (filled(row) === 1 && filled(header) > 2) ||
+  /^\s*(grand )?(totals?|sum)\b/i.test(row.cells.join(" "))
+
+/** A heading may declare its type as in `zip.string()`, the notation of mongoimport. */
+const typedHeading = new RegExp(String.raw`^(.*?)(?:\.(${types.join("|")})\(\))?$`, "s")
+
+const readHeader = Effect.fnUntraced(function* (
+  { cells, line }: Row,
+  options: Options,
+  idField: string
+) {
+  const headings = cells.flatMap((cell, at) => {
+    const [, name = "", type] = typedHeading.exec(unescapeFormula(cell.trim()))!
+    return name === "" ? [] : [{ at, name, path: pathOf(name), type: type as Type | undefined }]
+  })
+  const names = headings.map(({ name }) => name)
+  const value = names.find((name) => parsersFor({}).some(({ parse }) => parse(name) !== undefined))
+  if (value !== undefined && options.headerLine === undefined && !names.includes("_id"))
+    return yield* unusable(
+      `line ${line} has "${value}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
+    )
+  const repeated = names.find((name, at) => names.indexOf(name) < at)
+  if (repeated !== undefined)
+    return yield* unusable(`line ${line}: two columns are named "${repeated}"; rename one`)
+
+  const declared = new Map<string, Type>([
+    ["_id", "string"],
+    [idField, "string"]
+  ])
+  for (const pair of options.declared) {
+    const [name = "", given = ""] = pair.split(/=(?=[^=]*$)/)
+    if (name !== "*" && !names.includes(name)) yield* notFound("column", name, names)
+    declared.set(
+      name,
+      types.find((type) => type === given) ?? (yield* notFound("type", given, types))
+    )
+  }
+  return headings.map(({ at, name, path, type }) => ({
+    at,
+    path,
+    profile: new ColumnProfile(name, options, declared.get(name) ?? type ?? declared.get("*"))
+  }))
+})
+
+/** `address.city` is a nested field. The dot of an abbreviation is dropped, because a field name cannot have one. */
+const pathOf = (heading: string) => heading.replaceAll(/\.+(?=[\s)]|$)/g, "").split(".")
+
+interface Column {
+  readonly at: number
+  readonly path: ReadonlyArray<string>
+  readonly parser: Parser
+}
+
+/** An empty cell is a missing field. */
+const toDocument = (
+  { cells, line }: Row,
+  columns: ReadonlyArray<Column>
+): Effect.Effect<Located, Unusable> => {
+  const document: Record<string, Value> = {}
+  for (const { at, parser, path } of columns) {
+    const text = parser.type === "string" ? cells[at] : cells[at]?.trim()
+    if (!text) continue
+    let parent = document
+    for (const [depth, name] of path.entries()) {
+      const isLast = depth === path.length - 1
+      if (!Object.hasOwn(parent, name) && name !== "__proto__")
+        parent[name] = isLast ? parser.parse(text)! : {}
+      else if (isLast || name === "__proto__" || !isFields(parent[name]))
+        return unusable(
+          `line ${line}: the field "${path.join(".")}" is reserved, or overlaps another column; rename its column`
+        )
+      parent = parent[name] as Record<string, Value>
+    }
+  }
+  return Effect.succeed({ document, line })
+}

@@ -1,0 +1,82 @@
+/** Finds the table in a CSV file: its delimiter, its header below any title, and its rows. */
+import * as Effect from "effect/Effect"
+import * as Csv from "effect/encoding/Csv"
+import * as Stream from "effect/Stream"
+import { Unusable, unusable } from "../Program.ts"
+import type { Text } from "./text.ts"
+
+export interface Row {
+  readonly cells: ReadonlyArray<string>
+  /** The line where the row begins. */
+  readonly line: number
+}
+
+const sampleRows = 50
+
+/** `start` is the beginning of `text`. The rows leave out empty ones, and repetitions of the header. */
+export const openTable = Effect.fnUntraced(function* (
+  text: Text,
+  start: string,
+  given: { readonly delimiter: string | undefined; readonly headerLine: number | undefined }
+) {
+  const delimiter = given.delimiter?.replace(/^(tab|\\t)$/, "\t") ?? detectDelimiter(start)
+  if (!/^[^"\r\n]$/.test(delimiter))
+    return yield* unusable("--delimiter takes one character, or tab")
+  const all = parseRows(text, delimiter)
+  const { headerLine } = given
+  const sample = yield* all.pipe(
+    Stream.filter(({ line }) => line >= (headerLine ?? 1)),
+    Stream.take(sampleRows),
+    Stream.runCollect
+  )
+  const header = headerLine === undefined ? findHeader(sample) : sample[0]
+  if (header === undefined)
+    return yield* unusable("the input has no header; --header-line N says where it is")
+  const isHeader = ({ cells }: Row) =>
+    cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
+  const rows = Stream.filter(
+    all,
+    (row) => row.line > header.line && filled(row) > 0 && !isHeader(row)
+  )
+  return { delimiter, header, rows }
+})
+
+/** Follows Excel's line `sep=;`. Otherwise takes the character that occurs equally often in the most lines. */
+const detectDelimiter = (start: string): string => {
+  const lines = start.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
+  const score = (delimiter: string) => {
+    const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
+    return Math.max(0, ...widths.map((width) => widths.filter((other) => other === width).length))
+  }
+  const best = ["\t", ";", ",", "|"].toSorted((a, b) => score(b) - score(a))[0]!
+  const isOneColumn = score(best) * 2 < lines.filter(Boolean).length && !lines[0]!.includes(best)
+  return /^"?sep=(.)/.exec(start)?.[1] ?? (isOneColumn ? "," : best)
+}
+
+const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> =>
+  text.pipe(
+    Stream.pipeThroughChannel(Csv.decodeString({ delimiter })),
+    Stream.mapError((error) =>
+      Csv.isCsvError(error)
+        ? new Unusable({
+            issue: `line ${error.line}: ${error.message}; a cell with a quote must be enclosed in quotes, without spaces around them, as in "5"" disk"`
+          })
+        : error
+    ),
+    Stream.mapAccum(
+      () => 1,
+      (line, cells) => [line + cells.join().split(/\r\n?|\n/).length, [{ cells, line }]]
+    )
+  )
+
+export const filled = ({ cells }: Row) => cells.filter((cell) => cell.trim() !== "").length
+
+/** Skips a title: comments, single cells above a wider table, and narrower rows above an empty one. */
+const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
+  const widths = sample.map(filled)
+  const width = Math.max(...widths)
+  const gap = widths.slice(0, widths.indexOf(width)).lastIndexOf(0)
+  const isTitle = (row: Row) =>
+    filled(row) < width && (filled(row) <= 1 || row.cells[0]!.startsWith("# "))
+  return sample.slice(gap + 1).find((row) => !isTitle(row))
+}

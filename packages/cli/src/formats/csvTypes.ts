@@ -1,0 +1,170 @@
+/**
+ * Infers the type of a CSV column from all of its cells.
+ *
+ * Each cell is tried with every parser, and the column gets the one that reads all cells. If two do, with
+ * different results (1.234, 01/02/2026), or if one reads most cells but not all, the user has to decide (CM6).
+ */
+import { equals } from "@distri/store/value/Compare"
+import type { Value } from "@distri/store/value/Value"
+import type * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import { parseDate } from "./dates.ts"
+import { exactNumber, finiteNumber, parseValue } from "./extendedJson.ts"
+
+export const types = ["string", "number", "boolean", "date", "json"] as const
+export type Type = (typeof types)[number]
+
+export interface Parser {
+  readonly type: Type
+  /** The flag that chooses this parser over the other one of its type. */
+  readonly flag?: string
+  /** Returns undefined if the text is not of this type. */
+  readonly parse: (text: string) => Value | undefined
+}
+
+export interface Locale {
+  readonly decimal?: "point" | "comma" | undefined
+  readonly dateOrder?: "dmy" | "mdy" | undefined
+  readonly timeZone?: DateTime.TimeZone | undefined
+}
+
+const formulaStart = /^'*[=+\-@\t\r]/
+
+/** Keeps a spreadsheet from running text as a formula (CM7). */
+export const escapeFormula = (text: string) => (formulaStart.test(text) ? `'${text}` : text)
+
+export const unescapeFormula = (text: string) =>
+  text.startsWith("'") && formulaStart.test(text) ? text.slice(1) : text
+
+const objectId = /^ObjectId\("?([\da-f]{24})"?\)$/
+
+const stringParser: Parser = {
+  type: "string",
+  parse: (text) => unescapeFormula(text.replace(objectId, "$1"))
+}
+
+const parseJson = (text: string) =>
+  Effect.runSync(Effect.orElseSucceed(parseValue(text), () => undefined))
+
+const numberPatterns = {
+  point:
+    /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:,\d\d)*(?:[,'’\s]\d{3})+|(?=\.))(?:\.\d+)?(?:e[+-]?\d+)?$/i,
+  comma: /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:[.'’\s]\d{3})+)(?:,\d+)?(?:e[+-]?\d+)?$/i
+}
+
+/** Digits that name something: postal codes, phone numbers, IP addresses. */
+const code = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
+
+const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser => ({
+  type: "number",
+  flag: `--decimal ${decimal}`,
+  parse: (cell) => {
+    if (!isDeclared && code.test(cell)) return undefined
+    const text = cell.replace("−", "-").replace(/^\+?(?:0+(?=\d+$))?/, "")
+    if (!numberPatterns[decimal].test(text)) return undefined
+    const plain = text
+      .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")
+      .replace(",", ".")
+    return plain.length > 15 && !plain.includes(".") ? exactNumber(plain) : finiteNumber(plain)
+  }
+})
+
+/** The parsers to try: those of the declared type, or else all. */
+export const parsersFor = (
+  { dateOrder, decimal, timeZone }: Locale,
+  declared?: Type
+): ReadonlyArray<Parser> => {
+  const all: ReadonlyArray<Parser> = [
+    ...(decimal ? [decimal] : (["point", "comma"] as const)).map((one) =>
+      numberParser(one, declared !== undefined)
+    ),
+    {
+      type: "boolean",
+      parse: (text) =>
+        (declared ? /^(true|false|yes|no|[yntf10])$/i : /^(true|false)$/i).test(text)
+          ? /^[ty1]/i.test(text)
+          : undefined
+    },
+    ...(dateOrder ? [dateOrder] : (["dmy", "mdy"] as const)).map((order): Parser => ({
+      type: "date",
+      flag: `--date-order ${order}`,
+      parse: (text) => parseDate(text, order, timeZone)
+    })),
+    {
+      type: "json",
+      parse: (text) => (declared || /^[[{]/.test(text) ? parseJson(text) : undefined)
+    }
+  ]
+  return all.filter(({ type }) => declared === undefined || type === declared)
+}
+
+interface Cell {
+  readonly text: string
+  readonly line: number
+}
+
+export class ColumnProfile {
+  readonly #name: string
+  readonly #declared: Type | undefined
+  readonly #candidates: ReadonlyArray<{
+    readonly parser: Parser
+    parsed: number
+    firstFailure?: Cell
+  }>
+  #cells = 0
+  #hasCodes = false
+  /** The first cell that two parsers read differently. */
+  #ambiguous: Cell | undefined
+
+  constructor(name: string, locale: Locale, declared: Type | undefined) {
+    this.#name = name
+    this.#declared = declared
+    this.#candidates = parsersFor(locale, declared).map((parser) => ({ parser, parsed: 0 }))
+  }
+
+  /** Takes a trimmed cell that is not empty. */
+  add(cell: Cell): void {
+    this.#cells += 1
+    let first: Value | undefined
+    for (const candidate of this.#candidates) {
+      const value = candidate.parser.parse(cell.text)
+      if (value === undefined) candidate.firstFailure ??= cell
+      else {
+        candidate.parsed += 1
+        if (!equals((first ??= value), value)) this.#ambiguous ??= cell
+      }
+    }
+    if (first === undefined && (code.test(cell.text) || /^\d{16,}$/.test(cell.text)))
+      this.#hasCodes = true
+  }
+
+  /** The parsers that read every cell. */
+  get fitting(): ReadonlyArray<Parser> {
+    return this.#candidates
+      .filter(({ parsed }) => parsed > 0 && parsed === this.#cells)
+      .map(({ parser }) => parser)
+  }
+
+  /**
+   * Returns the parser, or why there is none. `known` has the flags that other columns imply. A point is a
+   * decimal point, unless `delimiter` is the semicolon of locales with a decimal comma.
+   */
+  resolve(known: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
+    const { fitting } = this
+    const locate = ({ line, text }: Cell) =>
+      `line ${line}, column "${this.#name}": "${text.slice(0, 60)}"`
+    if (fitting.length > 1 && this.#ambiguous !== undefined) {
+      const implied = fitting.filter(({ flag }) => known.has(flag))
+      if (implied.length === 1) return implied[0]!
+      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguous.text))) return fitting[0]!
+      return `${locate(this.#ambiguous)} is ambiguous; add ${fitting.map(({ flag }) => flag).join(" or ")}`
+    }
+    const [best] = this.#candidates.toSorted((a, b) => b.parsed - a.parsed)
+    if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
+    const isText =
+      this.#declared === undefined && (this.#hasCodes || best.parsed * 2 <= this.#cells)
+    return isText
+      ? stringParser
+      : `${locate(best.firstFailure)} does not fit the column's type, ${best.parser.type}; correct it, treat it as empty with --empty TEXT, or keep the column as text with --type FIELD=string`
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Writes documents as CSV that `csvReader.ts` reads back with the same types.
+ *
+ * The header depends on all documents, so they are written to a temporary file first.
+ */
+import { isFields } from "@distri/store/value/Compare"
+import type { Fields, Value } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Csv from "effect/encoding/Csv"
+import * as Stream from "effect/Stream"
+import { spool } from "../Files.ts"
+import { note } from "../Output.ts"
+import { unusable } from "../Program.ts"
+import { escapeFormula, parsersFor, type Type } from "./csvTypes.ts"
+import { stringify } from "./extendedJson.ts"
+import { fromJson, toLines } from "./jsonRecords.ts"
+import { decode } from "./text.ts"
+
+const columnsMax = 1000
+
+/** Without it, Excel does not read the file as UTF-8. */
+const byteOrderMark = "\uFEFF"
+
+interface Column {
+  type: Type | undefined
+  /** The reader would infer another type, so the heading declares it. */
+  isDeclared: boolean
+}
+
+/** Columns are in the order of `fields`, else by name. */
+export const toCsv = Effect.fnUntraced(function* <E, R>(
+  documents: Stream.Stream<Fields, E, R>,
+  fields: ReadonlyArray<string>
+) {
+  const columns = new Map<string, Column>([["_id", { type: "string", isDeclared: false }]])
+  let hasBlanks = false
+  const observe = (document: Fields) => {
+    for (const [path, value] of flatten(document)) {
+      const column = columns.get(path) ?? { type: undefined, isDeclared: false }
+      columns.set(path, column)
+      if (isBlank(value)) hasBlanks = true
+      else if (path !== "_id") widen(column, value)
+    }
+    return columns.size > columnsMax
+      ? unusable(
+          `the documents have more than ${columnsMax} different fields; choose some with --fields, or export JSON`
+        )
+      : Effect.succeed(document)
+  }
+  const spooled = yield* spool(
+    toLines(Stream.mapArrayEffect(documents, (page) => Effect.forEach(page, observe)))
+  )
+  if (hasBlanks)
+    yield* note(
+      "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
+    )
+
+  const rank = (path: string) =>
+    path === "_id" ? -2 : fields.findIndex((field) => `${path}.`.startsWith(`${field}.`))
+  const sorted = [...columns].toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
+  const header = sorted.map(([path, { isDeclared, type }]) =>
+    escapeFormula(isDeclared ? `${path}.${type}()` : path)
+  )
+  return fromJson(decode(spooled, "utf-8")).pipe(
+    Stream.map(({ document }) => {
+      const values = new Map(flatten(document))
+      return sorted.map(([path, { type }]) => toCell(values.get(path) ?? null, type))
+    }),
+    Stream.prepend([header]),
+    Stream.pipeThroughChannel(Csv.encodeString()),
+    Stream.mapArray((lines) => [lines.join("")]),
+    Stream.prepend([byteOrderMark])
+  )
+}, Stream.unwrap)
+
+/** The values of a document by dotted path. Arrays and empty objects stay whole. */
+const flatten = (fields: Fields, prefix = ""): Array<readonly [string, Value]> =>
+  Object.entries(fields).flatMap(([name, value]) =>
+    isFields(value) && Object.keys(value).length > 0
+      ? flatten(value, `${prefix}${name}.`)
+      : [[prefix + name, value] as const]
+  )
+
+const isBlank = (value: Value) => value === null || value === ""
+
+const parsers = parsersFor({})
+
+/** A column with values of several types holds JSON. */
+const widen = (column: Column, value: Value): void => {
+  const isIsoDate = value instanceof Date && /^\d/.test(value.toISOString())
+  const type = isIsoDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
+  const isMixed = (column.type ?? type) !== type
+  column.type = isMixed ? "json" : type
+  column.isDeclared ||=
+    isMixed ||
+    (typeof value === "string" && parsers.some(({ parse }) => parse(value.trim()) !== undefined))
+}
+
+const toCell = (value: Value, type: Type | undefined): string => {
+  if (isBlank(value)) return ""
+  if (type === "string") return escapeFormula(value as string)
+  return type === "date" ? (value as Date).toISOString() : stringify(value)
+}

@@ -1,0 +1,60 @@
+/** Parses dates as spreadsheets write them. `Date.parse` would guess the order, and accept 30 February. */
+import * as DateTime from "effect/DateTime"
+
+const months =
+  "january february march april may june july august september october november december".split(" ")
+
+const weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?"
+const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<half>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?`
+
+/** `first` and `next` are day and month, in an order that the text does not show. */
+const patterns = [
+  /(?<year>\d{4})([-/.])(?<month>\d\d?)\2(?<day>\d\d?)/,
+  /(?<first>\d\d?)([-/.])(?<next>\d\d?)\2(?<year>\d{4})/,
+  /(?<first>\d\d?)\/(?<next>\d\d?)\/(?<year>\d\d)/,
+  /(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d\d)/,
+  /(?<day>\d\d?)(?:\.|st|nd|rd|th)?[- ](?<name>[a-z]{3,9})\.?[- ](?<year>\d{4}|\d\d)/,
+  /(?<name>[a-z]{3,9})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})/
+].map(({ source }) => new RegExp(`^${weekday}${source}${time}$`, "i"))
+
+/** Without `order`, a text such as 01/02/2026 is not a date. A time without an offset is in `timeZone`, or UTC. */
+export const parseDate = (
+  text: string,
+  order?: "dmy" | "mdy",
+  timeZone?: DateTime.TimeZone
+): Date | undefined => {
+  const parts = patterns.find((pattern) => pattern.test(text))?.exec(text)?.groups
+  if (parts === undefined || ("first" in parts && order === undefined)) return undefined
+  const {
+    first,
+    fraction = "",
+    half,
+    hour = 0,
+    minute = "00",
+    name,
+    next,
+    offset,
+    second = "00",
+    year = ""
+  } = parts
+  const day = parts["day"] ?? (order === "dmy" ? first : next)
+  const month = name
+    ? 1 + months.findIndex((full) => full.startsWith(name.toLowerCase()))
+    : (parts["month"] ?? (order === "dmy" ? next : first))
+  const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
+  const hours = half ? (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0) : hour
+  const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hours)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
+  const asUtc = new Date(iso)
+  if (asUtc.getUTCDate() !== Number(day)) return undefined
+  if (offset !== undefined) return new Date(asUtc.getTime() - offsetMinutes(offset) * 60_000)
+  return timeZone
+    ? DateTime.toDateUtc(DateTime.makeZonedUnsafe(asUtc, { timeZone, adjustForTimeZone: true }))
+    : asUtc
+}
+
+const pad = (part: string | number | undefined) => String(part).padStart(2, "0")
+
+const offsetMinutes = (offset: string) => {
+  const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(offset) ?? []
+  return (sign === "-" ? -1 : 1) * (60 * Number(hours) + Number(minutes))
+}

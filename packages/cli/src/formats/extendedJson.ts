@@ -1,0 +1,145 @@
+/**
+ * Reads and writes MongoDB's Extended JSON, which adds dates and bytes to JSON.
+ *
+ * Output is the relaxed form of version 2. Input may also be canonical, version 1, or the `{"$date": ms}` and
+ * `{"$bytes": base64}` of Distri's services. A value that cannot be stored exactly is an error.
+ */
+import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
+import * as Base64 from "@distri/store/value/Base64"
+import { isFields } from "@distri/store/value/Compare"
+import { nestingMax } from "@distri/store/value/Json"
+import type { Fields, Value } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import { parseDate } from "./dates.ts"
+
+/** Also escapes the control characters that JSON allows, because a terminal would act on them. */
+export const stringify = (value: unknown, indent?: number): string =>
+  JSON.stringify(toJson(value), undefined, indent).replaceAll(
+    /[\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
+  )
+
+const toJson = (value: unknown): unknown => {
+  if (typeof value !== "object" || value === null) return value
+  if (Array.isArray(value)) return value.map(toJson)
+  if (value instanceof Uint8Array)
+    return { $binary: { base64: Base64.encode(value), subType: "00" } }
+  if (value instanceof Date) {
+    const year = value.getUTCFullYear()
+    return {
+      $date:
+        year >= 1970 && year <= 9999
+          ? value.toISOString()
+          : { $numberLong: String(value.getTime()) }
+    }
+  }
+  const fields: Record<string, unknown> = "_id" in value ? { _id: value._id } : {}
+  for (const [name, member] of Object.entries(value)) fields[name] = toJson(member)
+  return fields
+}
+
+/** Fails with the position and cause of a mistake. */
+export const parseValue = (text: string): Effect.Effect<Value, string> =>
+  Effect.flatMap(jsonOf(text), (json) =>
+    Effect.try({
+      try: () => fromJson(text.includes("\\") ? JSON.parse(hideEscapedNames(text)) : json, []),
+      catch: (error) => (error as Error).message
+    })
+  )
+
+/** Like `parseValue`, for a document or a filter. */
+export const parse = (text: string): Effect.Effect<Fields, string> =>
+  Effect.filterOrFail(
+    parseValue(text),
+    isFields,
+    () => `expected a JSON object, found ${text.trim().slice(0, 40)}`
+  )
+
+const hexPrefix = "$hex:"
+
+/** V8 can misread a field name that contains an escape (nodejs/node#63785), so those are passed in hex. */
+const hideEscapedNames = (text: string) =>
+  text.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, literal: string, colon?: string) =>
+    colon !== undefined && literal.includes("\\")
+      ? `"${hexPrefix}${Buffer.from(JSON.parse(literal), "utf16le").toString("hex")}":`
+      : all
+  )
+
+const revealName = (name: string) =>
+  name.startsWith(hexPrefix)
+    ? Buffer.from(name.slice(hexPrefix.length), "hex").toString("utf16le")
+    : name
+
+const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value => {
+  if (typeof json !== "object" || json === null) return json as Value
+  if (path.length > nestingMax) throw new Error(`more than ${nestingMax} levels`)
+  if (Array.isArray(json)) return json.map((item, at) => fromJson(item, [...path, at]))
+  const entries = Object.entries(json).map(
+    ([name, member]) => [revealName(name), fromJson(member, [...path, name])] as const
+  )
+  // Version 1 has the subtype of `$binary` in a second field.
+  const [first, ...others] = entries.filter(([name]) => name !== "$type" || !("$binary" in json))
+  const convert = others.length === 0 && first !== undefined ? types.get(first[0]) : undefined
+  if (convert === undefined) return Object.fromEntries(entries)
+  const value = convert(first![1])
+  if (value !== undefined) return value
+  throw new Error(
+    `${path.join(".")}: ${JSON.stringify(json).slice(0, 80)} is invalid or cannot be stored exactly; correct it, or write it as a string`
+  )
+}
+
+const significantDigits = (text: string) =>
+  text
+    .replace(/e.*/i, "")
+    .replaceAll(/\D/g, "")
+    .replaceAll(/^0+|(?<!0)0+$/g, "")
+
+/** Parses a decimal number, unless it would be read back with other digits. */
+export const exactNumber = (text: Value) => {
+  const number = finiteNumber(text)
+  return significantDigits(String(number)) === significantDigits(String(text)) ? number : undefined
+}
+
+export const finiteNumber = (text: Value) =>
+  /\d/.test(String(text)) && Number.isFinite(Number(text)) ? Number(text) : undefined
+
+const string = (text: Value) => (typeof text === "string" ? text : undefined)
+
+const date = (operand: Value) => {
+  const parsed = typeof operand === "number" ? new Date(operand) : parseDate(String(operand))
+  return Number.isFinite(parsed?.getTime()) ? parsed : undefined
+}
+
+/** A UUID (subtype 4) becomes its usual text, so that it can be an id. */
+const binary = (operand: Value) => {
+  const { base64, subType } = isFields(operand) ? operand : { base64: operand, subType: "00" }
+  const bytes = typeof base64 === "string" ? Base64.decode(base64) : undefined
+  return Number(subType) === 4 && bytes?.length === 16
+    ? Buffer.from(bytes)
+        .toString("hex")
+        .replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-")
+    : bytes
+}
+
+const unsupported = () => undefined
+
+const types = new Map<string, (operand: Value) => Value | undefined>(
+  Object.entries({
+    $oid: string,
+    $uuid: string,
+    $symbol: string,
+    $date: date,
+    $binary: binary,
+    $bytes: binary,
+    $numberInt: exactNumber,
+    $numberLong: exactNumber,
+    $numberDecimal: exactNumber,
+    $numberDouble: finiteNumber,
+    $undefined: () => null,
+    $timestamp: (fields: Value) => fields,
+    $regularExpression: (fields: Value) => fields,
+    $code: string,
+    $minKey: unsupported,
+    $maxKey: unsupported
+  })
+)

@@ -1,0 +1,118 @@
+/**
+ * Reads and writes a sequence of JSON documents.
+ *
+ * The reader finds the end of a document by its brackets. So one reader handles JSON Lines, an array, and
+ * indented documents one after the other (`jq`, `mongoexport --pretty`), and knows the line of each.
+ */
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { Unusable, unusable } from "../Program.ts"
+import { parse, stringify } from "./extendedJson.ts"
+import type { Text } from "./text.ts"
+
+/** A document, and the line of the file where it begins. */
+export interface Located {
+  readonly document: Fields
+  readonly line: number
+}
+
+export const toLines = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
+  Stream.mapArray(documents, (page) => [
+    page.map((document) => `${stringify(document)}\n`).join("")
+  ])
+
+export const toArray = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
+  Stream.intersperseAffixes(
+    Stream.mapArray(documents, (page) => [page.map((document) => stringify(document)).join(",\n")]),
+    { start: "[\n", middle: ",\n", end: "\n]\n" }
+  )
+
+export const fromJson = (text: Text): Stream.Stream<Located, Unusable> =>
+  Stream.suspend(() => {
+    const splitter = new Splitter()
+    return Stream.concat(
+      Stream.map(text, (piece) => splitter.push(piece)),
+      Stream.sync(() => splitter.end())
+    ).pipe(
+      Stream.mapEffect((parts) => Effect.forEach(parts, parsePart)),
+      Stream.flattenIterable
+    )
+  })
+
+/** The text of one document, or a mistake between documents. */
+type Part = { readonly line: number } & ({ readonly text: string } | { readonly issue: string })
+
+const parsePart = ({ line, ...part }: Part) =>
+  "issue" in part
+    ? unusable(`line ${line}: ${part.issue}`)
+    : Effect.mapBoth(parse(part.text), {
+        onSuccess: (document): Located => ({ document, line }),
+        onFailure: (issue) =>
+          new Unusable({
+            issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (own) => String(line + Number(own) - 1))}`
+          })
+      })
+
+/** Well above the limit of a stored document, to allow for indentation and escapes. */
+const textMax = 8 * 1024 * 1024
+
+class Splitter {
+  #line = 1
+  #isInArray = false
+  /** The open braces of the current document. 0 between documents. */
+  #depth = 0
+  #isInString = false
+  #isEscaped = false
+  /** Where the current document begins, and its text from earlier pieces. */
+  #current = { line: 1, text: "" }
+
+  push(piece: string): Array<Part> {
+    const parts: Array<Part> = []
+    let start = 0
+    for (let at = 0; at < piece.length; at += 1) {
+      const character = piece[at]!
+      if (character === "\n") this.#line += 1
+      if (this.#depth > 0) {
+        this.#track(character)
+        if (this.#depth === 0)
+          parts.push({
+            line: this.#current.line,
+            text: this.#current.text + piece.slice(start, at + 1)
+          })
+      } else if (character === "{") {
+        this.#depth = 1
+        this.#current = { line: this.#line, text: "" }
+        start = at
+      } else if (character === (this.#isInArray ? "]" : "[")) this.#isInArray = !this.#isInArray
+      else if (!/[\s,]/.test(character)) {
+        const [found] = piece.slice(at, at + 40).split(/[\r\n]/)
+        return [...parts, { line: this.#line, issue: `expected a JSON object, found ${found}` }]
+      }
+    }
+    if (this.#depth === 0) return parts
+    this.#current.text += piece.slice(start)
+    if (this.#current.text.length > textMax)
+      parts.push({
+        line: this.#current.line,
+        issue:
+          "the object is not closed within 8 MiB; check its braces and quotes. If it wraps a list of documents, extract the list first"
+      })
+    return parts
+  }
+
+  end(): Array<Part> {
+    if (this.#depth > 0) return [this.#current]
+    return this.#isInArray
+      ? [{ line: this.#line, issue: "the array is not closed, so the input is incomplete" }]
+      : []
+  }
+
+  #track(character: string): void {
+    if (this.#isEscaped) this.#isEscaped = false
+    else if (character === '"') this.#isInString = !this.#isInString
+    else if (this.#isInString) this.#isEscaped = character === "\\"
+    else if (character === "{") this.#depth += 1
+    else if (character === "}") this.#depth -= 1
+  }
+}

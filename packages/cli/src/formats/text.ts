@@ -1,0 +1,72 @@
+/** Turns the bytes of a file into text: decompresses gzip, and detects the encoding. */
+import * as NodeStream from "@effect/platform-node/NodeStream"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { createGunzip } from "node:zlib"
+import type { Bytes } from "../Files.ts"
+import { Unusable, unusable } from "../Program.ts"
+
+export type Text = Stream.Stream<string, Unusable>
+
+/** Returns the text, and its `start` for detecting the format. Reads `bytes` more than once. */
+export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: string) {
+  const plain = (yield* firstBytes(bytes)).startsWith("\x1f\x8b") ? gunzip(bytes) : bytes
+  const first = yield* firstBytes(plain)
+  if (first.startsWith("PK\x03\x04") || first.startsWith("\xd0\xcf\x11\xe0"))
+    return yield* unusable(
+      "the input is a spreadsheet or a zip archive; save it as CSV, or unpack it"
+    )
+  if (first.includes("distri snapshot") && first.includes("\0"))
+    return yield* unusable(`the input is a backup; use "distri restore"`)
+  if (first.includes("\0\0\0") || first.slice(2, 4) === "\0\0")
+    return yield* unusable(
+      "the input is binary or UTF-32; save it as UTF-8. Convert BSON with bsondump first"
+    )
+  const text = decode(plain, encoding ?? detectEncoding(first))
+  return { text, start: yield* Stream.mkString(Stream.take(text, 1)) }
+})
+
+/** One character per byte. */
+const firstBytes = (bytes: Bytes) =>
+  Effect.map(Stream.runHead(bytes), (piece) =>
+    Buffer.from(Option.getOrElse(piece, () => new Uint8Array())).toString("latin1", 0, 64)
+  )
+
+const gunzip = (bytes: Bytes): Bytes =>
+  NodeStream.pipeThroughDuplex(bytes, {
+    evaluate: () => createGunzip({ chunkSize: 65_536 }),
+    onError: (error) =>
+      new Unusable({ issue: `the gzip data is damaged: ${(error as Error).message}` })
+  })
+
+/** Without a byte order mark, UTF-16 shows in the zero bytes of its ASCII characters. */
+const detectEncoding = (first: string): string => {
+  if (first.startsWith("\xff\xfe")) return "utf-16le"
+  if (first.startsWith("\xfe\xff")) return "utf-16be"
+  const zero = first.indexOf("\0")
+  return zero < 0 ? "utf-8" : zero % 2 === 0 ? "utf-16be" : "utf-16le"
+}
+
+/** Unlike `Stream.decodeText`, fails on invalid bytes instead of replacing them. */
+export const decode = (bytes: Bytes, encoding: string): Text =>
+  Effect.try({
+    try: () => new TextDecoder(encoding, { fatal: true }),
+    catch: () =>
+      new Unusable({
+        issue: `unknown encoding "${encoding}"; use a name such as windows-1252, macintosh or shift_jis`
+      })
+  }).pipe(
+    Effect.map((decoder) =>
+      Stream.mapEffect(Stream.concat(bytes, Stream.make(undefined)), (piece) =>
+        Effect.try({
+          try: () => decoder.decode(piece, { stream: piece !== undefined }),
+          catch: () =>
+            new Unusable({
+              issue: `the input is not valid ${encoding.toUpperCase()}; save it as UTF-8, or import it with its encoding, such as --encoding windows-1252`
+            })
+        })
+      )
+    ),
+    Stream.unwrap
+  )
