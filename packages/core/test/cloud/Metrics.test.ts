@@ -110,7 +110,7 @@ simulated("[OB7] a node that is left without a majority reports no leader", () =
     const leader = yield* leaderOf(nodes)
     const [first, second] = nodes.filter((node) => node !== leader)
     yield* Effect.andThen(first!.crash, Effect.sleep(3000))
-    assert.deepStrictEqual((yield* scrape)("failure_tolerance", leader.node.node), [0])
+    assert.deepStrictEqual((yield* scrape)("fault_tolerance", leader.node.node), [0])
     yield* Effect.andThen(leader.crash, Effect.sleep(3000))
     assert.deepStrictEqual((yield* scrape)("has_leader", second!.node.node), [0])
   }).pipe(Effect.scoped, Effect.provide(Isolated))

@@ -95,7 +95,7 @@ const registerLog = Effect.fnUntraced(function* ({ gauge }: Instruments.Instrume
   gauge("distri.log.is_leader", "1 if the node is the leader.", isLeader)
   gauge("distri.log.term", "The Raft term, which rises with each election.", term)
   gauge("distri.log.voters", "The number of voters.", voters)
-  gauge("distri.log.failure_tolerance", "Voters that can fail before writes stop.", tolerance)
+  gauge("distri.log.fault_tolerance", "Voters that can fail before writes stop.", tolerance)
   gauge("distri.log.lag", "Committed entries that the node has not applied.", lag)
   gauge("distri.database.version", "The index of the last applied entry.", applied)
 })
