@@ -22,7 +22,7 @@ it.effect.each([
         Effect.fail(
           node === undefined ? new CursorElsewhere({ home: address(7401) }) : answer
         )) as RemoteDocuments.Call
-      const { read } = yield* RemoteDocuments.make(call)
+      const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
       const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
       assert.strictEqual(error._tag, expected)
     })
@@ -40,7 +40,21 @@ it.effect("[DB19] retries a snapshot read if only the connection to its node was
           : Effect.succeed(page)
       )
     }) as RemoteDocuments.Call
-    const { read } = yield* RemoteDocuments.make(call)
+    const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
     assert.strictEqual((yield* read({ collection: "a" }, { cursor: "c" })).version, page.version)
   })
+)
+
+it.effect(
+  "[GW13] a cursor that names an unknown address expires, and the address is not dialled",
+  () =>
+    Effect.gen(function* () {
+      const call = ((_service, _payload, { node } = {}) => {
+        assert.isUndefined(node)
+        return Effect.fail(new CursorElsewhere({ home: address(7401) }))
+      }) as RemoteDocuments.Call
+      const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(false))
+      const error = yield* Effect.flip(read({ collection: "a" }, { cursor: "c" }))
+      assert.strictEqual(error._tag, "CursorExpired")
+    })
 )

@@ -39,7 +39,11 @@ export type CallDetailed = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<DetailedReply<S>, Service.Error<S> | CallError>
 
-export const make = Effect.fnUntraced(function* (call: Call) {
+export const make = Effect.fnUntraced(function* (
+  call: Call,
+
+  isKnownAddress: (address: string) => Effect.Effect<boolean>
+) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
@@ -56,7 +60,12 @@ export const make = Effect.fnUntraced(function* (call: Call) {
           : call(Find, { ...defined, ...page, skip }, options)
       const read = readAt(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
-          readAtHome(home, readAt, callOptions(timeout))
+          // `home` comes from the cursor, which an application may have taken from its user.
+          Effect.flatMap(isKnownAddress(home), (isKnown) =>
+            isKnown
+              ? readAtHome(home, readAt, callOptions(timeout))
+              : Effect.fail(new CursorExpired())
+          )
         )
       )
       return withValidFilter(query.filter, read)
