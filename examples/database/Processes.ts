@@ -23,20 +23,25 @@ const nodeFile = fileURLToPath(new URL("node.ts", import.meta.url))
 const startMax = "20 seconds"
 
 /** Starts a node on each address, with the other addresses as its seeds. */
-export const start = (addresses: ReadonlyArray<string>) =>
+export const start = (addresses: ReadonlyArray<string>, file = nodeFile) =>
   Effect.forEach(
     addresses,
     (address) =>
       startOne(
+        file,
         address,
         addresses.filter((other) => other !== address)
       ),
     { concurrency: "unbounded" }
   )
 
-const startOne = Effect.fnUntraced(function* (address: string, seeds: ReadonlyArray<string>) {
+const startOne = Effect.fnUntraced(function* (
+  file: string,
+  address: string,
+  seeds: ReadonlyArray<string>
+) {
   const handle = yield* Effect.orDie(
-    ChildProcess.make(process.execPath, [nodeFile, address, ...seeds], {
+    ChildProcess.make(process.execPath, [file, address, ...seeds], {
       forceKillAfter: "10 seconds"
     })
   )

@@ -38,6 +38,9 @@ import type * as Service from "./Service.ts"
 import { optionsOf, type ServiceOptions } from "./Service.ts"
 import * as Shape from "./codec/Shape.ts"
 
+/** A handler that forwards requests fails with `RpcFailure` to pass on an `RpcError`. @category errors */
+export { RpcFailure }
+
 /** How a request ended. `error` is the typed error that `body` encodes. @category models */
 export type Response =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array; readonly error?: unknown }

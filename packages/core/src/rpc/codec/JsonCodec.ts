@@ -53,8 +53,8 @@ export const fromSchemas = (payload: Schema.Top, success: Schema.Top): AnyBytesC
   encode: makeEncoder(success)
 })
 
-const isBytes = (schema: Schema.Top) => schema.ast === Schema.Uint8Array.ast
-const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
+export const isBytes = (schema: Schema.Top) => schema.ast === Schema.Uint8Array.ast
+export const isVoid = (schema: Schema.Top) => schema.ast === Schema.Void.ast
 
 const makeDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
   if (isBytes(schema)) return (data) => Effect.succeed(data)

@@ -1,0 +1,73 @@
+/**
+ * Serves a cloud over HTTP: services, collections, live changes, OpenAPI, health, metrics and WebSocket.
+ *
+ * The gateway is a `Client` of the cloud, in a node's process or in one of its own. It exposes only the
+ * services and collections that its options list, and authenticates its users itself.
+ *
+ * ```ts
+ * Gateway.layer({ services: [Shout], collections: [Notes] }).pipe(Layer.provide(Client.layer({ seeds })))
+ * ```
+ */
+import { Client } from "@distri/core/client/Client"
+import type { Load } from "@distri/core/rpc/Load"
+import * as Tracing from "@distri/core/rpc/Tracing"
+import type { InvalidAddress } from "@distri/core/transport/Address"
+import type { ListenFailed } from "@distri/core/transport/Transport"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { GatewayOptions, User } from "./GatewayOptions.ts"
+import * as Dispatcher from "./internal/http/dispatcher.ts"
+import { makeResources } from "./internal/http/resources.ts"
+import * as Server from "./internal/http/server.ts"
+import { collectionRoutes } from "./internal/routes/collections.ts"
+import * as Fallback from "./internal/routes/fallback.ts"
+import { healthRoutes } from "./internal/routes/health.ts"
+import { openApiRoutes } from "./internal/routes/openApi.ts"
+import { serviceRoute } from "./internal/routes/services.ts"
+import * as Settings from "./internal/settings.ts"
+import { metricsRoute } from "./internal/telemetry.ts"
+import { webSocketRoute } from "./internal/websocket/endpoint.ts"
+
+/** @category services */
+export class Gateway extends Context.Service<
+  Gateway,
+  {
+    /** Where the gateway listens, such as `http://127.0.0.1:8080`. */
+    readonly url: string
+  }
+>()("@distri/gateway/Gateway, which Gateway.layer(options) provides") {
+  /**
+   * Listens until the layer is released, and then finishes the running requests. If a `CloudNode` is provided
+   * too, the health routes report on that node.
+   */
+  static readonly layer = <U extends User = User, E = never, R = never, RoutesR = never>(
+    options: GatewayOptions<U, E, R, RoutesR> = {}
+  ): Layer.Layer<
+    Gateway,
+    InvalidAddress | ListenFailed | E,
+    Client | Load | SecureRandom | R | Fallback.Requirements<RoutesR>
+    // The callbacks and routes run in the layer's context, which has the services that they require.
+  > => Tracing.detach(Layer.effect(Gateway, make(options as unknown as GatewayOptions)))
+}
+
+const make = Effect.fnUntraced(function* (options: GatewayOptions) {
+  const settings = yield* Settings.make(options)
+  const client = yield* Client
+  const resources = makeResources(settings.limits)
+  const api = [
+    ...settings.services.map((service) => serviceRoute(client, service)),
+    ...settings.collections.flatMap((collection) => collectionRoutes(client, collection)),
+    ...(yield* healthRoutes),
+    metricsRoute
+  ]
+  const routes = [
+    ...api,
+    ...(yield* openApiRoutes(api, options)),
+    yield* webSocketRoute(settings, resources)
+  ]
+  const fallback = options.routes && (yield* Fallback.make(options.routes, settings.limits))
+  const dispatch = yield* Dispatcher.make(routes, fallback, settings)
+  return Gateway.of({ url: yield* Server.listen(settings, resources, dispatch) })
+})

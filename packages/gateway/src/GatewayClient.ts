@@ -1,0 +1,57 @@
+/** Provides the ordinary `Client` in a browser, over a WebSocket to a gateway. */
+import { Client } from "@distri/core/client/Client"
+import * as FramedSocket from "@distri/core/transport/FramedSocket"
+import { DialFailed, Transport } from "@distri/core/transport/Transport"
+import * as TransportLimits from "@distri/core/transport/TransportLimits"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { address, path, protocolsFor, toByteSocket } from "./internal/websocket/wire.ts"
+
+/** @category models */
+export interface Options {
+  /** The gateway's URL, such as `https://api.example.com`, or `location.origin` if it serves the page. */
+  readonly url: string | URL
+  /** Passed to the gateway's `authenticate`. An effect runs for each new connection. Cookies are sent anyway. */
+  readonly token?: string | Effect.Effect<string> | undefined
+}
+
+/**
+ * A client with the rights that the gateway gives to its user. It reconnects by itself.
+ *
+ * @category layers
+ */
+export const layer = (options: Options): Layer.Layer<Client> =>
+  Client.layer({ seeds: [address], warm: 1 }).pipe(
+    Layer.provide([Layer.effect(Transport, makeTransport(options)), SecureRandom.layerWebCrypto]),
+    Layer.orDie
+  )
+
+const makeTransport = Effect.fnUntraced(function* ({ token, url }: Options) {
+  if (!/^(http|ws)s?:\/\//.test(String(url)))
+    throw new TypeError(`"${url}" is not the URL of a gateway; write it like http://127.0.0.1:8080`)
+  const base = String(url).replace(/^http/, "ws").replace(/\/$/, "")
+  const remote = base.endsWith(path) ? base : base + path
+  const limits = yield* TransportLimits.current
+  // Browsers do not tell a page why a WebSocket failed to open.
+  const reason = `${remote} accepted no WebSocket; check that the gateway runs, and that its options hosts and origins allow this page`
+  const failed = Effect.fail(new DialFailed({ address, reason }))
+
+  const open = Effect.gen(function* () {
+    const protocols = protocolsFor(Effect.isEffect(token) ? yield* token : token)
+    const socket = yield* Effect.acquireRelease(
+      Effect.sync(() => new WebSocket(remote, protocols)),
+      (socket) => Effect.sync(() => socket.close())
+    )
+    yield* Effect.callback<void, DialFailed>((resume) => {
+      socket.addEventListener("open", () => resume(Effect.void))
+      socket.addEventListener("error", () => resume(failed))
+    })
+    return toByteSocket(socket)
+  }).pipe(Effect.timeoutOrElse({ duration: limits.dialTimeout, orElse: () => failed }))
+
+  return Transport.of({
+    dial: () => FramedSocket.make(open, { remote, limits }),
+    listen: () => Effect.die(new Error("a client of a gateway cannot listen"))
+  })
+})

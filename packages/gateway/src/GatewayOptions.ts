@@ -1,0 +1,83 @@
+/** The options of `Gateway.layer`: what it exposes, to which users, and within which limits. */
+import type * as Collection from "@distri/core/database/Collection"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+
+/** A logged-in user. Idempotency keys are scoped by `id`. Add any other fields. @category models */
+export interface User {
+  readonly id: string
+}
+
+/** The parts of a request that can identify its user. @category models */
+export interface Credentials {
+  /** From `Authorization: Bearer TOKEN`, or from the option `token` of `GatewayClient.layer`. */
+  readonly token: string | undefined
+  readonly cookies: Readonly<Record<string, string | undefined>>
+  /** The names are in lower case. */
+  readonly headers: Readonly<Record<string, string | ReadonlyArray<string> | undefined>>
+}
+
+/** What a request wants to do. @category models */
+export interface Permission {
+  /** `call` a service, `read` or `write` a collection, or `monitor` the metrics. */
+  readonly action: "call" | "read" | "write" | "monitor"
+  /** The name of the service or collection, or `metrics`. */
+  readonly name: string
+  /** For `call`: the decoded payload. */
+  readonly payload?: unknown
+}
+
+/** @category models */
+export interface GatewayLimits {
+  /** Bytes of one request body. Default 1 MiB. The limits of the service and the node also apply. */
+  readonly bodyBytesMax: number
+  /**
+   * Bytes buffered for all clients together. Default 64 MiB each for request bodies, for unsent responses,
+   * and for the requests of WebSockets.
+   */
+  readonly bufferBytesMax: number
+  /** Open event streams and WebSockets. Default 4,000, which one connection to a node can serve. */
+  readonly streamsMax: number
+  /** Requests in progress, including streams. Default 10,000. Twice as many connections may be open. */
+  readonly requestsMax: number
+}
+
+/** @category models */
+export interface GatewayOptions<U extends User = User, E = never, R = never, RoutesR = never> {
+  /** Default `127.0.0.1:8080`. Port 0 takes a free port. */
+  readonly listen?: string | undefined
+  /** The services to expose, as a list or an `RpcGroup`. Default: none. */
+  readonly services?: ReadonlyArray<Rpc.Any> | { readonly requests: ReadonlyMap<string, Rpc.Any> }
+  /** The collections to expose. The gateway does not create them. Default: none. */
+  readonly collections?: ReadonlyArray<Collection.Any>
+  /**
+   * Returns the user of a request, or `undefined` for status 401. Runs for each request, and again every
+   * minute for an open stream. `"anyone"` admits all requests as the user `anonymous`; that is the default
+   * only on a loopback address.
+   */
+  readonly authenticate?:
+    | "anyone"
+    | ((credentials: Credentials) => Effect.Effect<U | undefined, unknown, R>)
+  /** Returns `true` to allow a request. Default: every user may use all that is exposed. */
+  readonly authorize?: (user: U, permission: Permission) => boolean
+  /** The gateway's host names, such as `api.example.com`. IP addresses and `localhost` are always accepted. */
+  readonly hosts?: ReadonlyArray<string>
+  /** Other origins whose pages may use the gateway, such as `https://app.example.com`. Default: none. */
+  readonly origins?: ReadonlyArray<string>
+  /** A certificate chain and its private key, as PEM text. Default: plain HTTP. */
+  readonly tls?: { readonly cert: string; readonly key: string } | undefined
+  /**
+   * Routes of Effect's `HttpRouter` for all other paths, such as a login or `HttpStaticServer.layer`.
+   * `hosts` and `origins` apply to them; `authenticate` does not.
+   */
+  readonly routes?: Layer.Layer<never, E, RoutesR>
+  /** Names the API in `/openapi.json` and `/docs`. Both need no login; `false` removes them. */
+  readonly docs?:
+    | false
+    | { readonly title?: string; readonly version?: string; readonly description?: string }
+  readonly limits?: Partial<GatewayLimits>
+  /** How long running requests may take to finish when the gateway stops. Default 20 s. */
+  readonly drainTimeout?: Duration.Input
+}

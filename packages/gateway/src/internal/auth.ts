@@ -1,0 +1,58 @@
+/** Authenticates and authorizes users with the program's callbacks, for HTTP and WebSocket alike. */
+import * as Effect from "effect/Effect"
+import * as Cookies from "effect/http/Cookies"
+import { hash } from "node:crypto"
+import type { IncomingHttpHeaders } from "node:http"
+import type { GatewayOptions, Permission, User } from "../GatewayOptions.ts"
+import { Problem } from "./http/problem.ts"
+import { tokenIn } from "./websocket/wire.ts"
+
+export interface Auth {
+  readonly authenticate: (headers: IncomingHttpHeaders) => Effect.Effect<User, Problem>
+  /** Returns the reason for denying the request, or `undefined` to allow it. */
+  readonly denial: (user: User, permission: Permission) => string | undefined
+}
+
+export const anonymous: User = { id: "anonymous" }
+
+const unauthorized = new Problem(
+  401,
+  "log in: send a valid token (Authorization: Bearer) or cookie",
+  {
+    headers: { "www-authenticate": "Bearer" }
+  }
+)
+
+export const make = ({
+  authenticate = "anyone",
+  authorize = () => true
+}: GatewayOptions): Auth => ({
+  authenticate:
+    authenticate === "anyone"
+      ? () => Effect.succeed(anonymous)
+      : Effect.fnUntraced(function* (headers) {
+          const bearer = /^bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1]
+          const token = bearer ?? tokenIn(headers["sec-websocket-protocol"])
+          const cookies = Cookies.parseHeader(headers.cookie ?? "")
+          const user = yield* Effect.orDie(authenticate({ token, cookies, headers }))
+          if (!user) return yield* Effect.fail(unauthorized)
+          if (typeof user.id !== "string")
+            throw new TypeError(
+              "authenticate must return a user whose id is a string, or undefined"
+            )
+          return user
+        }),
+  denial: (user, permission) => {
+    const isAllowed: unknown = authorize(user, permission)
+    // A promise or an effect is truthy, and must not grant access by accident.
+    if (isAllowed && isAllowed !== true) throw new TypeError("authorize must return true or false")
+    return isAllowed ? undefined : `this user may not ${permission.action} ${permission.name}`
+  }
+})
+
+/**
+ * The idempotency key that the cloud sees. All users share the gateway's identity there, so an unchanged key
+ * would let one user read or block the write of another (GW5).
+ */
+export const scopedKey = ({ id }: User, key: string): string =>
+  hash("sha256", JSON.stringify([id, key]), "base64url")

@@ -1,0 +1,8 @@
+/** Tells the errors of a call from the typed errors of its service, which may have the same tags. */
+import { CloudUnreachable, StreamBroken, UnknownOutcome } from "@distri/core/client/CallError"
+import { RpcError } from "@distri/core/rpc/RpcError"
+
+const classes = [...RpcError.members, CloudUnreachable, StreamBroken, UnknownOutcome]
+
+export const isCallError = (error: unknown): error is InstanceType<(typeof classes)[number]> =>
+  classes.some((Class) => error instanceof Class)

@@ -1,0 +1,102 @@
+/** Takes a request through its steps: route, host and origin, login, body, permission, handler. */
+import * as Cause from "effect/Cause"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import type { Auth } from "../auth.ts"
+import type { Settings } from "../settings.ts"
+import { makeObserve } from "../telemetry.ts"
+import type { Exchange } from "./exchange.ts"
+import { checkHost, checkOrigin, preflight } from "./origins.ts"
+import { type Failure, Problem, toProblem } from "./problem.ts"
+import type { Route } from "./route.ts"
+
+/** Answers a request, whatever goes wrong. If there is a `rejection`, it replaces the handler. */
+export type Dispatch = (
+  exchange: Exchange,
+  rejection?: Effect.Effect<never, Problem>
+) => Effect.Effect<void>
+
+export const make = Effect.fnUntraced(function* (
+  routes: ReadonlyArray<Route>,
+  fallback: ((exchange: Exchange) => Effect.Effect<void, Problem>) | undefined,
+  settings: Settings
+) {
+  const observe = yield* makeObserve
+  const random = yield* SecureRandom
+  const byPath = new Map(
+    routes.map(({ path }) => [path, routes.filter((route) => route.path === path)])
+  )
+  const routesAt = (path: string) =>
+    byPath.get(path) ??
+    byPath.get(
+      path.endsWith("/") ? path.slice(0, -1) : `${path.slice(0, path.lastIndexOf("/"))}/{id}`
+    )
+
+  const serve = (exchange: Exchange, route: Route | undefined): Effect.Effect<void, Failure> => {
+    const problem =
+      (route?.allowsAnyHost ? undefined : checkHost(settings, exchange)) ??
+      checkOrigin(settings, exchange)
+    if (problem !== undefined) return Effect.fail(problem)
+    if (route !== undefined) return run(settings.auth, route, exchange)
+    const allowed = preflight(exchange)
+    if (allowed !== undefined) return exchange.sendEmpty(allowed)
+    const { path, request } = exchange
+    const allow = routesAt(path)
+      ?.map(({ method }) => method)
+      .join(", ")
+    if (allow === undefined) return fallback?.(exchange) ?? Effect.fail(notFound(path))
+    return Effect.fail(
+      new Problem(405, `${path} takes ${allow}, not ${request.method}`, { headers: { allow } })
+    )
+  }
+
+  const problemOf = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
+    const failure = cause.reasons.find(Cause.isFailReason)
+    if (failure !== undefined) return toProblem(failure.error)
+    const reference = (yield* random.uuidV4()).slice(0, 8)
+    yield* Effect.logError(`the gateway failed to serve a request (${reference})`, cause)
+    return new Problem(500, `the gateway failed; its log has the cause under ${reference}`)
+  })
+
+  const dispatch: Dispatch = (exchange, rejection) => {
+    const { method } = exchange.request
+    const wanted = method === "HEAD" ? "GET" : method
+    const route = routesAt(exchange.path)?.find((route) => route.method === wanted)
+    const answered = Effect.catchCause(
+      rejection ?? Effect.suspend(() => serve(exchange, route)),
+      (cause) => Effect.flatMap(problemOf(cause), (problem) => exchange.sendProblem(problem))
+    )
+    return observe(exchange, route, answered)
+  }
+  return dispatch
+})
+
+/** The body is read only after the login, and the permission is checked after it, since it has the payload. */
+const run = (auth: Auth, { decode, handle, permission }: Route, exchange: Exchange) => {
+  if (permission === undefined) return handle(exchange, undefined)
+  const login = Effect.suspend(() => auth.authenticate(exchange.request.headers))
+  return Effect.flatMap(login, (user) => {
+    const body = decode
+      ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
+      : Effect.void
+    return Effect.flatMap(body, (payload) => {
+      const { action, name } = permission
+      const authorize = (current: typeof user) => {
+        const denial = auth.denial(
+          current,
+          action === "call" ? { action, name, payload } : permission
+        )
+        return denial === undefined ? Effect.void : Effect.fail(new Problem(403, denial))
+      }
+      exchange.user = user
+      exchange.recheck = Effect.flatMap(login, authorize)
+      return Effect.flatMap(authorize(user), () => handle(exchange, payload))
+    })
+  })
+}
+
+export const notFound = (path: string) =>
+  new Problem(
+    404,
+    `${path} is no route of this gateway, which serves /call/NAME and /collections/NAME for the services and collections in its options`
+  )

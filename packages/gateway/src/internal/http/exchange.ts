@@ -1,0 +1,212 @@
+/** One HTTP request and its response: reads the body and writes the reply, within the gateway's limits. */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { IncomingMessage, ServerResponse } from "node:http"
+import { anonymous } from "../auth.ts"
+import { type Headers, Problem, problemType } from "./problem.ts"
+import type { Resources } from "./resources.ts"
+
+export const jsonType = "application/json"
+export const bytesType = "application/octet-stream"
+export const eventsType = "text/event-stream"
+
+/** A Server-Sent Event. JSON text has no line breaks, so user data cannot start another event. */
+export const event = (
+  json: string,
+  { id, name }: { id?: string | undefined; name?: string } = {}
+) => `${name ? `event: ${name}\n` : ""}${id ? `id: ${id}\n` : ""}data: ${json}\n\n`
+
+/** A response up to this length fits into the socket's buffer, and is not tracked. */
+const smallLength = 16 * 1024
+/** A client that does not read `sliceBytes` within `stallTimeout` is disconnected. */
+const sliceBytes = 256 * 1024
+const stallTimeout = "30 seconds"
+/** Shorter than the idle timeouts of common proxies. */
+const heartbeatInterval = "15 seconds"
+const recheckInterval = "1 minute"
+
+const shuttingDown = new Problem(503, "the gateway is shutting down; connect again")
+
+export class Exchange {
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+  /** The path and the query string as they were sent, still percent-encoded. */
+  readonly path: string
+  readonly search: string
+  user = anonymous
+  /** Authenticates and authorizes the request again. */
+  recheck: Effect.Effect<unknown, Problem> = Effect.void
+
+  readonly #resources: Resources
+  #bodyBytes = 0
+  #type: string | undefined
+
+  constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
+    const { url = "" } = request
+    const mark = url.indexOf("?")
+    this.request = request
+    this.response = response
+    this.path = mark < 0 ? url : url.slice(0, mark)
+    this.search = mark < 0 ? "" : url.slice(mark)
+    this.#resources = resources
+  }
+
+  header(name: string): string | undefined {
+    return this.request.headers[name] as string | undefined
+  }
+
+  /** The body counts as held until `release`. After a failure, Node.js discards the rest of it. */
+  readBody(): Effect.Effect<Uint8Array, Problem> {
+    const { request, response } = this
+    const resources = this.#resources
+    const { bodyBytesMax, bufferBytesMax } = resources.limits
+    if ((this.header("content-encoding") ?? "identity") !== "identity")
+      return Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
+    if (Number(this.header("content-length")) > bodyBytesMax) return tooLarge(bodyBytesMax)
+    return Effect.callback((resume) => {
+      const chunks: Array<Buffer> = []
+      const onEnd = () =>
+        resume(Effect.succeed(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+      const onData = (chunk: Buffer) => {
+        if (request.socket.destroyed) return
+        chunks.push(chunk)
+        // A chunk of one byte takes a hundred times as much memory.
+        if (chunks.length > 1024) chunks.push(Buffer.concat(chunks.splice(0)))
+        this.#bodyBytes += chunk.length
+        resources.bodyBytes += chunk.length
+        if (this.#bodyBytes <= bodyBytesMax && resources.bodyBytes <= bufferBytesMax) return
+        request.off("data", onData).off("end", onEnd)
+        resume(this.#bodyBytes > bodyBytesMax ? tooLarge(bodyBytesMax) : atLimit("bufferBytesMax"))
+      }
+      request.on("data", onData).on("end", onEnd)
+      if (request.headers.expect !== undefined) response.writeContinue()
+    })
+  }
+
+  release(): void {
+    this.#resources.bodyBytes -= this.#bodyBytes
+  }
+
+  sendJson(json: string, headers?: Headers): Effect.Effect<void> {
+    return this.send(200, jsonType, json, headers)
+  }
+
+  sendEmpty(headers?: Headers): Effect.Effect<void> {
+    return Effect.sync(() => void this.#writeHead(204, [], headers).end())
+  }
+
+  send(
+    status: number,
+    type: string,
+    body: string | Uint8Array,
+    headers?: Headers
+  ): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const length = String(Buffer.byteLength(body))
+      const response = this.#writeHead(
+        status,
+        ["content-type", type, "content-length", length],
+        headers
+      )
+      if (body.length > smallLength) return Effect.map(this.#write(body), () => void response.end())
+      response.end(body)
+      return Effect.void
+    })
+  }
+
+  /** Once the status is sent, an event stream ends with a `problem` event, and other responses are aborted. */
+  sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
+    if (!this.response.headersSent) return this.send(status, problemType, json, headers)
+    return Effect.sync(() => {
+      if (this.#type === eventsType && this.response.writableLength === 0)
+        this.response.end(event(json, { name: "problem" }))
+      else this.request.socket.destroy()
+    })
+  }
+
+  /**
+   * Sends `items` as fast as the client reads them. The status is sent with the first item, so a stream that
+   * fails before it gets an error status.
+   */
+  sendStream<E>(
+    type: string,
+    items: Stream.Stream<string | Uint8Array, E>
+  ): Effect.Effect<void, E | Problem> {
+    const { response } = this
+    this.#type = type
+    const start = () =>
+      response.headersSent
+        ? response
+        : // The last header tells nginx not to buffer the stream.
+          this.#writeHead(200, ["content-type", type, "x-accel-buffering", "no"])
+    const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
+    const sendAll = Stream.runForEachArray(source, (batch) => {
+      start()
+      return this.#write(type === eventsType ? batch.join("") : Buffer.concat(batch as never))
+    })
+    const heartbeat = Effect.sync(() => {
+      if (type === eventsType && response.writableLength === 0) start().write(":\n\n")
+    }).pipe(Effect.delay(heartbeatInterval), Effect.forever)
+    const drained = Effect.andThen(this.#resources.draining.await, Effect.fail(shuttingDown))
+    return Effect.map(
+      this.holdOpen(Effect.raceAllFirst([sendAll, heartbeat, drained])),
+      () => void start().end()
+    )
+  }
+
+  /** Runs a long-lived response within `streamsMax`, for as long as its user keeps the permission. */
+  holdOpen<E>(serve: Effect.Effect<void, E>): Effect.Effect<void, E | Problem> {
+    const revoked = this.recheck.pipe(Effect.delay(recheckInterval), Effect.forever)
+    return Effect.flatMap(
+      this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, revoked)),
+      (served) => (served._tag === "Some" ? Effect.void : atLimit("streamsMax"))
+    )
+  }
+
+  #writeHead(status: number, fields: Array<string>, headers?: Headers): ServerResponse {
+    fields.push("x-content-type-options", "nosniff")
+    if (this.request.method === "GET") fields.push("cache-control", "private, no-cache")
+    if (this.#resources.draining.isOpen()) fields.push("connection", "close")
+    for (const name in headers) fields.push(name, headers[name]!)
+    return this.response.writeHead(status, fields)
+  }
+
+  /** Completes when the socket has taken all of `data`. A disconnect interrupts the request. */
+  #write(data: string | Uint8Array): Effect.Effect<void> {
+    const bytes = typeof data === "string" ? Buffer.from(data) : data
+    const unsent = { bytes: bytes.length, disconnect: () => void this.request.socket.destroy() }
+    const stalled = () => Effect.andThen(Effect.sync(unsent.disconnect), Effect.never)
+    const writeFrom = (at: number): Effect.Effect<void> =>
+      Effect.callback<void>((resume) => {
+        this.response.write(bytes.subarray(at, at + sliceBytes), () => resume(Effect.void))
+      }).pipe(
+        Effect.timeoutOrElse({ duration: stallTimeout, orElse: stalled }),
+        Effect.flatMap(() =>
+          at + sliceBytes < bytes.length ? writeFrom(at + sliceBytes) : Effect.void
+        )
+      )
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.#resources.unsent.add(unsent)),
+      () => writeFrom(0),
+      () => Effect.sync(() => this.#resources.unsent.delete(unsent))
+    )
+  }
+}
+
+export const tooLarge = (bytesMax: number) =>
+  Effect.fail(
+    new Problem(
+      413,
+      `the body is over the gateway's limit of ${bytesMax} bytes (limits.bodyBytesMax)`,
+      {
+        code: "BodyTooLarge"
+      }
+    )
+  )
+
+export const atLimit = (limit: keyof Resources["limits"]) =>
+  Effect.fail(
+    new Problem(503, `the gateway has reached limits.${limit}; try again later`, {
+      code: "Overloaded"
+    })
+  )

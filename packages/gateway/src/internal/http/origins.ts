@@ -1,0 +1,49 @@
+/**
+ * Keeps pages of other sites from using the gateway through a visitor's browser (GW4).
+ *
+ * Such a page either sends its own `Origin`, or points its own host name at the gateway (DNS rebinding) and
+ * so sends a foreign `Host`. An IP address cannot be rebound.
+ */
+import type { Settings } from "../settings.ts"
+import type { Exchange } from "./exchange.ts"
+import { type Headers, Problem } from "./problem.ts"
+
+const addressOrLocalhost = /^(?:\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\]|localhost)(?::\d+)?$/i
+
+export const checkHost = ({ hosts }: Settings, { request }: Exchange): Problem | undefined => {
+  const { host = "" } = request.headers
+  return addressOrLocalhost.test(host) || hosts.has(host.toLowerCase().replace(/:\d+$/, ""))
+    ? undefined
+    : new Problem(421, `"${host}" is not a name of this gateway; add it to the option hosts`)
+}
+
+/** Also sets the CORS headers for a listed origin. */
+export const checkOrigin = (
+  { origins, tls }: Settings,
+  { request, response }: Exchange
+): Problem | undefined => {
+  const { host, origin } = request.headers
+  if (origins.size > 0) response.setHeader("vary", "origin")
+  // Behind a proxy that ends TLS, the gateway's own pages have an https origin too.
+  if (origin === undefined || origin === `https://${host}`) return undefined
+  if (tls === undefined && origin === `http://${host}`) return undefined
+  if (!origins.has(origin))
+    return new Problem(
+      403,
+      `pages of "${origin}" may not use this gateway; add it to the option origins`
+    )
+  response.setHeader("access-control-allow-origin", origin)
+  response.setHeader("access-control-allow-credentials", "true")
+  response.setHeader("access-control-expose-headers", "etag, location, retry-after")
+  return undefined
+}
+
+/** The answer to a CORS preflight request, or `undefined` for any other request. */
+export const preflight = ({ request: { headers, method } }: Exchange): Headers | undefined =>
+  method === "OPTIONS" && headers["access-control-request-method"] !== undefined
+    ? {
+        "access-control-allow-methods": "GET, POST, PUT, PATCH, DELETE",
+        "access-control-allow-headers": headers["access-control-request-headers"] ?? "",
+        "access-control-max-age": "600"
+      }
+    : undefined

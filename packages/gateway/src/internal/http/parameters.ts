@@ -1,0 +1,61 @@
+/** Reads the headers and query parameters that several routes share. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { scopedKey } from "../auth.ts"
+import type { Exchange } from "./exchange.ts"
+import { badRequest, type Problem } from "./problem.ts"
+import type { Parameters } from "./route.ts"
+
+export const text = (description: string) => Schema.String.annotate({ description })
+
+export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2s` or `500ms`.") }
+export const keyHeader = { "Idempotency-Key": text("Requests with the same key take effect once.") }
+
+interface CallOptions {
+  timeout?: number
+  idempotencyKey?: string
+}
+
+const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 }
+
+export const callOptions = (exchange: Exchange): Effect.Effect<CallOptions, Problem> => {
+  const options: CallOptions = {}
+  const key = exchange.header("idempotency-key")
+  if (key) options.idempotencyKey = scopedKey(exchange.user, key)
+  const timeout = exchange.header("request-timeout")
+  if (!timeout) return Effect.succeed(options)
+  const [, amount, unit = "s"] = /^([\d.]+) ?(ms|s|m)?$/.exec(timeout) ?? []
+  options.timeout = Number(amount) * unitMs[unit]!
+  return options.timeout > 0
+    ? Effect.succeed(options)
+    : Effect.fail(badRequest(`Request-Timeout is a duration like 2s or 500ms, not "${timeout}"`))
+}
+
+/**
+ * Returns a decoder for a query string. An unknown or repeated parameter is an error, because ignoring a
+ * misspelled filter would return other documents. An empty value counts as absent.
+ */
+export const queryDecoder = <P extends Parameters>(parameters: P) => {
+  type Query = { readonly [Name in keyof P]?: P[Name]["Type"] }
+  const names = Object.keys(parameters)
+  const fields = Object.fromEntries(
+    names.map((name) => [name, Schema.optionalKey(parameters[name]!)])
+  )
+  const decode = Schema.decodeUnknownEffect(
+    Schema.toCodecStringTree(Schema.Struct(fields)) as unknown as Schema.Codec<Query, unknown>
+  )
+  return ({ search }: Exchange): Effect.Effect<Query, Problem> => {
+    const given: Record<string, string> = {}
+    for (const [name, value] of new URLSearchParams(search)) {
+      if (!names.includes(name))
+        return Effect.fail(
+          badRequest(
+            `"${name}" is no parameter of this route, which takes ${names.join(", ") || "none"}`
+          )
+        )
+      if (name in given) return Effect.fail(badRequest(`the parameter ${name} is given twice`))
+      if (value !== "") given[name] = value
+    }
+    return Effect.mapError(decode(given), ({ message }) => badRequest(message))
+  }
+}

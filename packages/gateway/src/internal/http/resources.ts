@@ -1,0 +1,56 @@
+/** Counts what the requests of one gateway hold, so that its memory is bounded whatever clients do (GW7). */
+import * as Latch from "effect/Latch"
+import * as Semaphore from "effect/Semaphore"
+import type { GatewayLimits } from "../../GatewayOptions.ts"
+
+export interface Resources {
+  readonly limits: GatewayLimits
+  /** The bytes received for all requests in progress. */
+  bodyBytes: number
+  readonly unsent: UnsentResponses
+  /** One permit for each event stream or WebSocket. */
+  readonly streams: Semaphore.Semaphore
+  /** Opens when the gateway begins to shut down. */
+  readonly draining: Latch.Latch
+}
+
+export const makeResources = (limits: GatewayLimits): Resources => ({
+  limits,
+  bodyBytes: 0,
+  unsent: new UnsentResponses(limits.bufferBytesMax),
+  streams: Semaphore.makeUnsafe(limits.streamsMax),
+  draining: Latch.makeUnsafe(false)
+})
+
+interface Unsent {
+  readonly bytes: number
+  readonly disconnect: () => void
+}
+
+/**
+ * The responses that wait for their clients to read. Over the limit, the clients that have waited longest are
+ * disconnected, so slow clients cannot lock the others out.
+ */
+export class UnsentResponses {
+  readonly #bytesMax: number
+  readonly #oldestFirst = new Set<Unsent>()
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  add(unsent: Unsent): void {
+    this.#bytes += unsent.bytes
+    for (const oldest of this.#oldestFirst) {
+      if (this.#bytes <= this.#bytesMax) break
+      this.delete(oldest)
+      oldest.disconnect()
+    }
+    this.#oldestFirst.add(unsent)
+  }
+
+  delete(unsent: Unsent): void {
+    if (this.#oldestFirst.delete(unsent)) this.#bytes -= unsent.bytes
+  }
+}

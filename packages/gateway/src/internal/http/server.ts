@@ -1,0 +1,149 @@
+/** Runs the `node:http` server: one fiber for each request, which a disconnect interrupts. */
+import * as Address from "@distri/core/transport/Address"
+import { ListenFailed } from "@distri/core/transport/Transport"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import * as Schedule from "effect/Schedule"
+import * as http from "node:http"
+import * as https from "node:https"
+import type { AddressInfo, Socket } from "node:net"
+import type { Settings } from "../settings.ts"
+import { path as webSocketPath } from "../websocket/wire.ts"
+import type { Dispatch } from "./dispatcher.ts"
+import { atLimit, Exchange } from "./exchange.ts"
+import { badRequest, Problem, problemType } from "./problem.ts"
+import type { Resources } from "./resources.ts"
+
+const serverOptions = {
+  headersTimeout: 20_000,
+  requestTimeout: 60_000,
+  connectionsCheckingInterval: 5000,
+  // Longer than the 60 s of common load balancers, which would otherwise reuse a closing connection.
+  keepAliveTimeout: 75_000,
+  requireHostHeader: false,
+  // Some clients offer HTTP/2 with an Upgrade header on ordinary requests.
+  shouldUpgradeCallback: ({ url }: http.IncomingMessage) => url === webSocketPath
+}
+
+/** Returns the gateway's URL. Drains when the scope closes. */
+export const listen = Effect.fnUntraced(function* (
+  settings: Settings,
+  resources: Resources,
+  dispatch: Dispatch
+) {
+  const { address, limits, tls } = settings
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  /** The running requests by connection. A pipelined response has no `close` event of its own. */
+  const connections = new Map<Socket, Array<Fiber.Fiber<void>>>()
+  let running = 0
+
+  const track = (socket: Socket) => {
+    const fibers: Array<Fiber.Fiber<void>> = []
+    connections.set(socket, fibers)
+    socket.once("close", () => {
+      connections.delete(socket)
+      for (const fiber of fibers.slice()) fiber.interruptUnsafe()
+    })
+    return fibers
+  }
+  const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
+    const fibers = connections.get(request.socket) ?? track(request.socket)
+    const exchange = new Exchange(request, response, resources)
+    const fiber = fork(
+      dispatch(exchange, ++running > limits.requestsMax ? atLimit("requestsMax") : undefined)
+    )
+    fibers.push(fiber)
+    fiber.addObserver(() => {
+      running--
+      fibers.splice(fibers.indexOf(fiber), 1)
+      exchange.release()
+    })
+  }
+
+  const server = tls
+    ? https.createServer({ ...serverOptions, ...tls })
+    : http.createServer(serverOptions)
+  server.maxConnections = 2 * limits.requestsMax
+  server.on("request", serve).on("checkContinue", serve)
+  server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
+  server.on("upgrade", (request, _, head) => {
+    const { socket } = request
+    socket.on("error", () => socket.destroy())
+    // Node.js before 22.21 ignores `shouldUpgradeCallback`.
+    if (request.url !== webSocketPath)
+      return reject(socket, badRequest("leave out the Upgrade header"))
+    socket.unshift(head)
+    const response = responseToUpgrade(request)
+    if (response === undefined) socket.destroy()
+    else serve(request, response)
+  })
+
+  const drain = Effect.gen(function* () {
+    server.close()
+    yield* resources.draining.open
+    yield* Effect.sync(() => running).pipe(
+      Effect.repeat({ until: (count) => count === 0, schedule: Schedule.spaced("10 millis") }),
+      Effect.timeoutOrElse({
+        duration: settings.drainTimeout,
+        orElse: () =>
+          Effect.logWarning(`the gateway interrupted ${running} requests at its drainTimeout`)
+      })
+    )
+    // Node.js passes the last responses to their sockets at the end of this tick.
+    yield* Effect.yieldNow
+    server.closeAllConnections()
+    for (const socket of connections.keys()) socket.destroy()
+  })
+  const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
+  server.on("error", (error) =>
+    fork(Effect.logError("the gateway could not accept a connection", error))
+  )
+  return `${tls ? "https" : "http"}://${Address.withPort(address, port)}`
+})
+
+const bind = (server: http.Server, address: Address.Address) =>
+  Effect.callback<number, ListenFailed>((resume) => {
+    server.once("error", ({ code, message }: NodeJS.ErrnoException) => {
+      const reason = code === "EADDRINUSE" ? "AddressInUse" : "Other"
+      const detail = `${message}; give the gateway another address with the option listen`
+      resume(Effect.fail(new ListenFailed({ address, reason, detail })))
+    })
+    server.listen({ ...Address.parts(address), backlog: 4096 }, () =>
+      resume(Effect.succeed((server.address() as AddressInfo).port))
+    )
+  })
+
+/**
+ * Lets an upgrade request pass the same checks as any other. Returns `undefined` if the connection still has
+ * an earlier response.
+ */
+const responseToUpgrade = (request: http.IncomingMessage) => {
+  const response = new http.ServerResponse(request)
+  response.shouldKeepAlive = false
+  try {
+    response.assignSocket(request.socket)
+  } catch {
+    return undefined
+  }
+  return response.once("finish", () => request.socket.destroySoon())
+}
+
+const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
+  if (code === "HPE_HEADER_OVERFLOW")
+    return new Problem(431, `the URL and the headers may have ${http.maxHeaderSize} bytes together`)
+  return code === "ERR_HTTP_REQUEST_TIMEOUT"
+    ? new Problem(408, "the request did not arrive in time")
+    : badRequest(`this is no valid HTTP request (${message}); percent-encode the URL`)
+}
+
+/** Answers a request for which Node.js has made no response, and closes its connection. */
+const reject = (socket: Socket, { json, status }: Problem) => {
+  const head = [
+    `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}`,
+    `content-type: ${problemType}`,
+    `content-length: ${Buffer.byteLength(json)}`,
+    "connection: close"
+  ]
+  if (socket.writable) socket.write(`${head.join("\r\n")}\r\n\r\n${json}`)
+  socket.destroy()
+}

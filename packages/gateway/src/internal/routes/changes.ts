@@ -1,0 +1,94 @@
+/**
+ * Serves `GET /collections/NAME/changes` as Server-Sent Events. The id of an event is its resume token, so a
+ * client that reconnects with `Last-Event-ID`, to any gateway, misses no change (GW6).
+ */
+import type { Client } from "@distri/core/client/Client"
+import type * as Collection from "@distri/core/database/Collection"
+import { type ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
+import { WatchedChange } from "@distri/core/database/WatchPoll"
+import { Watch } from "@distri/core/database/WatchService"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { event, eventsType } from "../http/exchange.ts"
+import { queryDecoder, text } from "../http/parameters.ts"
+import type { ApiRoute } from "../http/route.ts"
+import { toJson } from "../storedTypes.ts"
+import type { DocumentJson } from "./documentJson.ts"
+
+export const filterParameter = { filter: text('A filter as JSON: `{"done":false}`.') }
+
+const parameters = {
+  ...filterParameter,
+  from: text("`now` (default), `start` for the existing documents first, or the id of an event.")
+}
+const decodeQuery = queryDecoder(parameters)
+
+export const changesRoute = (
+  client: Client["Service"],
+  definition: Collection.Any,
+  json: DocumentJson
+): ApiRoute => {
+  const { collection: name } = definition
+  const collection = client.collection(definition)
+
+  const toEvent = Effect.fnUntraced(function* (change: ChangeEvent<{ readonly _id: string }>) {
+    if (change.kind === "ready") return event(toJson(change), { id: change.token })
+    if (change.kind === "initial")
+      return event(toJson({ ...change, document: yield* json.encode(change.document) }))
+    const before = change.before && (yield* json.encode(change.before))
+    const after = change.after && (yield* json.encode(change.after))
+    return event(toJson({ ...change, before, after }), { id: change.token })
+  })
+
+  /** A resumed watch is silent until the next change. One poll validates its token, so the status need not wait. */
+  const confirm = (filter: Fields, after: ResumeToken) =>
+    client.call(Watch, { collection: name, filter, after, limit: 1 }).pipe(
+      Effect.as([": resumed\n\n"]),
+      // Another node may still have the changes. The watch asks each.
+      Effect.catchTag("ResumeExpired", () => Effect.succeed([])),
+      Stream.fromIterableEffect
+    )
+
+  return {
+    method: "GET",
+    path: `/collections/${name}/changes`,
+    permission: { action: "read", name },
+    handle: Effect.fnUntraced(function* (exchange) {
+      const query = yield* decodeQuery(exchange)
+      const filter = yield* json.filter(query.filter)
+      const from = ResumeToken.make(exchange.header("last-event-id") || (query.from ?? "now"))
+      const events = Stream.mapArrayEffect(
+        collection.watch({ filter: filter as never, from }),
+        (changes) => Effect.forEach(changes, toEvent)
+      )
+      const isResumed = from !== "now" && from !== "start"
+      yield* exchange.sendStream(
+        eventsType,
+        isResumed ? Stream.concat(confirm(filter, from), events) : events
+      )
+      // A trace would grow by a span for each poll.
+    }, Effect.withTracerEnabled(false)),
+    operation: {
+      id: `${name}.changes`,
+      tag: name,
+      summary: "Follow changes",
+      query: parameters,
+      headers: { "Last-Event-ID": text("Resumes after this event. Overrides `from`.") },
+      responses: { 200: { type: eventsType, schema: eventOf(definition.document) } }
+    }
+  }
+}
+
+const eventOf = (document: Schema.Top) =>
+  Schema.Union([
+    Schema.Struct({
+      ...WatchedChange.fields,
+      before: Schema.optionalKey(document),
+      after: Schema.optionalKey(document)
+    }),
+    Schema.Struct({ kind: Schema.Literal("initial"), id: Schema.String, document, rev: LogIndex }),
+    Schema.Struct({ kind: Schema.Literal("ready"), token: ResumeToken })
+  ])

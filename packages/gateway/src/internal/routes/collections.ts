@@ -1,0 +1,254 @@
+/** Serves the documents of a collection under `/collections/NAME`. A document's `ETag` is its revision. */
+import type { CallError } from "@distri/core/client/CallError"
+import type { Client } from "@distri/core/client/Client"
+import type * as Collection from "@distri/core/database/Collection"
+import { Consistency } from "@distri/core/database/Documents"
+import { pageMax } from "@distri/store/command/Limits"
+import { DocumentNotFound } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import { LogIndex } from "@distri/store/value/LogIndex"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import { type Exchange, jsonType } from "../http/exchange.ts"
+import { callOptions, keyHeader, queryDecoder, text, timeoutHeader } from "../http/parameters.ts"
+import { badRequest, type Failure, type Problem } from "../http/problem.ts"
+import type { ApiRoute, Operation } from "../http/route.ts"
+import { toJson } from "../storedTypes.ts"
+import { changesRoute, filterParameter } from "./changes.ts"
+import * as DocumentJson from "./documentJson.ts"
+
+interface Exposed {
+  readonly name: string
+  readonly schema: Schema.Top
+  readonly collection: Collection.Client<Collection.Any, CallError>
+  readonly json: DocumentJson.DocumentJson
+}
+
+export const collectionRoutes = (
+  client: Client["Service"],
+  definition: Collection.Any
+): ReadonlyArray<ApiRoute> => {
+  const { collection: name, document: schema } = definition
+  const exposed = {
+    name,
+    schema,
+    collection: client.collection(definition),
+    json: DocumentJson.make(definition)
+  }
+  return [
+    ...[find, add, get, replace, update, remove].map((route) => route(exposed)),
+    changesRoute(client, definition, exposed.json)
+  ]
+}
+
+const readParameters = {
+  consistency: Consistency.annotate({ description: "Default `linearizable`." }),
+  maxLag: Schema.Natural.annotate({ description: "For `bounded`, in milliseconds." })
+}
+const findParameters = {
+  ...filterParameter,
+  sort: text("Fields, with `-` for descending: `-due,title`."),
+  limit: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax })).annotate({
+    description: "Default 100."
+  }),
+  skip: Schema.Natural.annotate({ description: "Matches to leave out before the first page." }),
+  cursor: text("The `next` of the previous page."),
+  ...readParameters
+}
+const decodeFind = queryDecoder(findParameters)
+const decodeRead = queryDecoder(readParameters)
+const decodeNone = queryDecoder({})
+
+const find = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
+  method: "GET",
+  path: `/collections/${name}`,
+  permission: { action: "read", name },
+  handle: Effect.fnUntraced(function* (exchange) {
+    const { filter, sort, ...page } = yield* decodeFind(exchange)
+    const query = { filter: yield* json.filter(filter), sort: sort && (yield* json.sortKeys(sort)) }
+    const { found, next, undecodable, version } = yield* collection.read(query as never, {
+      ...page,
+      ...(yield* callOptions(exchange))
+    })
+    const documents = yield* Effect.forEach(found, ({ document }) => json.encode(document))
+    yield* exchange.sendJson(
+      toJson({ documents, next, version, undecodable: undecodable?.map(({ id }) => id) })
+    )
+  }),
+  operation: {
+    id: `${name}.find`,
+    tag: name,
+    summary: "Find documents",
+    query: findParameters,
+    headers: timeoutHeader,
+    responses: { 200: { type: jsonType, schema: pageOf(schema) } }
+  }
+})
+
+const pageOf = (document: Schema.Top) =>
+  Schema.Struct({
+    documents: Schema.Array(document),
+    next: Schema.optionalKey(text("The `cursor` of the next page. Absent on the last page.")),
+    version: LogIndex,
+    undecodable: Schema.optionalKey(
+      Schema.Array(text("The id of a match that does not fit the schema."))
+    )
+  })
+
+const get = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
+  method: "GET",
+  path: `/collections/${name}/{id}`,
+  permission: { action: "read", name },
+  handle: Effect.fnUntraced(function* (exchange) {
+    const id = yield* idOf(exchange)
+    const found = yield* collection.get(id, {
+      ...(yield* decodeRead(exchange)),
+      ...(yield* callOptions(exchange))
+    })
+    if (Option.isNone(found)) return yield* new DocumentNotFound({ collection: name, id })
+    // No 304 for `If-None-Match`: a cloud that starts anew uses the same revisions for other contents.
+    const { document, rev } = found.value
+    yield* exchange.sendJson(toJson(yield* json.encode(document)), { etag: `"${rev}"` })
+  }),
+  operation: {
+    id: `${name}.get`,
+    tag: name,
+    summary: "Get a document",
+    query: readParameters,
+    headers: timeoutHeader,
+    responses: { 200: { type: jsonType, schema } }
+  }
+})
+
+const writeResult = {
+  type: jsonType,
+  schema: Schema.Struct({
+    id: Schema.String,
+    version: LogIndex,
+    modified: Schema.Natural
+  }).annotate({ identifier: "Written" })
+}
+
+const add = ({ collection, json, name }: Exposed): ApiRoute => ({
+  method: "POST",
+  path: `/collections/${name}`,
+  permission: { action: "write", name },
+  decode: (body) => json.document(body),
+  handle: Effect.fnUntraced(function* (exchange, document) {
+    yield* decodeNone(exchange)
+    const { id, modified, version } = yield* collection.add(
+      document as never,
+      yield* callOptions(exchange)
+    )
+    // Escaped, the id "changes" does not name the route of the change stream.
+    const location = `/collections/${name}/${id === "changes" ? "%63hanges" : encodeURIComponent(id)}`
+    yield* exchange.send(201, jsonType, toJson({ id, version, modified }), {
+      location,
+      etag: `"${version}"`
+    })
+  }),
+  operation: {
+    id: `${name}.add`,
+    tag: name,
+    summary: "Add a document",
+    headers: { ...timeoutHeader, ...keyHeader },
+    body: { type: jsonType, schema: json.NewDocument },
+    responses: { 201: writeResult }
+  }
+})
+
+const replace = ({ collection, json, name }: Exposed): ApiRoute => ({
+  ...writeById(
+    name,
+    "PUT",
+    {
+      id: `${name}.replace`,
+      summary: "Replace or add a document",
+      body: { type: jsonType, schema: json.NewDocument }
+    },
+    (_, document, options) => collection.replace(document as never, { upsert: true, ...options })
+  ),
+  decode: (body, exchange) => Effect.flatMap(idOf(exchange), (id) => json.document(body, id))
+})
+
+const update = ({ collection, json, name }: Exposed): ApiRoute => ({
+  ...writeById(
+    name,
+    "PATCH",
+    {
+      id: `${name}.update`,
+      summary: "Update fields of a document",
+      body: { type: jsonType, schema: DocumentJson.Update }
+    },
+    // The body holds both the operators and options such as `upsert`.
+    (id, body, options) => collection.update(id, body, { ...body, ...options })
+  ),
+  decode: json.update
+})
+
+const remove = ({ collection, name }: Exposed): ApiRoute =>
+  writeById(
+    name,
+    "DELETE",
+    { id: `${name}.delete`, summary: "Delete a document" },
+    (id, _, { upsert: __, ...options }) => collection.delete(id, options)
+  )
+
+interface Precondition {
+  readonly upsert?: false
+  readonly ifRev?: LogIndex
+}
+
+const writeById = (
+  name: string,
+  method: ApiRoute["method"],
+  operation: Pick<Operation, "body" | "id" | "summary">,
+  write: (id: string, body: object, options: Precondition) => Effect.Effect<Written, Failure>
+): ApiRoute => ({
+  method,
+  path: `/collections/${name}/{id}`,
+  permission: { action: "write", name },
+  handle: Effect.fnUntraced(function* (exchange, body) {
+    yield* decodeNone(exchange)
+    const id = yield* idOf(exchange)
+    const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
+    const { modified, version } = yield* write(id, body as object, options)
+    const hasNewRevision = modified > 0 && method !== "DELETE"
+    yield* exchange.sendJson(
+      toJson({ id, version, modified }),
+      hasNewRevision ? { etag: `"${version}"` } : {}
+    )
+  }),
+  operation: {
+    ...operation,
+    tag: name,
+    headers: {
+      "If-Match": text("Writes only if this is still the document's `ETag`."),
+      ...timeoutHeader,
+      ...keyHeader
+    },
+    responses: { 200: writeResult }
+  }
+})
+
+const idOf = ({ path }: Exchange) =>
+  Effect.try({
+    try: () => decodeURIComponent(path.slice(path.lastIndexOf("/") + 1)),
+    catch: () => badRequest("the id in the URL must be percent-encoded UTF-8; write % as %25")
+  })
+
+/** Also takes an `ETag` whose quotes a shell has removed, or that a compressing proxy has made weak. */
+const preconditionOf = (exchange: Exchange): Effect.Effect<Precondition, Problem> => {
+  if (exchange.header("if-none-match") !== undefined)
+    return Effect.fail(
+      badRequest("writes take no If-None-Match; POST adds a document only if its _id is free")
+    )
+  const etag = exchange.header("if-match")
+  if (etag === undefined) return Effect.succeed({})
+  if (etag === "*") return Effect.succeed({ upsert: false })
+  const rev = /^(?:W\/)?"?(\d{1,15})"?$/.exec(etag)?.[1]
+  return rev === undefined
+    ? Effect.fail(badRequest(`If-Match takes one ETag of the document, like "17", or *`))
+    : Effect.succeed({ upsert: false, ifRev: LogIndex.make(Number(rev)) })
+}

@@ -1,0 +1,85 @@
+/** Decodes the bodies and filters of a collection's routes, and encodes its documents. */
+import type * as Collection from "@distri/core/database/Collection"
+import { jsonOf, decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
+import { UpdateDocument } from "@distri/store/command/Command"
+import { isFields } from "@distri/store/value/Compare"
+import * as Json from "@distri/store/value/Json"
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
+import { badRequest, Problem } from "../http/problem.ts"
+import { revive, typesAt, typesOf } from "../storedTypes.ts"
+import { newDocumentSchema, pathChecker, strictDecoder } from "../typedWrites.ts"
+
+/** The body of a PATCH: all members of an update that the URL and the headers do not carry. */
+export const Update = Schema.Struct(
+  Struct.omit(UpdateDocument.fields, ["_tag", "collection", "id", "ifRev", "replace"])
+).annotate({ identifier: "Update", examples: [{ set: { field: "value" } }] })
+
+const decodeUpdate = strictDecoder<Fields>(Update)
+const updateHint = `an update looks like {"set": {"done": true}}, and may have ${Object.keys(Update.fields).join(", ")}`
+
+const parseObject = Effect.fnUntraced(function* (text: string) {
+  const parsed = Json.fromJson(yield* jsonOf(text))
+  if (parsed._tag === "Issue") return yield* Effect.fail(`${parsed.issue} at "${parsed.path}"`)
+  return isFields(parsed.value) ? parsed.value : yield* Effect.fail("it must be a JSON object")
+})
+
+const parseBody = (body: Uint8Array) =>
+  Effect.mapError(Effect.flatMap(decodeUtf8(body), parseObject), (issue) =>
+    badRequest(`the body: ${issue}`)
+  )
+
+export type DocumentJson = ReturnType<typeof make>
+
+export const make = (definition: Collection.Any) => {
+  const types = typesOf(definition.document)
+  const NewDocument = newDocumentSchema(definition.document)
+  const decodeNew = strictDecoder<{ readonly _id: string }>(NewDocument)
+  const checkPaths = pathChecker(definition)
+  const encode = Schema.encodeEffect(definition.document)
+  /** A misspelled date in a filter would otherwise match nothing. */
+  const reviveAll = (json: Fields) => {
+    let issue: string | undefined
+    const fields = revive(json, types, (found) => (issue ??= found)) as Fields
+    return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
+  }
+  return {
+    NewDocument,
+    /** Returns the stored form, for `toJson`. */
+    encode: (document: { readonly _id: string }) => Effect.orDie(encode(document)),
+    /** `id` is the one in the URL, if any. */
+    document: Effect.fnUntraced(function* (body: Uint8Array, id?: string) {
+      const fields = yield* Effect.mapError(reviveAll(yield* parseBody(body)), badRequest)
+      if (id === undefined) return yield* decodeNew(fields)
+      if ((fields["_id"] ?? id) !== id)
+        return yield* Effect.fail(badRequest("the _id in the body differs from the one in the URL"))
+      return yield* decodeNew({ ...fields, _id: id })
+    }),
+    update: Effect.fnUntraced(function* (body: Uint8Array) {
+      const revived = Record.map(yield* parseBody(body), (operand) => revive(operand, types))
+      const update = yield* Effect.mapError(decodeUpdate(revived), ({ issue }) =>
+        badRequest(`${updateHint}: ${issue}`)
+      )
+      yield* checkPaths(update)
+      return update
+    }),
+    sortKeys: (text: string) =>
+      Effect.forEach(text.split(","), (key) => {
+        const path = key.trim().replace(/^[+-]/, "")
+        return typesAt(types, path).length > 0
+          ? Effect.succeed([path, key.trim().startsWith("-") ? -1 : 1])
+          : Effect.fail(
+              badRequest(`a sort looks like -due,title: the schema has no field "${path}"`)
+            )
+      }),
+    filter: (text = "{}") =>
+      Effect.mapError(
+        Effect.flatMap(parseObject(text), reviveAll),
+        (issue) =>
+          new Problem(400, `a filter looks like {"done":false}: ${issue}`, { code: "FilterError" })
+      )
+  }
+}

@@ -1,0 +1,49 @@
+/** Serves the program's own routes (the option `routes`) with Effect's HTTP server. */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as ByteSize from "effect/ByteSize"
+import * as Effect from "effect/Effect"
+import { MaxBodySize } from "effect/http/HttpIncomingMessage"
+import * as HttpRouter from "effect/http/HttpRouter"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import * as Layer from "effect/Layer"
+import type { GatewayLimits } from "../../GatewayOptions.ts"
+import { notFound } from "../http/dispatcher.ts"
+import { type Exchange, tooLarge } from "../http/exchange.ts"
+import { type Problem, problemType } from "../http/problem.ts"
+
+/** The services that a layer of routes requires, and that the gateway does not provide. */
+export type Requirements<R> = Exclude<
+  HttpRouter.Request.Without<R> | HttpRouter.Request.Only<"Requires" | "GlobalRequires", R>,
+  HttpRouter.HttpRouter | Layer.Success<typeof NodeHttpServer.layerHttpServices>
+>
+
+export const make = Effect.fnUntraced(function* (
+  routes: Layer.Layer<never>,
+  { bodyBytesMax }: GatewayLimits
+) {
+  const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
+  const router = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
+  const app = router.pipe(
+    Effect.filterOrElse(
+      ({ body, status }) => status !== 404 || body._tag !== "Empty",
+      () => noRoute
+    ),
+    Effect.catchReason("HttpServerError", "RouteNotFound", () => noRoute),
+    Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
+    Effect.provide(platform)
+  )
+  const handle = yield* NodeHttpServer.makeHandler(app, { scope: yield* Effect.scope })
+  return ({ request, response }: Exchange): Effect.Effect<void, Problem> =>
+    Number(request.headers["content-length"]) > bodyBytesMax
+      ? tooLarge(bodyBytesMax)
+      : Effect.callback((resume) => {
+          if (request.headers.expect !== undefined) response.writeContinue()
+          response.once("close", () => resume(Effect.void))
+          handle(request, response)
+        })
+})
+
+const noRoute = Effect.map(HttpServerRequest, ({ url }) =>
+  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemType })
+)

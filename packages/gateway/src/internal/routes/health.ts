@@ -1,0 +1,83 @@
+/**
+ * Serves the three health checks. They differ because a cloud without a majority stops writing, but goes on
+ * serving calls and local reads: restarting its nodes or taking them out of a load balancer would not help.
+ */
+import { Client } from "@distri/core/client/Client"
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { Database } from "@distri/core/database/Database"
+import type { Documents } from "@distri/core/database/Documents"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { jsonType } from "../http/exchange.ts"
+import { type CloudError, Problem } from "../http/problem.ts"
+import type { ApiRoute } from "../http/route.ts"
+
+/** Fails with the reason. The routes need no login, so a reason names no address. */
+type Check = Effect.Effect<void, string>
+
+/** The checks of the node in this process, if there is one, and otherwise of the cloud. */
+export const healthChecks = Effect.gen(function* () {
+  const client = yield* Client
+  const node = yield* Effect.serviceOption(CloudNode)
+  const { documents } = Option.getOrElse(yield* Effect.serviceOption(Database), () => client)
+  return {
+    ready: Option.isSome(node) ? nodeIsReady(node.value) : someNodeIsReady(client),
+    // Probes share a result, so their rate does not set the rate of log entries.
+    writes: Effect.uninterruptible(
+      yield* Effect.cachedWithTTL(writeCommits(documents), "500 millis")
+    )
+  }
+})
+
+const nodeIsReady = ({ state }: CloudNode["Service"]): Check =>
+  Effect.flatMap(state, (state) =>
+    state === "ready" ? Effect.void : Effect.fail(`the node is ${state}`)
+  )
+
+const someNodeIsReady = ({ nodes }: Client["Service"]): Check =>
+  Stream.runForEach(Stream.take(nodes, 1), (views) =>
+    Array.from(views.values()).some(({ info, status }) => status === "up" && info.state === "ready")
+      ? Effect.void
+      : Effect.fail("the gateway reaches no node that is ready")
+  )
+
+/**
+ * Commits a log entry that changes nothing. A read barrier would not do: voters whose disks hang still confirm
+ * their leader.
+ */
+const writeCommits = (documents: Documents<CloudError>): Check =>
+  documents.execute({ _tag: "DeleteDocument", collection: "distri-health", id: "probe" }).pipe(
+    Effect.timeout("1 second"),
+    Effect.catch(({ _tag }) =>
+      _tag === "CollectionNotFound" || _tag === "DocumentNotFound"
+        ? Effect.void
+        : Effect.fail(
+            `no write was committed within 1 s (${_tag}); check that a majority of the voters runs, and their disks`
+          )
+    )
+  )
+
+export const healthRoutes = Effect.map(healthChecks, ({ ready, writes }) => [
+  route("live", "Whether the process runs", Effect.void),
+  route("ready", "Whether requests are served", ready),
+  route("writes", "Whether writes are committed", writes)
+])
+
+const route = (name: string, summary: string, check: Check): ApiRoute => ({
+  method: "GET",
+  path: `/health/${name}`,
+  allowsAnyHost: true,
+  handle: (exchange) =>
+    Effect.andThen(
+      Effect.mapError(check, (reason) => new Problem(503, reason)),
+      exchange.sendJson('{"status":"ok"}')
+    ),
+  operation: {
+    id: `health.${name}`,
+    tag: "monitoring",
+    summary,
+    responses: { 200: { type: jsonType, schema: Schema.Struct({ status: Schema.Literal("ok") }) } }
+  }
+})

@@ -1,0 +1,169 @@
+/** Describes the routes as an OpenAPI 3.1 document, and serves it with a page that needs no other server. */
+import * as Effect from "effect/Effect"
+import * as HttpApi from "effect/http-api/HttpApi"
+import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
+import * as OpenApi from "effect/http-api/OpenApi"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as JsonSchema from "effect/JsonSchema"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import { STATUS_CODES } from "node:http"
+import type { GatewayOptions } from "../../GatewayOptions.ts"
+import { bytesType } from "../http/exchange.ts"
+import { text } from "../http/parameters.ts"
+import { problemType } from "../http/problem.ts"
+import type { ApiRoute, Content, Parameters, Route } from "../http/route.ts"
+
+/** Both are built on their first request: the page's script alone has 5 MB. */
+export const openApiRoutes = Effect.fnUntraced(function* (
+  routes: ReadonlyArray<ApiRoute>,
+  options: GatewayOptions
+): Effect.fn.Return<ReadonlyArray<Route>> {
+  if (options.docs === false) return []
+  const document = yield* once(Effect.sync(() => describe(routes, options)))
+  const page = yield* once(Effect.flatMap(document, render))
+  return [
+    {
+      method: "GET",
+      path: "/openapi.json",
+      handle: (exchange) =>
+        Effect.flatMap(document, (json) => exchange.sendJson(JSON.stringify(json)))
+    },
+    {
+      method: "GET",
+      path: "/docs",
+      handle: (exchange) =>
+        Effect.flatMap(page, (html) =>
+          exchange.send(200, "text/html; charset=utf-8", html, pageHeaders)
+        )
+    }
+  ]
+})
+
+/** Uninterruptible, so that a client that disconnects does not fail the others. */
+const once = <A>(effect: Effect.Effect<A>) =>
+  Effect.map(Effect.cached(effect), Effect.uninterruptible)
+
+const pageHeaders = {
+  "content-security-policy":
+    "default-src 'self' 'unsafe-inline' data: blob:; frame-ancestors 'none'"
+}
+
+const scalar = {
+  withDefaultFonts: false,
+  agent: { disabled: true },
+  mcp: { disabled: true },
+  showDeveloperTools: "never",
+  hideClientButton: true,
+  telemetry: false,
+  defaultOpenAllTags: true
+}
+
+/** Effect bundles the Scalar page, and offers it only as a route. */
+const render = (document: object) =>
+  Effect.promise(async () => {
+    const api = HttpApi.make("gateway").annotate(OpenApi.Transform, () => document)
+    const page = HttpRouter.toWebHandler(HttpApiScalar.layer(api, { scalar }), {
+      disableLogger: true
+    })
+    const response = await page.handler(new Request("http://localhost/docs"))
+    return new Uint8Array(await response.arrayBuffer().finally(page.dispose))
+  })
+
+const problemFields = {
+  title: Schema.String,
+  status: Schema.Int,
+  code: text("The name of the error, for programs."),
+  detail: text("The cause and the remedy, for people.")
+}
+const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
+
+const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: GatewayOptions) => {
+  const hasLogin = typeof authenticate === "function"
+  const schemas = new SchemaTable()
+  const paths: Record<string, Record<string, object>> = {}
+  for (const route of routes)
+    (paths[route.path] ??= {})[route.method.toLowerCase()] = {
+      ...describeOperation(route, schemas),
+      security: hasLogin && route.permission ? [{ bearer: [] }] : []
+    }
+  return {
+    openapi: "3.1.0",
+    info: { title: "Distri gateway", version: "1", ...docs },
+    servers: [{ url: "/" }],
+    tags: Array.from(new Set(routes.map(({ operation }) => operation.tag)), (name) => ({ name })),
+    paths,
+    components: {
+      schemas: schemas.compile(),
+      securitySchemes: hasLogin ? { bearer: { type: "http", scheme: "bearer" } } : {}
+    }
+  }
+}
+
+const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) => {
+  const { body, headers = {}, id, query = {}, responses, summary, tag } = operation
+  const parameters = (place: string, byName: Parameters) =>
+    Object.entries(byName).map(([name, schema]) => ({
+      name,
+      in: place,
+      required: place === "path",
+      schema: schemas.add(schema)
+    }))
+  const content = ({ schema, type }: Content) => ({
+    [type]: {
+      schema: schema
+        ? schemas.add(
+            type === problemType
+              ? Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) })
+              : schema
+          )
+        : { type: "string", ...(type === bytesType && { format: "binary" }) }
+    }
+  })
+  return {
+    operationId: id,
+    tags: [tag],
+    summary,
+    parameters: [
+      ...parameters("path", path.endsWith("{id}") ? { id: Schema.String } : {}),
+      ...parameters("query", query),
+      ...parameters("header", headers)
+    ],
+    ...(body && { requestBody: { required: true, content: content(body) } }),
+    responses: {
+      ...Record.map(responses as Record<string, Content | undefined>, (response, status) => ({
+        description: STATUS_CODES[status] ?? "Error",
+        ...(response && { content: content(response) })
+      })),
+      default: {
+        description: "Error",
+        content: { [problemType]: { schema: schemas.add(ProblemDetails) } }
+      }
+    }
+  }
+}
+
+/** Converts all schemas in one pass, so that they share named definitions, and equal names do not collide. */
+class SchemaTable {
+  readonly #schemas: Array<Schema.Top> = []
+  readonly #targets: Array<object> = []
+
+  /** Returns an object that `compile` fills with the JSON Schema. */
+  add(schema: Schema.Top): object {
+    const target = {}
+    this.#schemas.push(schema)
+    this.#targets.push(target)
+    return target
+  }
+
+  /** Returns the named definitions. */
+  compile(): JsonSchema.Definitions {
+    const { schema, ...document } = Schema.toJsonSchemaDocument(Schema.Tuple(this.#schemas))
+    const { definitions, schemas } = JsonSchema.toMultiDocumentOpenApi3_1({
+      ...document,
+      schemas: schema["prefixItems"] as [JsonSchema.JsonSchema]
+    })
+    this.#targets.forEach((target, at) => Object.assign(target, schemas[at]))
+    return definitions
+  }
+}

@@ -1,0 +1,149 @@
+/** Serves `POST /call/NAME`. The body and the response are JSON, or bytes where the schema is `Uint8Array`. */
+import type { Client } from "@distri/core/client/Client"
+import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Service from "@distri/core/rpc/Service"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as Stream from "effect/Stream"
+import { isCallError } from "../callErrors.ts"
+import { bytesType, event, eventsType, type Exchange, jsonType } from "../http/exchange.ts"
+import { callOptions, keyHeader, timeoutHeader } from "../http/parameters.ts"
+import { type CloudError, type Failure, Problem, problemType } from "../http/problem.ts"
+import type { ApiRoute, Content } from "../http/route.ts"
+
+export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
+  const name = service._tag
+  const { error, input, output, payload, success } = Parts.of(service)
+  const { bytes, repeat } = Service.optionsOf(service)
+  const { decode } = JsonCodec.fromSchemas(payload, success)
+  const errors = errorsByStatus(error)
+  const result = output ? contentOf(output, eventsType) : contentOf(success)
+  const respond = (output ? streamResponder : resultResponder)(
+    client,
+    service,
+    failureMapper(errors)
+  )
+  const invalid = (issue: string) => new JsonCodec.InvalidPayload({ service: name, issue })
+  const needsWebSocket = `${name} takes a stream; call it with GatewayClient, over the WebSocket`
+  return {
+    method: "POST",
+    path: `/call/${name.split("/").map(encodeURIComponent).join("/")}`,
+    permission: { action: "call", name },
+    decode: (body, exchange) => {
+      if (input) return Effect.fail(new Problem(501, needsWebSocket))
+      const decoded = sendsBytes(exchange)
+        ? bytes.decode(body, new URLSearchParams(exchange.search).getAll("param"))
+        : decode(body, [])
+      return Effect.mapErrorEager(decoded, invalid)
+    },
+    handle: respond,
+    operation: {
+      id: name,
+      tag: "services",
+      summary: input ? needsWebSocket : `Call ${name}`,
+      headers: { ...timeoutHeader, ...(repeat === "keyed" && keyHeader) },
+      body: contentOf(payload),
+      responses: {
+        [result ? 200 : 204]: result,
+        ...Object.fromEntries(
+          errors.map(({ schema, status }) => [status, { type: problemType, schema }])
+        )
+      }
+    }
+  }
+}
+
+/** Such a request is decoded by the service's `bytes` option, as for `Client.sendDataWithParams`. */
+const sendsBytes = (exchange: Exchange) => exchange.header("content-type") === bytesType
+
+const contentOf = (schema: Schema.Top, type = jsonType): Content | undefined => {
+  if (JsonCodec.isBytes(schema)) return { type: bytesType }
+  return JsonCodec.isVoid(schema) && type === jsonType ? undefined : { type, schema }
+}
+
+/** The values were just decoded with the same schema, so a failure to encode them is a defect. */
+const jsonEncoder = (schema: Schema.Top) => {
+  const encode = Schema.encodeEffect(
+    Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
+  )
+  return (value: unknown) => Effect.catchEager(encode(value), Effect.die)
+}
+
+type Responder = (
+  client: Client["Service"],
+  service: Service.Any,
+  fail: (error: unknown) => Effect.Effect<never, Failure>
+) => ApiRoute["handle"]
+
+const resultResponder: Responder = (client, service, onFailure) => {
+  const { success } = Parts.of(service)
+  const type = contentOf(success)?.type
+  const toJson = jsonEncoder(success)
+  const toBytes = Service.optionsOf(service).bytes.encode
+  const send = (exchange: Exchange, value: unknown) => {
+    if (type === undefined) return exchange.sendEmpty()
+    return type === bytesType || exchange.header("accept") === bytesType
+      ? Effect.flatMap(Effect.orDie(toBytes(value)), (body) => exchange.send(200, bytesType, body))
+      : Effect.flatMapEager(toJson(value), (json) => exchange.sendJson(JSON.stringify(json)))
+  }
+  return (exchange, payload) =>
+    Effect.flatMapEager(callOptions(exchange), (options) =>
+      Effect.matchEffect(client.call(service, payload, options), {
+        onFailure,
+        onSuccess: (value) => send(exchange, value)
+      })
+    )
+}
+
+/** The items are bytes where they are sent unchanged. */
+type Items = Stream.Stream<Uint8Array, unknown>
+
+const streamResponder: Responder = (client, service, fail) => {
+  const item = Parts.of(service).output!
+  const toJson = jsonEncoder(item)
+  const toEvent = (value: unknown) =>
+    Effect.map(toJson(value), (json) => event(JSON.stringify(json)))
+  return Effect.fnUntraced(function* (exchange, payload) {
+    const options = yield* callOptions(exchange)
+    const items = (client.stream(service as Service.AnyStreaming, payload, options) as Items).pipe(
+      Stream.catch((error) => Stream.fromEffect(fail(error)))
+    )
+    if (JsonCodec.isBytes(item)) return yield* exchange.sendStream(bytesType, items)
+    const events = Stream.mapArrayEffect(items, (batch) => Effect.forEach(batch, toEvent))
+    yield* exchange.sendStream(
+      eventsType,
+      Stream.concat(events, Stream.make(event("null", { name: "end" })))
+    )
+  })
+}
+
+/** Groups the typed errors of a service by their `httpApiStatus` annotation. Default: 422. */
+const errorsByStatus = (error: Schema.Top) => {
+  const members = new Map<number, Array<Schema.Top>>()
+  const visit = (ast: SchemaAST.AST, inherited: number): void => {
+    const annotated =
+      SchemaAST.resolve(ast)?.["httpApiStatus"] ?? ast.context?.annotations?.["httpApiStatus"]
+    const status = Number(annotated ?? inherited)
+    if (ast._tag === "Union" && ast.encoding === undefined)
+      for (const type of ast.types) visit(type, status)
+    else if (ast._tag !== "Never")
+      members.set(status, [...(members.get(status) ?? []), Schema.make(ast)])
+  }
+  visit(error.ast, 422)
+  return Array.from(members, ([status, schemas]) => ({ status, schema: Schema.Union(schemas) }))
+}
+
+const failureMapper =
+  (errors: ReturnType<typeof errorsByStatus>) =>
+  (error: unknown): Effect.Effect<never, Failure> => {
+    if (isCallError(error)) return Effect.fail(error)
+    const { schema, status } = errors.find(({ schema }) => Schema.is(schema)(error))!
+    const { _tag: code = "ServiceError", message } = Object(error) as Partial<CloudError>
+    return Effect.flatMap(jsonEncoder(schema)(error), (json) =>
+      Effect.fail(
+        new Problem(status, String(message || JSON.stringify(json)), { code, error: json })
+      )
+    )
+  }

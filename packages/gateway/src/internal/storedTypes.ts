@@ -1,0 +1,91 @@
+/**
+ * Converts between plain JSON and stored values. In JSON, a date is an ISO 8601 string and bytes are base64.
+ * The collection's schema tells which strings those are, in documents, filters and updates alike.
+ */
+import { isUntyped } from "@distri/core/rpc/codec/Parts"
+import * as Base64 from "@distri/store/value/Base64"
+import { isFields } from "@distri/store/value/Compare"
+import type { Value } from "@distri/store/value/Value"
+import * as DateTime from "effect/DateTime"
+import * as Option from "effect/Option"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+
+export const toJson = (stored: unknown): string =>
+  JSON.stringify(stored, function (this: Record<string, unknown>, name, value: unknown) {
+    // `value` has been through `toJSON`, which a `Buffer` has.
+    const original = this[name]
+    return original instanceof Uint8Array ? Base64.encode(original) : value
+  })
+
+/** The types that a value may have. As in filters, a list also stands for its elements. */
+export type Types = ReadonlyArray<SchemaAST.AST>
+
+export const typesOf = ({ ast }: Schema.Top): Types => expand([SchemaAST.toEncoded(ast)])
+
+const expand = (types: Types): Types => {
+  const all = new Set(types)
+  for (const type of all) for (const inner of alternatives(type)) all.add(inner)
+  return Array.from(all)
+}
+
+const alternatives = (type: SchemaAST.AST): Types => {
+  if (type._tag === "Union") return type.types
+  if (type._tag === "Suspend") return [type.thunk()]
+  return type._tag === "Arrays" ? [...type.elements, ...type.rest] : []
+}
+
+/** The types at a dotted path. Empty if the schema does not declare the path. */
+export const typesAt = (types: Types, path: string): Types =>
+  path
+    .split(".")
+    .reduce((outer, name) => expand(outer.flatMap((type) => memberTypes(type, name))), types)
+
+const memberTypes = (type: SchemaAST.AST, name: string): Types => {
+  if (isUntyped(type) || is(type, Schema.Json)) return [type]
+  if (type._tag === "Arrays") return /^\d+$/.test(name) ? alternatives(type) : []
+  if (type._tag !== "Objects") return []
+  const field = type.propertySignatures.find((field) => field.name === name)
+  return field ? [field.type] : type.indexSignatures.map((signature) => signature.type)
+}
+
+/** Checks and annotations leave the parser of a declared type unchanged. */
+const is = (type: SchemaAST.AST, { ast }: Schema.Top) =>
+  type._tag === "Declaration" && type.run === (ast as SchemaAST.Declaration).run
+
+/**
+ * Restores the dates and bytes in `json`. A name that is no field, such as `$gt` or `set`, is taken for an
+ * operator, whose operand has the same types. A string that does not parse stays, and is passed to `onInvalid`.
+ */
+export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value => {
+  if (typeof json === "string") return reviveText(json, types, onInvalid)
+  if (Array.isArray(json)) return json.map((item: Value) => revive(item, types, onInvalid))
+  if (!isFields(json)) return json
+  return Record.map(json, (member, name) => {
+    const inner = name.startsWith("$") ? [] : typesAt(types, name)
+    return name === "$type" ? member : revive(member, inner.length > 0 ? inner : types, onInvalid)
+  })
+}
+
+const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => void): Value => {
+  const isDate = types.some((type) => is(type, Schema.Date))
+  if (!isDate && !types.some((type) => is(type, Schema.Uint8Array))) return text
+  if (
+    types.some(
+      (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
+    )
+  )
+    return text
+  const value = isDate ? parseDate(text) : Base64.decode(text)
+  if (value === undefined)
+    onInvalid?.(`"${text}" is not ${isDate ? "a date like 2030-12-31T23:59:00Z" : "base64"}`)
+  return value ?? text
+}
+
+/** A time without a zone is UTC. `Date` alone would guess at other formats, and roll February 30 over. */
+const parseDate = (text: string): Date | undefined => {
+  const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
+  if (day === undefined || !new Date(day).toJSON()?.startsWith(day)) return undefined
+  return Option.getOrUndefined(Option.map(DateTime.make(text), DateTime.toDateUtc))
+}

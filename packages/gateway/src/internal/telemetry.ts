@@ -1,0 +1,84 @@
+/** Records a span and a duration for each request, by OpenTelemetry's conventions, and serves `/metrics`. */
+import * as Prometheus from "@distri/core/Prometheus"
+import { boundaries } from "@distri/core/rpc/Instruments"
+import * as Tracing from "@distri/core/rpc/Tracing"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Metric from "effect/Metric"
+import type { Exchange } from "./http/exchange.ts"
+import type { ApiRoute, Route } from "./http/route.ts"
+
+export const metricsRoute: ApiRoute = {
+  method: "GET",
+  path: "/metrics",
+  permission: { action: "monitor", name: "metrics" },
+  handle: (exchange) =>
+    Effect.flatMap(Prometheus.text, (text) => exchange.send(200, Prometheus.contentType, text)),
+  operation: {
+    id: "metrics",
+    tag: "monitoring",
+    summary: "The metrics of this process, for Prometheus",
+    responses: { 200: { type: "text/plain" } }
+  }
+}
+
+const duration = Metric.histogram("http.server.request.duration", {
+  description: "Time from the head of an HTTP request to the end of its response.",
+  attributes: { unit: "s" },
+  boundaries
+})
+
+/** Taken from the route and not from the request, so that clients cannot add series. */
+const attributesOf = (route: Route | undefined) => ({
+  "http.request.method": route?.method ?? Tracing.other,
+  "http.route": route?.path ?? Tracing.other
+})
+
+/** As in nginx, 499 stands for a client that left before the response. */
+const statusOf = ({ response }: Exchange) => (response.headersSent ? response.statusCode : 499)
+
+/** Returns the function that wraps the handling of a request. */
+export const makeObserve = Effect.gen(function* () {
+  const context = yield* Effect.context<never>()
+  const clock = yield* Clock.Clock
+  const hasTracer = Tracing.hasTracer(context)
+  const series = new Map<Route | undefined, Record<number, Metric.Histogram<number>>>()
+  const seriesOf = (route: Route | undefined, status: number) => {
+    if (!series.has(route)) series.set(route, {})
+    return (series.get(route)![status] ??= Metric.withAttributes(duration, {
+      ...attributesOf(route),
+      "http.response.status_code": String(status)
+    }))
+  }
+  return (exchange: Exchange, route: Route | undefined, serve: Effect.Effect<void>) => {
+    const start = clock.monotonicTimeNanosUnsafe()
+    // Probes and scrapes would crowd out the other traces.
+    const isTraced = hasTracer && route?.permission !== undefined && route !== metricsRoute
+    return Effect.onExit(isTraced ? traced(exchange, route, serve) : serve, () => {
+      const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
+      seriesOf(route, statusOf(exchange)).updateUnsafe(seconds, context)
+      return Effect.void
+    })
+  }
+})
+
+const traced = (exchange: Exchange, route: Route, serve: Effect.Effect<void>) =>
+  serve.pipe(
+    Effect.onExit(() =>
+      Effect.annotateCurrentSpan("http.response.status_code", statusOf(exchange))
+    ),
+    // A span gets the status "error" only from a failure.
+    Effect.andThen(() =>
+      statusOf(exchange) < 500 ? Effect.void : Effect.fail(`status ${statusOf(exchange)}`)
+    ),
+    Effect.withSpan(
+      `${route.method} ${route.path}`,
+      {
+        kind: "server",
+        parent: Tracing.fromTraceparent(exchange.header("traceparent") ?? ""),
+        attributes: { ...attributesOf(route), "url.path": exchange.path }
+      },
+      { captureStackTrace: false }
+    ),
+    Effect.ignore
+  )

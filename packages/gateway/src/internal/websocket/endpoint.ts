@@ -1,0 +1,182 @@
+/**
+ * Serves the WebSocket with the RPC server that nodes use, so its clients get the same handshake, limits and
+ * streams. The handlers (`proxy.ts`) forward each request to the cloud.
+ */
+import { Halt } from "@distri/core/Halt"
+import * as Handshake from "@distri/core/rpc/Handshake"
+import { limitsFor } from "@distri/core/rpc/pure/AdmissionState"
+import { Server, ServiceLimits } from "@distri/core/rpc/Server"
+import * as ServerConnection from "@distri/core/rpc/ServerConnection"
+import { Incarnation, NodeId, type NodeState, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import { encodeAlive, encodeNode } from "@distri/core/rpc/Wire"
+import type { ByteSocket } from "@distri/core/transport/ByteSocket"
+import * as FramedSocket from "@distri/core/transport/FramedSocket"
+import type { PeerId } from "@distri/core/transport/PeerId"
+import type { Connection } from "@distri/core/transport/Transport"
+import * as TransportLimits from "@distri/core/transport/TransportLimits"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import { constUndefined, identity } from "effect/Function"
+import * as Layer from "effect/Layer"
+import type { Socket } from "node:net"
+import { type WebSocket, WebSocketServer } from "ws"
+import type { User } from "../../GatewayOptions.ts"
+import type { Exchange } from "../http/exchange.ts"
+import { Problem } from "../http/problem.ts"
+import type { Resources } from "../http/resources.ts"
+import type { Route } from "../http/route.ts"
+import type { Settings } from "../settings.ts"
+import * as Proxy from "./proxy.ts"
+import { address, messageBytesMax, path, subprotocol, toByteSocket } from "./wire.ts"
+
+export const webSocketRoute = Effect.fnUntraced(function* (
+  settings: Settings,
+  { draining }: Resources
+) {
+  /** The user of each connection, by the client name in the connection's `Proof`. */
+  const users = new Map<string, User>()
+  const context = yield* startServer(settings, users, draining.await)
+  // A client closes its connection once it has its last reply. This ends the connections of those that do not.
+  const drained = Effect.all([draining.await, context.server.awaitIdle, Effect.sleep("1 second")])
+  let connections = 0
+
+  const serve = Effect.fnUntraced(function* (exchange: Exchange, id: number) {
+    const login = yield* Effect.result(exchange.recheck)
+    const connection = yield* accept(exchange, String(id))
+    // A page cannot read the status of a failed upgrade, so the handshake carries the reason.
+    if (login._tag === "Failure")
+      return yield* Handshake.reject(connection, { reason: login.failure.detail })
+    yield* Effect.ignore(Effect.raceFirst(ServerConnection.serve(context, connection, id), drained))
+  }, Effect.scoped)
+
+  const handle: Route["handle"] = (exchange) => {
+    if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
+      return Effect.fail(upgradeRequired)
+    const id = connections++
+    exchange.recheck = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
+      users.set(String(id), user)
+    )
+    return Effect.ensuring(
+      exchange.holdOpen(serve(exchange, id)),
+      Effect.sync(() => users.delete(String(id)))
+    )
+  }
+  return { method: "GET", path, handle } satisfies Route
+})
+
+const upgradeRequired = new Problem(
+  426,
+  `${path} is a WebSocket; connect with GatewayClient.layer, and let proxies pass the Upgrade header`,
+  {
+    headers: { upgrade: "websocket" }
+  }
+)
+
+/** Watches and streams of one connection. */
+const connectionWaitsMax = 256
+/** A client suspects a node that is silent for 3 s. */
+const heartbeatInterval = "2 seconds"
+
+const startServer = Effect.fnUntraced(function* (
+  settings: Settings,
+  users: ReadonlyMap<string, User>,
+  draining: Effect.Effect<void>
+) {
+  const { bodyBytesMax, bufferBytesMax } = settings.limits
+  // Unique, so that a client does not mistake the next gateway behind its URL for the one that drained.
+  const node = NodeId.make(`gateway-${(yield* (yield* SecureRandom).uuidV4()).slice(0, 8)}`)
+  const { group, handlers } = yield* Proxy.make(settings, users)
+  const limits = Layer.succeed(
+    ServiceLimits,
+    limitsFor(bufferBytesMax, { bodyBytesMax, connectionWaitsMax })
+  )
+  const server = Context.get(
+    yield* Layer.build(
+      Layer.fresh(Layer.provide(Server.layer(group, node), [handlers, limits, Halt.layer]))
+    ),
+    Server
+  )
+  yield* server.open
+  yield* Effect.forkScoped(Effect.andThen(draining, server.drain))
+
+  let seq = 0
+  const report = Effect.fnUntraced(function* (connection: Connection, state: NodeState) {
+    const info = new UpdateInfo({
+      node,
+      address,
+      incarnation: Incarnation.make(0),
+      seq: seq++,
+      state,
+      role: "replica",
+      version: 0,
+      load: { inFlight: 0, queued: 0, eventLoopP99Ms: 0, heapRatio: 0 },
+      capacity: 1,
+      services: server.services(),
+      protocol: Handshake.protocol,
+      clock: yield* Clock.currentTimeMillis
+    })
+    const { body, head } = encodeNode(info, 0)
+    yield* connection.send(head, body)
+  })
+  const announce = Effect.fnUntraced(function* (connection: Connection) {
+    yield* report(connection, "ready")
+    const heartbeat = Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
+    yield* Effect.raceFirst(Effect.forever(heartbeat), draining)
+    yield* report(connection, "draining")
+  })
+  const context: ServerConnection.ServerContext = {
+    node,
+    cluster: "gateway",
+    server,
+    announce: (connection) => Effect.andThen(Effect.ignore(announce(connection)), Effect.never),
+    trackClient: identity,
+    onHeartbeat: constUndefined,
+    onClose: constUndefined,
+    onRaftFrame: constUndefined,
+    onReport: constUndefined
+  }
+  return context
+})
+
+const upgrader = new WebSocketServer({
+  noServer: true,
+  clientTracking: false,
+  maxPayload: messageBytesMax,
+  autoPong: false,
+  handleProtocols: () => subprotocol
+})
+
+/** Completes the upgrade. `ws` answers an invalid one and closes the socket, which interrupts the request. */
+const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, name: string) {
+  const { socket } = request
+  const open = Effect.callback<ByteSocket>((resume) =>
+    upgrader.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
+      response.detachSocket(socket)
+      response.writeHead(101)
+      // With the proof of a client, the handshake refuses a caller that claims to be a node.
+      const proof = { _tag: "Client", id: name as PeerId, name } as const
+      resume(Effect.succeed({ ...withBackpressure(webSocket, socket), proof }))
+    })
+  )
+  const limits = { ...(yield* TransportLimits.current), outgoingMaxBytes: messageBytesMax }
+  return yield* FramedSocket.make(open, { remote: "a WebSocket client", limits })
+})
+
+const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
+  const standard = toByteSocket(webSocket)
+  webSocket.pause()
+  webSocket.on("ping", (data) => socket.writableNeedDrain || webSocket.pong(data))
+  return {
+    ...standard,
+    start: (events) => {
+      standard.start(events)
+      socket.on("drain", events.onDrain)
+    },
+    write: (buffers) => standard.write(buffers) && !socket.writableNeedDrain,
+    pause: () => webSocket.pause(),
+    resume: () => webSocket.resume(),
+    destroy: () => webSocket.terminate()
+  }
+}

@@ -1,0 +1,101 @@
+/** The handlers behind the WebSocket. Each authorizes its request, and forwards it with the gateway's `Client`. */
+import { Client } from "@distri/core/client/Client"
+import { PeerIdentity } from "@distri/core/rpc/Access"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import { RpcFailure } from "@distri/core/rpc/Endpoint"
+import { CurrentRequest, redirect, timeLeft } from "@distri/core/rpc/RequestContext"
+import { DeadlineExceeded, NotAuthorized, ServiceNotFound } from "@distri/core/rpc/RpcError"
+import * as Service from "@distri/core/rpc/Service"
+import * as Effect from "effect/Effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Stream from "effect/Stream"
+import type { User } from "../../GatewayOptions.ts"
+import { scopedKey } from "../auth.ts"
+import { isCallError } from "../callErrors.ts"
+import type { Settings } from "../settings.ts"
+import { databaseForwarders, type Forwarder } from "./databaseProxy.ts"
+
+export const make = Effect.fnUntraced(function* (
+  settings: Settings,
+  users: ReadonlyMap<string, User>
+) {
+  const client = yield* Client
+  const forwarders = [
+    ...settings.services.map((service) => serviceForwarder(client, settings, service)),
+    ...databaseForwarders(client, settings)
+  ]
+  const toHandler = ({ forward, service }: Forwarder) => {
+    const handler = Effect.fnUntraced(function* (payload: never) {
+      const { name } = (yield* PeerIdentity) as { readonly name: string }
+      const user = users.get(name)!
+      const key = (yield* CurrentRequest).sent?.key
+      const options = {
+        timeout: yield* timeLeft,
+        ...(key && { idempotencyKey: scopedKey(user, key) })
+      }
+      return yield* forward(payload, user, options)
+    }, Effect.catch(passOn))
+    return [service._tag, handler]
+  }
+  // The nodes enforce a service's own `callers` and `concurrency`.
+  const group = RpcGroup.make(
+    ...forwarders.map(({ service }) =>
+      (service as unknown as Rpc.Rpc<string>).annotate(Service.OptionsAnnotation, {
+        ...Service.optionsOf(service),
+        callers: "clients",
+        always: false,
+        concurrency: settings.limits.requestsMax
+      })
+    )
+  )
+  return { group, handlers: group.toLayer(Object.fromEntries(forwarders.map(toHandler)) as never) }
+})
+
+const serviceForwarder = (
+  client: Client["Service"],
+  { auth }: Settings,
+  service: Service.Any
+): Forwarder => ({
+  service,
+  forward: (payload, user, options) => {
+    const reason = auth.denial(user, { action: "call", name: service._tag, payload })
+    if (reason !== undefined)
+      return Effect.fail(new NotAuthorized({ service: service._tag, reason }))
+    const { streamKind, output } = Parts.of(service)
+    if (streamKind === undefined) return client.call(service, payload, options)
+    // The caller enforces the idle timeout of its stream.
+    const unlimited = { ...options, timeout: Infinity }
+    if (output === undefined) return client.call(service, payload, unlimited)
+    const items = client.stream(service as Service.AnyStreaming, payload, unlimited)
+    return Effect.succeed(items.pipe(Stream.catch((error) => Stream.fromEffect(passOn(error)))))
+  }
+})
+
+/** Fails the request as the forwarded call failed, and keeps whether its handler may have run. */
+const passOn = Effect.fnUntraced(function* (error: unknown): Effect.fn.Return<never, unknown> {
+  if (!isCallError(error)) return yield* Effect.fail(error)
+  switch (error._tag) {
+    case "CloudUnreachable":
+    case "Draining":
+      return yield* redirect(error.message)
+    case "UnknownOutcome":
+    case "StreamBroken":
+      return yield* redirect(error.message, { started: true })
+    case "ServiceNotFound":
+      return yield* Effect.fail(
+        new RpcFailure(new ServiceNotFound({ service: error.service, offered: [] }))
+      )
+    case "DeadlineExceeded": {
+      const { service, started } = error
+      const idempotencyKey = (yield* CurrentRequest).sent?.key
+      return yield* Effect.fail(
+        new RpcFailure(
+          new DeadlineExceeded({ service, started, ...(idempotencyKey && { idempotencyKey }) })
+        )
+      )
+    }
+    default:
+      return yield* Effect.fail(new RpcFailure(error))
+  }
+})

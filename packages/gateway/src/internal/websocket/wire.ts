@@ -1,0 +1,57 @@
+/** What both ends of the WebSocket share. Its binary messages carry the byte stream of the ordinary protocol. */
+import { Address } from "@distri/core/transport/Address"
+import type { ByteSocket } from "@distri/core/transport/ByteSocket"
+import * as Base64Url from "effect/encoding/Base64Url"
+import { constVoid } from "effect/Function"
+import * as Result from "effect/Result"
+
+export const path = "/distri"
+export const subprotocol = "distri"
+export const messageBytesMax = 64 * 1024
+
+/** To its clients, the gateway is the only node of the cloud. This address stands for its URL. */
+export const address = Address.make("gateway:0")
+
+const tokenPrefix = "bearer."
+
+/** A browser cannot set headers on a WebSocket, and URLs end up in logs, so a subprotocol carries the token. */
+export const protocolsFor = (token: string | undefined): Array<string> =>
+  token ? [subprotocol, tokenPrefix + Base64Url.encode(token)] : [subprotocol]
+
+export const tokenIn = (protocols = ""): string | undefined => {
+  const offered = protocols.split(/[ ,]+/).find((protocol) => protocol.startsWith(tokenPrefix))
+  return offered && Result.getOrUndefined(Base64Url.decodeString(offered.slice(tokenPrefix.length)))
+}
+
+/** The part of the standard interface that the package `ws` has too. */
+interface StandardSocket {
+  binaryType: string
+  send(data: Uint8Array): void
+  close(): void
+  addEventListener(type: "message" | "close" | "error", listener: (event: object) => void): void
+}
+
+/** The standard interface has no backpressure. In a browser, the protocol's own windows bound the buffers. */
+export const toByteSocket = (socket: StandardSocket): ByteSocket => ({
+  start: ({ onError, onData, onEnd }) => {
+    socket.binaryType = "arraybuffer"
+    socket.addEventListener("message", (event) => {
+      const { data } = event as { readonly data: ArrayBuffer | string }
+      if (typeof data === "string") onError("it sent a text message")
+      else if (data.byteLength > 0) onData(new Uint8Array(data))
+    })
+    socket.addEventListener("close", onEnd)
+    socket.addEventListener("error", () => onError("the WebSocket failed"))
+  },
+  write: (buffers) => {
+    for (const buffer of buffers)
+      for (let at = 0; at < buffer.length; at += messageBytesMax)
+        socket.send(buffer.subarray(at, at + messageBytesMax))
+    return true
+  },
+  pause: constVoid,
+  resume: constVoid,
+  end: () => socket.close(),
+  destroy: () => socket.close(),
+  defer: (flush) => queueMicrotask(flush)
+})

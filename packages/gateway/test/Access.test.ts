@@ -1,0 +1,132 @@
+import { Execute } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Cause, Effect } from "effect"
+import { bearer, byToken, Inspect, start, startGateway, test } from "./support.ts"
+
+const notes = "/collections/notes"
+const upgrade = { connection: "upgrade", upgrade: "websocket" }
+
+test("[GW1] a request needs an exposed name, a login and a permission", function* () {
+  const { refuses, send } = yield* start({
+    ...byToken,
+    authorize: ({ id }, { action, payload }) =>
+      id === "admin" || id === action || JSON.stringify(payload) === `{"item":"${id}"}`
+  })
+  for (const [action, line, body] of [
+    ["call", "POST /call/Buy", { item: "tea" }],
+    ["write", `POST ${notes}`, { _id: "a", text: "" }],
+    ["write", `PUT ${notes}/a`, { text: "" }],
+    ["write", `PATCH ${notes}/a`, { inc: { stars: 1 } }],
+    ["read", `GET ${notes}`],
+    ["read", `GET ${notes}/a`],
+    ["read", `HEAD ${notes}/changes`],
+    ["write", `DELETE ${notes}/a`],
+    ["monitor", "GET /metrics"]
+  ] as const) {
+    assert.strictEqual((yield* send(line, body)).status, 401, line)
+    assert.strictEqual((yield* send(line, body, bearer("guest"))).status, 403, line)
+    assert.isBelow((yield* send(line, body, { cookie: `a=b; user=${action}` })).status!, 300, line)
+  }
+  assert.strictEqual((yield* send("POST /call/Buy", { item: "tea" }, bearer("tea"))).status, 200)
+  for (const path of ["/call/Hidden", "/call/Stats", "/call/Execute", "/collections/secrets"])
+    yield* refuses(404, "no route", `POST ${path}`, {}, bearer("admin"))
+})
+
+test("[GW1] a callback that fails, or returns a promise, grants nothing", function* () {
+  for (const options of [
+    { authenticate: () => Effect.fail("a secret cause") },
+    { authorize: (async () => false) as never }
+  ])
+    yield* (yield* start(options)).refuses(500, "its log has the cause", `GET ${notes}`)
+})
+
+test("[GW1] an open stream and a WebSocket end when their user is logged out", function* () {
+  let user: { readonly id: string } | undefined = { id: "reader" }
+  const { connect, events } = yield* start({
+    authenticate: () => Effect.succeed(user),
+    shorten: "1 minute"
+  })
+  const next = yield* events(`GET ${notes}/changes`)
+  const call = (yield* connect()).call(Inspect, undefined)
+  yield* Effect.all([next, call])
+  user = undefined
+  assert.strictEqual((yield* next).data.status, 401)
+  yield* Effect.repeat(Effect.flip(Effect.forever(call)), {
+    until: ({ _tag }) => _tag === "NotAuthorized"
+  })
+})
+
+test("[GW4] other hosts and origins are refused unless they are listed", function* () {
+  const app = "https://app.example"
+  const { refuses, send, url } = yield* start({ hosts: ["API.example"], origins: [`${app}/`] })
+  for (const [line, headers] of [
+    [`GET ${notes}`, {}],
+    ["GET /docs", {}],
+    ["GET /distri", upgrade]
+  ] as const) {
+    for (const host of ["other.example", "127.0.0.1.other.example", "api.example.other.example"])
+      yield* refuses(421, "option hosts", line, "", { ...headers, host, origin: `http://${host}` })
+    for (const origin of [
+      "null",
+      "http://app.example",
+      `${app}.other.example`,
+      "http://127.0.0.1:1"
+    ])
+      yield* refuses(403, "option origins", line, "", { ...headers, origin })
+  }
+  for (const headers of [
+    { origin: url },
+    { host: "api.example:443" },
+    { host: "[::1]:80" },
+    { origin: app }
+  ])
+    assert.strictEqual((yield* send(`GET ${notes}`, "", headers)).status, 200)
+  assert.strictEqual((yield* send("GET /health/live", "", { host: "pod.example" })).status, 200)
+  const asked = {
+    origin: app,
+    "access-control-request-method": "PATCH",
+    "access-control-request-headers": "if-match"
+  }
+  assert.include((yield* send(`OPTIONS ${notes}/a`, "", asked)).headers, {
+    "access-control-allow-origin": app,
+    "access-control-allow-headers": "if-match",
+    vary: "origin"
+  })
+})
+
+const as = (user: string) => ({ ...bearer(user), "idempotency-key": "k" })
+
+test("[GW5] an idempotency key takes effect once for each user", function* () {
+  const { connect, refuses, send } = yield* start(byToken)
+
+  const add = (user: string) =>
+    Effect.map(send(`POST ${notes}`, { text: "" }, as(user)), ({ json }) => json.id)
+  const first = yield* add("one")
+  assert.strictEqual(yield* add("one"), first)
+  assert.notStrictEqual(yield* add("two"), first)
+  yield* refuses(422, "use a new key", `POST ${notes}`, { text: "other" }, as("one"))
+
+  const { key } = yield* (yield* connect("one")).call(Inspect, undefined, { idempotencyKey: "k" })
+  assert.strictEqual((yield* send("POST /call/Inspect", "", as("one"))).json.key, key)
+  assert.notStrictEqual((yield* send("POST /call/Inspect", "", as("two"))).json.key, key)
+})
+
+test("[GW1] unsafe or mistaken options stop the start, with the remedy", function* () {
+  const { client, url } = yield* start()
+  for (const [words, options] of [
+    ["option authenticate", { listen: "0.0.0.0:0" }],
+    ["already in use", { listen: new URL(url).host }],
+    ["every collection", { services: [Execute] }],
+    ["not names", { services: ["Buy"] }],
+    ["not names", { collections: ["notes"] }],
+    ["not an origin", { origins: ["*"] }],
+    ["not a host name", { hosts: ["https://api.example"] }],
+    ["no limit is named", { limits: { bodyMax: 1 } }],
+    ["whole number", { limits: { bodyBytesMax: "1mb" } }],
+    ["no option is named authorise", { authorise: () => false }]
+  ] as const)
+    assert.include(
+      Cause.pretty(yield* Effect.flip(Effect.sandbox(startGateway(client, options as never)))),
+      words
+    )
+})

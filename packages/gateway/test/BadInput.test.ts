@@ -1,0 +1,122 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber } from "effect"
+import { once } from "node:events"
+import { UnsentResponses } from "../src/internal/http/resources.ts"
+import { eventually, Notes, poll, start, test } from "./support.ts"
+
+const notes = "/collections/notes"
+const changes = `GET ${notes}/changes`
+
+test("[GW2] a bad request gets a status, and problem JSON that names the cause", function* () {
+  const { raw, refuses, send } = yield* start({ limits: { bodyBytesMax: 50_000 } })
+  for (const line of ["POST /call/Buy", `POST ${notes}`]) {
+    yield* refuses(413, "50000 bytes", line, "x".repeat(50_001))
+    yield* refuses(413, "50000 bytes", line, "x".repeat(500_000), {
+      "transfer-encoding": "chunked"
+    })
+    yield* refuses(400, "JSON", line, "{'item': 1")
+    yield* refuses(400, "JSON", line)
+    yield* refuses(400, "object", line, [])
+    yield* refuses(400, "UTF-16", line, Buffer.from("\ufeff{}", "utf16le"))
+    yield* refuses(400, "", line, "[".repeat(20_000) + "]".repeat(20_000))
+    yield* refuses(415, "Content-Encoding", line, {}, { "content-encoding": "gzip" })
+  }
+  yield* refuses(400, "item", "POST /call/Buy", { item: 1 })
+  yield* refuses(400, "__proto__", `POST ${notes}`, '{"text":"","__proto__":{}}')
+  yield* refuses(400, "2^53", `POST ${notes}`, '{"text":"","stars":9007199254740993}')
+  for (const path of ["/", "/call/constructor", `${notes}/a/b`, "//"])
+    yield* refuses(404, "no route", `GET ${path}`)
+  yield* refuses(405, "takes POST", "GET /call/Buy")
+  assert.strictEqual((yield* send(`DELETE ${notes}/`)).headers.allow, "GET, POST")
+  for (const line of [`GET ${notes}`, changes]) {
+    for (const filter of [
+      "done",
+      "1",
+      "null",
+      "[]",
+      '{"$where":"1"}',
+      '{"stars":{"$in":1}}',
+      '{"due":"soon"}'
+    ])
+      yield* refuses(400, "FilterError", `${line}?filter=${filter}`)
+    yield* refuses(400, "takes filter", `${line}?fliter={}`)
+    yield* refuses(400, "twice", `${line}?filter={}&filter={}`)
+  }
+  for (const query of [
+    "limit=0",
+    "limit=1001",
+    "limit=ten",
+    "skip=-1",
+    "sort=text:desc",
+    "cursor=x",
+    "consistency=best"
+  ])
+    yield* refuses(400, query.split("=")[0]!, `GET ${notes}?${query}`)
+  yield* refuses(400, "takes none", `DELETE ${notes}/a?filter={}`)
+  yield* refuses(400, "percent-encoded", `GET ${notes}/%ff`)
+  yield* refuses(400, "If-Match", `DELETE ${notes}/a`, "", { "if-match": "new" })
+  yield* refuses(400, "Request-Timeout", `GET ${notes}`, "", { "request-timeout": "soon" })
+  yield* refuses(400, "ResumeInvalid", changes, "", { "last-event-id": "7" })
+  yield* refuses(426, "GatewayClient", "GET /distri")
+  yield* refuses(431, "bytes together", `GET /${"x".repeat(17_000)}`)
+  const socket = yield* raw("GET /a b HTTP/1.1\r\n\r\n")
+  assert.match(
+    String(yield* Effect.promise(() => once(socket, "data"))),
+    /^HTTP\/1.1 400 [^]*problem\+json/
+  )
+})
+
+test("[GW7] streams over the limit are refused, the others get each change, and closed ones make room", function* () {
+  const { client, events, open, refuses, send } = yield* start({ limits: { streamsMax: 100 } })
+  yield* Effect.scoped(
+    Effect.gen(function* () {
+      const streams = yield* Effect.replicateEffect(events(changes), 100, { concurrency: 50 })
+      yield* refuses(503, "streamsMax", changes)
+      assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
+      yield* client.collection(Notes).add({ _id: "a", text: "" })
+      for (const next of streams)
+        yield* Effect.repeat(next, { until: ({ data }) => data?.id === "a" })
+    })
+  )
+  yield* poll(Effect.scoped(open(changes)), ({ statusCode }) => statusCode === 200)
+})
+
+test("[GW7] requests and their bodies are limited in total, also on one pipelined connection", function* () {
+  const { handlers, raw, refuses, send } = yield* start({
+    limits: { requestsMax: 3, bodyBytesMax: 10, bufferBytesMax: 15 }
+  })
+  const held = yield* Effect.forkChild(send("POST /call/Hold", "0123456789"))
+  yield* eventually(() => handlers.running === 1)
+  yield* refuses(503, "bufferBytesMax", "POST /call/Echo", "0123456789")
+  const socket = yield* raw(
+    "POST /call/Hold HTTP/1.1\r\nHost: localhost\r\nRequest-Timeout: 10m\r\n\r\n".repeat(2)
+  )
+  yield* eventually(() => handlers.running === 3)
+  yield* refuses(503, "requestsMax", "POST /call/Echo")
+  socket.destroy()
+  yield* Fiber.interrupt(held)
+  yield* eventually(() => handlers.running === 0)
+  assert.strictEqual((yield* send("POST /call/Echo", "0123456789")).status, 200)
+})
+
+test("[GW7] a client that stops reading is disconnected, and its stream ends on the node", function* () {
+  const { handlers, open } = yield* start({ shorten: "30 seconds" })
+  yield* open("POST /call/Flood", "", { "request-timeout": "10m" })
+  yield* eventually(() => handlers.running === 0)
+})
+
+it("[GW7] over the limit of unsent bytes, the clients that have waited longest are disconnected", () => {
+  const unsent = new UnsentResponses(100)
+  const disconnected: Array<number> = []
+  const add = (bytes: number) => {
+    const response = { bytes, disconnect: () => void disconnected.push(bytes) }
+    unsent.add(response)
+    return response
+  }
+  unsent.delete(add(90))
+  const [oldest] = [40, 35, 25, 30].map(add)
+  assert.deepStrictEqual(disconnected, [40])
+  unsent.delete(oldest!)
+  add(11)
+  assert.deepStrictEqual(disconnected, [40, 35])
+})

@@ -1,0 +1,165 @@
+import { assert } from "@effect/vitest"
+import { Effect, Option } from "effect"
+import { Notes, start, startGateway, test } from "./support.ts"
+
+const notes = "/collections/notes"
+
+test("a document is added, read, updated, replaced and deleted, guarded by its ETag", function* () {
+  const { refuses, send } = yield* start()
+  const added = yield* send(`POST ${notes}`, { text: "a" })
+  const { etag, location } = added.headers
+  const _id = added.json.id
+  const read = yield* send(`GET ${location}`)
+  assert.deepStrictEqual(
+    [added.status, read.headers.etag, read.json],
+    [201, etag, { _id, text: "a", stars: 0 }]
+  )
+  yield* refuses(409, "DuplicateKey", `POST ${notes}`, read.json)
+
+  const updated = yield* send(`PATCH ${location}`, { inc: { stars: 2 } }, { "if-match": etag })
+  assert.strictEqual((yield* send(`GET ${location}`)).json.stars, 2)
+  for (const [method, body] of [
+    ["PATCH", { inc: { stars: 1 } }],
+    ["PUT", { text: "b" }],
+    ["DELETE"]
+  ])
+    yield* refuses(412, "RevisionMismatch", `${method} ${location}`, body, { "if-match": etag })
+  yield* send(`PUT ${location}`, { text: "b" }, { "if-match": `W/${updated.headers.etag}` })
+  assert.deepStrictEqual((yield* send(`GET ${location}`)).json, { _id, text: "b", stars: 0 })
+
+  yield* send(`DELETE ${location}`)
+  yield* refuses(404, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
+  yield* refuses(404, "DocumentNotFound", `GET ${location}`)
+  assert.strictEqual((yield* send(`PUT ${location}`, { text: "c" })).json.modified, 1)
+})
+
+test("a find filters, sorts, skips and pages, and names the documents that do not fit", function* () {
+  const { client, send } = yield* start()
+  yield* client
+    .collection(Notes)
+    .addAll([1, 2, 3, 4, 5].map((stars) => ({ _id: `n${stars}`, text: "", stars })))
+  const query = `GET ${notes}?filter={"stars":{"$gt":1}}&sort=-stars,text&limit=2&skip=1`
+  const first = (yield* send(`${query}&cursor=`)).json
+  const second = (yield* send(`${query}&cursor=${first.next}`)).json
+  assert.deepStrictEqual(
+    [...first.documents, ...second.documents].map(({ _id }) => _id),
+    ["n4", "n3", "n2"]
+  )
+  assert.isUndefined(second.next)
+  yield* client.documents.execute({
+    _tag: "AddDocument",
+    collection: "notes",
+    document: { _id: "odd" }
+  })
+  assert.deepStrictEqual((yield* send(`GET ${notes}/`)).json.undecodable, ["odd"])
+})
+
+test("dates and bytes have the same JSON in documents, updates and filters", function* () {
+  const { client, send } = yield* start()
+  const note = {
+    _id: "a",
+    text: "2030-01-01",
+    stars: 0,
+    due: "2030-01-01T00:00:00.000Z",
+    files: [{ data: "AQI=" }]
+  }
+  yield* send(`POST ${notes}`, note)
+  for (const filter of [
+    { due: { $in: ["2030-01-01T01:00:00+01:00"] } },
+    { due: { $date: Date.UTC(2030, 0) } },
+    { $or: [{ due: { $gt: "2029-12-31" } }] },
+    { text: note.text },
+    { "files.data": "AQI=" }
+  ])
+    assert.deepStrictEqual(
+      (yield* send(`GET ${notes}?filter=${encodeURIComponent(JSON.stringify(filter))}`)).json
+        .documents,
+      [note]
+    )
+  yield* send(`PATCH ${notes}/a`, { set: { due: "2031-01-01", "files.0.data": "Aw==" } })
+  const { due, files } = Option.getOrThrow(yield* client.collection(Notes).get("a")).document
+  assert.deepStrictEqual([due, [...files![0]!.data]], [new Date("2031-01-01"), [3]])
+})
+
+test("[GW3] a write that does not fit the schema is refused, and changes nothing", function* () {
+  const { refuses, send } = yield* start()
+  const note = { _id: "a", text: "a", stars: 0 }
+  yield* send(`POST ${notes}`, note)
+  yield* refuses(400, "text", `POST ${notes}`, { text: 1 })
+  yield* refuses(400, "colour", `POST ${notes}`, { text: "", colour: "red" })
+  yield* refuses(400, "not a date", `POST ${notes}`, { text: "", due: "2030-02-30" })
+  yield* refuses(400, "differs", `PUT ${notes}/a`, { _id: "b", text: "" })
+  for (const [words, update] of [
+    ["stars", { set: { stars: "many" } }],
+    ["due", { set: { due: "1/2/2030" } }],
+    ["no such field", { inc: { strs: 1 } }],
+    ["text", { unset: ["text"] }],
+    ["an update looks like", { text: "b" }],
+    ["an update looks like", { set: { text: "b" }, collection: "secrets" }],
+    ["an update looks like", { unset: "text" }]
+  ] as const)
+    yield* refuses(400, words, `PATCH ${notes}/a`, update)
+  assert.deepStrictEqual((yield* send(`GET ${notes}`)).json.documents, [note])
+})
+
+test("[GW6] Last-Event-ID resumes the changes without a gap, on another gateway", function* () {
+  const { client, events, stop } = yield* start()
+  const { add, addAll } = client.collection(Notes)
+  const changes = `GET ${notes}/changes?from=start&filter={"text":"x"}`
+  yield* add({ _id: "a", text: "x" })
+  const next = yield* events(changes)
+  assert.deepInclude((yield* next).data, {
+    kind: "initial",
+    document: { _id: "a", text: "x", stars: 0 }
+  })
+  assert.strictEqual((yield* next).data.kind, "ready")
+  yield* addAll([
+    { _id: "b", text: "x" },
+    { _id: "c", text: "x" },
+    { _id: "other", text: "y" }
+  ])
+  const { data, id } = yield* next
+  assert.include(data, { kind: "entered", id: "b" })
+  yield* stop
+  yield* add({ _id: "d", text: "x" })
+
+  const resumed = yield* (yield* startGateway(client)).events(changes, "", { "last-event-id": id })
+  assert.strictEqual((yield* resumed).comment, "resumed")
+  assert.deepStrictEqual(
+    (yield* Effect.replicateEffect(resumed, 2)).map(({ data }) => data.id),
+    ["c", "d"]
+  )
+  yield* client.collection(Notes).drop
+  assert.strictEqual((yield* resumed).data.code, "CollectionDropped")
+})
+
+test("a quiet stream sends comments, so that proxies keep it open", function* () {
+  const { events } = yield* start({ shorten: "15 seconds" })
+  const next = yield* events(`GET ${notes}/changes`)
+  assert.include(
+    (yield* Effect.replicateEffect(next, 2)).map(({ comment }) => comment),
+    ""
+  )
+})
+
+test("[GW2] text that looks like HTML, a formula, a header or an event stays text", function* () {
+  const { events, send } = yield* start()
+  const next = yield* events(`GET ${notes}/changes`)
+  yield* next
+  for (const text of [
+    "<script>alert(1)</script>",
+    "=1+1",
+    "a\r\nSet-Cookie: x=1",
+    "\n\nevent: problem\ndata: 1\n\n",
+    "a/b?c#%",
+    "changes",
+    "{id}",
+    "名"
+  ]) {
+    const note = { _id: text, text, stars: 0 }
+    const { headers } = yield* send(`POST ${notes}`, note)
+    assert.isUndefined(headers["set-cookie"])
+    assert.deepStrictEqual((yield* send(`GET ${headers.location}`)).json, note)
+    assert.deepStrictEqual((yield* next).data.after, note)
+  }
+})

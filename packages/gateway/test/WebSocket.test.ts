@@ -1,0 +1,163 @@
+import { assert } from "@effect/vitest"
+import { Effect, Fiber, Queue, Stream } from "effect"
+import { once } from "node:events"
+import { WebSocket } from "ws"
+import {
+  Absent,
+  Buy,
+  byToken,
+  Count,
+  Echo,
+  eventually,
+  Hidden,
+  Hold,
+  Notes,
+  Secrets,
+  SoldOut,
+  start,
+  Sum,
+  test
+} from "./support.ts"
+
+const failureOf = <A>(
+  effect: Effect.Effect<A, { readonly _tag: string; readonly message: string }>
+) => Effect.map(Effect.flip(effect), ({ _tag, message }) => `${_tag}: ${message}`)
+
+test("the ordinary Client calls services and streams through the WebSocket", function* () {
+  const { call, sendData, stream, upload } = yield* (yield* start()).connect()
+  assert.deepStrictEqual(yield* call(Buy, { item: "tea" }), { item: "tea", at: new Date(0) })
+  assert.instanceOf(yield* Effect.flip(call(Buy, { item: "lamp" })), SoldOut)
+  assert.match(yield* failureOf(call(Buy, { item: "bug" })), /^ServiceFailed: Buy failed on 127/)
+  const bytes = Buffer.alloc(1_000_000, "abc")
+  assert.isTrue(bytes.equals(yield* sendData(bytes, "Echo")))
+  assert.include(yield* failureOf(call(Echo, new Uint8Array(1_100_000))), "BodyTooLarge")
+  assert.deepStrictEqual(yield* Stream.runCollect(stream(Count, 2)), [1, 2])
+  assert.instanceOf(yield* Effect.flip(Stream.runDrain(stream(Count, 1))), SoldOut)
+  assert.strictEqual(yield* upload(Sum, Stream.range(1, 100)), 5050)
+})
+
+test("the ordinary Client writes, reads and watches a collection through the WebSocket", function* () {
+  const notes = (yield* (yield* start()).connect()).collection(Notes)
+  yield* notes.addAll(["a", "b", "c"].map((_id) => ({ _id, text: "" })))
+  const changes = yield* Stream.toQueue(notes.watch({ filter: { _id: "a" }, from: "start" }), {
+    capacity: 10
+  })
+  assert.deepStrictEqual(
+    (yield* Queue.takeN(changes, 2)).map(({ kind }) => kind),
+    ["initial", "ready"]
+  )
+  yield* Effect.all(
+    [
+      notes.update("a", { inc: { stars: 1 } }),
+      notes.replace({ _id: "b", text: "new" }),
+      notes.delete("c")
+    ],
+    { concurrency: 3 }
+  )
+  const a = { _id: "a", text: "", stars: 1 }
+  assert.deepInclude(yield* Queue.take(changes), { after: a })
+  const all = yield* Stream.runCollect(notes.stream({}, { mode: "snapshot", limit: 1 }))
+  assert.deepStrictEqual(
+    all.map(({ document }) => document),
+    [a, { _id: "b", text: "new", stars: 0 }]
+  )
+  assert.deepStrictEqual(yield* notes.distinct("text"), ["", "new"])
+  assert.include(yield* failureOf(notes.add(a)), "DuplicateKey")
+})
+
+test("[GW1] each WebSocket has the rights of its own user", function* () {
+  const { client, connect } = yield* start({
+    ...byToken,
+    authorize: ({ id }, { action }) => id === "ädmin =" || id === action
+  })
+  const [stranger, reader, writer, admin] = yield* Effect.all([
+    connect(),
+    connect("read"),
+    connect("write"),
+    connect("ädmin =")
+  ])
+  assert.match(yield* failureOf(stranger.call(Buy, { item: "tea" })), /^NotAuthorized.*log in/)
+  assert.match(
+    yield* failureOf(reader.call(Buy, { item: "tea" })),
+    /^NotAuthorized.*may not call Buy/
+  )
+  assert.include(yield* failureOf(Stream.runDrain(reader.stream(Count, 2))), "may not call Count")
+  assert.include(
+    yield* failureOf(reader.collection(Notes).add({ text: "" })),
+    "may not write notes"
+  )
+  assert.include(yield* failureOf(writer.collection(Notes).count()), "may not read notes")
+  assert.strictEqual(yield* reader.collection(Notes).count(), 0)
+
+  assert.include(yield* failureOf(admin.call(Hidden, undefined)), "ServiceNotFound")
+  assert.notInclude(yield* failureOf(admin.call(Absent, undefined)), "Hidden")
+  assert.include(
+    yield* failureOf(admin.collection(Notes).drop),
+    "does not forward DeleteCollection"
+  )
+  const secrets = admin.collection(Secrets)
+  const operations = [
+    yield* admin.collection(Notes).operations.add({ text: "" }),
+    yield* secrets.operations.add({})
+  ]
+  for (const request of [
+    secrets.get("a"),
+    secrets.read(),
+    secrets.read({}, { skip: 1 }),
+    secrets.count(),
+    secrets.distinct("_id"),
+    Stream.runDrain(secrets.watch()),
+    secrets.add({}, { idempotencyKey: "k" }),
+    admin.documents.execute({ _tag: "Batch", operations })
+  ])
+    assert.include(yield* failureOf<unknown>(request), 'does not expose the collection "secrets"')
+  assert.strictEqual(yield* client.collection(Notes).count(), 0)
+})
+
+test("[GW3] an untyped write through the WebSocket has to fit the schema", function* () {
+  const { documents } = yield* (yield* start()).connect()
+  const add = { _tag: "AddDocument", collection: "notes" } as const
+  const update = { _tag: "UpdateDocument", collection: "notes", id: "a" } as const
+  yield* documents.execute({ ...add, document: { _id: "a", text: "" } })
+  for (const operation of [
+    { ...add, document: { text: 1 } },
+    { ...update, set: { text: 1 } },
+    { ...update, unset: ["text"] },
+    { ...update, replace: { other: 1 } }
+  ])
+    assert.include(yield* failureOf(documents.execute(operation)), "InvalidDocument")
+})
+
+test("[GW5] a write of a session takes effect once, and only for its own user", function* () {
+  const { connect } = yield* start(byToken)
+  const add = (user: string) =>
+    Effect.flatMap(connect(user), ({ collection }) =>
+      collection(Notes).add({ text: "" }, { idempotencyKey: "session/s/1" })
+    )
+  const { id } = yield* add("one")
+  assert.strictEqual((yield* add("one")).id, id)
+  assert.notStrictEqual((yield* add("two")).id, id)
+})
+
+test("[GW9] a gateway that stops answers the running calls of a WebSocket", function* () {
+  const { connect, handlers, stop } = yield* start()
+  const { call, nodes } = yield* connect()
+  const held = yield* Effect.forkChild(call(Hold, undefined))
+  yield* eventually(() => handlers.running === 1)
+  const stopping = yield* Effect.forkChild(stop)
+  yield* Stream.runDrain(
+    Stream.takeUntil(nodes, (views) => [...views.values()][0]?.info.state === "draining")
+  )
+  yield* handlers.gate.open
+  yield* Fiber.joinAll([held, stopping])
+})
+
+test("a WebSocket that sends text, no frame or a huge message is closed", function* () {
+  const { connect, url } = yield* start()
+  for (const message of ["hello", Buffer.from("no frame"), Buffer.alloc(100_000)]) {
+    const socket = new WebSocket(`${url}/distri`)
+    socket.on("open", () => socket.send(message))
+    yield* Effect.promise(() => once(socket, "close"))
+  }
+  yield* (yield* connect()).call(Buy, { item: "tea" })
+})

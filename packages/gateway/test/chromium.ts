@@ -1,0 +1,44 @@
+/** Opens pages in the installed Chromium: the one that `CHROMIUM` names, or else the first on the `PATH`. */
+import type { TestContext } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { existsSync } from "node:fs"
+import { delimiter, join } from "node:path"
+
+export type { Page } from "playwright-core"
+
+const { CHROMIUM, PATH = "" } = process.env
+const executablePath =
+  CHROMIUM ??
+  ["chromium", "chromium-browser", "google-chrome"]
+    .flatMap((name) => PATH.split(delimiter).map((folder) => join(folder, name)))
+    .find((file) => existsSync(file))
+
+/** Call it first in a test, outside its effect. */
+export const skipIfMissing = ({ skip }: TestContext) =>
+  skip(executablePath === undefined, "needs Chromium: apt-get install chromium, or set CHROMIUM")
+
+/** The browser reaches only this machine. */
+const args = [
+  "--disable-gpu",
+  "--disable-quic",
+  "--no-proxy-server",
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+]
+
+/** A page that closes with the scope. `problems` collects its uncaught errors, and its requests to other hosts. */
+export const openPage = Effect.gen(function* () {
+  const { chromium } = yield* Effect.promise(() => import("playwright-core"))
+  const browser = yield* Effect.acquireRelease(
+    Effect.promise(() => chromium.launch({ executablePath: executablePath!, args })),
+    (browser) => Effect.promise(() => browser.close())
+  )
+  const page = yield* Effect.promise(() => browser.newPage())
+  // The test's own timeout applies.
+  page.setDefaultTimeout(0)
+  const problems: Array<string> = []
+  page.on("pageerror", ({ message }) => problems.push(message))
+  page.on("request", (request) => {
+    if (/^https?:\/\/(?!127\.0\.0\.1:)/.test(request.url())) problems.push(request.url())
+  })
+  return { page, problems }
+})
