@@ -4,6 +4,7 @@ import { bulk, largestBulk } from "./bulk/bulk.ts"
 import { contention } from "./contention/contention.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
+import { gateway } from "./gateway/gateway.ts"
 import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
 import { log } from "./log/log.ts"
@@ -101,6 +102,7 @@ const benchmarks = [
   largestBulk,
   tlsRequest,
   tlsBulk,
+  ...gateway,
   peer,
   ...database,
   ...raft,

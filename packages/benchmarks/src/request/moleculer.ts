@@ -5,13 +5,15 @@ import { loopPromise } from "../closedLoop.ts"
 import { freePort } from "../freePorts.ts"
 import { messageOf } from "./Message.ts"
 
+export const people = {
+  name: "people",
+  actions: { echo: (context: { readonly params: unknown }) => context.params }
+}
+
 export const serve = async (): Promise<number> => {
   const port = await freePort()
   const broker = makeBroker("server", port, "")
-  broker.createService({
-    name: "people",
-    actions: { echo: (context: { readonly params: unknown }) => context.params }
-  })
+  broker.createService(people)
   await broker.start()
   return port
 }
@@ -24,7 +26,7 @@ export const connect: Contender["connect"] = async (port) => {
   return loopPromise(() => broker.call("people.echo", value))
 }
 
-const makeBroker = (nodeID: string, port: number, urls: string) =>
+export const makeBroker = (nodeID: string, port: number, urls: string) =>
   new ServiceBroker({
     nodeID,
     logger: false,

@@ -1,0 +1,30 @@
+/** moleculer-web with one alias and its JSON parser, without logs, metrics or validation. */
+import { createRequire } from "node:module"
+import { freePorts } from "../freePorts.ts"
+import { makeBroker, people } from "../request/moleculer.ts"
+import { isRemote, startRemote } from "./remoteService.ts"
+
+export { connect } from "./httpClient.ts"
+
+export const serve = async () => {
+  const remote = isRemote(import.meta.url)
+    ? `127.0.0.1:${await startRemote("moleculer")}/server`
+    : ""
+  const [port, brokerPort] = (await freePorts(2)) as [number, number]
+  const broker = makeBroker("gateway", brokerPort, remote)
+  if (remote === "") broker.createService(people)
+  const route = {
+    path: "/call",
+    aliases: { "POST Echo": "people.echo" },
+    bodyParsers: { json: true },
+    logging: false
+  }
+  broker.createService({
+    name: "api",
+    mixins: [createRequire(import.meta.url)("moleculer-web")],
+    settings: { ip: "127.0.0.1", port, routes: [route] }
+  })
+  await broker.start()
+  await broker.waitForServices("people")
+  return port
+}

@@ -1,0 +1,18 @@
+/** The baseline: `node:http` parses the JSON and returns it, without a router, a check or a service. */
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+
+export { connect } from "./httpClient.ts"
+
+export const serve = async () => {
+  const server = createServer((request, response) => {
+    let text = ""
+    request.on("data", (chunk) => (text += chunk))
+    request.on("end", () =>
+      response.setHeader("content-type", "application/json").end(JSON.stringify(JSON.parse(text)))
+    )
+  })
+  await once(server.listen(0, "127.0.0.1"), "listening")
+  return (server.address() as AddressInfo).port
+}
