@@ -21,7 +21,10 @@ export interface Credentials {
 
 /** What a request wants to do. @category models */
 export interface Permission {
-  /** `call` a service, `read` or `write` a collection, or `monitor` the metrics. */
+  /**
+   * `call` a service, `read` or `write` a collection, or `monitor` the metrics.
+   * An update or a delete needs both `write` and `read`.
+   */
   readonly action: "call" | "read" | "write" | "monitor"
   /** The name of the service or collection, or `metrics`. */
   readonly name: string

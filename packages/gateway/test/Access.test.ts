@@ -10,21 +10,22 @@ test("[GW1] a request needs an exposed name, a login and a permission", function
   const { refuses, send } = yield* start({
     ...byToken,
     authorize: ({ id }, { action, payload }) =>
-      id === "admin" || id === action || JSON.stringify(payload) === `{"item":"${id}"}`
+      id === "admin" || id.includes(action) || JSON.stringify(payload) === `{"item":"${id}"}`
   })
   for (const [action, line, body] of [
     ["call", "POST /call/Buy", { item: "tea" }],
     ["write", `POST ${notes}`, { _id: "a", text: "" }],
-    ["write", `PUT ${notes}/a`, { text: "" }],
-    ["write", `PATCH ${notes}/a`, { inc: { stars: 1 } }],
+    ["read+write", `PUT ${notes}/a`, { text: "" }],
+    ["read+write", `PATCH ${notes}/a`, { inc: { stars: 1 } }],
     ["read", `GET ${notes}`],
     ["read", `GET ${notes}/a`],
     ["read", `HEAD ${notes}/changes`],
-    ["write", `DELETE ${notes}/a`],
+    ["read+write", `DELETE ${notes}/a`],
     ["monitor", "GET /metrics"]
   ] as const) {
     assert.strictEqual((yield* send(line, body)).status, 401, line)
-    assert.strictEqual((yield* send(line, body, bearer("guest"))).status, 403, line)
+    for (const other of ["call", "read", "write", "monitor"].filter((one) => one !== action))
+      assert.strictEqual((yield* send(line, body, bearer(other))).status, 403, line)
     assert.isBelow((yield* send(line, body, { cookie: `a=b; user=${action}` })).status!, 300, line)
   }
   assert.strictEqual((yield* send("POST /call/Buy", { item: "tea" }, bearer("tea"))).status, 200)

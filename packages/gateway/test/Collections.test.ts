@@ -33,6 +33,21 @@ test("a document is added, read, updated, replaced and deleted, guarded by its E
   assert.strictEqual((yield* send(`PUT ${location}`, { text: "c" })).json.modified, 1)
 })
 
+test("an update takes the database's operators, a guard and `returning`", function* () {
+  const { refuses, send } = yield* start()
+  yield* send(`POST ${notes}`, { _id: "a", text: "", due: "2001-01-01" })
+  const update = {
+    if: { due: { $lt: "2002-01-01" } },
+    currentDate: { due: "1 hour" },
+    push: { files: { $each: [{ data: "AQ==" }] } },
+    returning: "after"
+  }
+  assert.deepStrictEqual((yield* send(`PATCH ${notes}/a`, update)).json.document.files, [
+    { data: "AQ==" }
+  ])
+  yield* refuses(409, "ConditionFailed", `PATCH ${notes}/a`, update)
+})
+
 test("a find filters, sorts, skips and pages, and names the documents that do not fit", function* () {
   const { client, send } = yield* start()
   yield* client
@@ -93,6 +108,9 @@ test("[GW3] a write that does not fit the schema is refused, and changes nothing
     ["stars", { set: { stars: "many" } }],
     ["due", { set: { due: "1/2/2030" } }],
     ["no such field", { inc: { strs: 1 } }],
+    ["stars", { inc: { stars: 0.5 } }],
+    ["no such field", { push: { files: { data: "", size: 0 } } }],
+    ["no such field", { rename: { due: "until" } }],
     ["text", { unset: ["text"] }],
     ["an update looks like", { text: "b" }],
     ["an update looks like", { set: { text: "b" }, collection: "secrets" }],

@@ -1,5 +1,6 @@
+import { Preview } from "@distri/core/database/DatabaseServicesV2"
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Queue, Stream } from "effect"
+import { Effect, Fiber, Option, Queue, Stream } from "effect"
 import { once } from "node:events"
 import { WebSocket } from "ws"
 import {
@@ -65,6 +66,31 @@ test("the ordinary Client writes, reads and watches a collection through the Web
   assert.include(yield* failureOf(notes.add(a)), "DuplicateKey")
 })
 
+test("guards, writes by filter and transactions work through the WebSocket", function* () {
+  const { client, connect } = yield* start()
+  const { collection, transaction } = yield* connect()
+  const notes = collection(Notes)
+  yield* notes.add({ _id: "a", text: "" })
+  assert.include(
+    yield* failureOf(notes.update("a", { inc: { stars: 1 } }, { if: { stars: 9 } })),
+    "ConditionFailed"
+  )
+  const { found } = yield* notes.updateAll(
+    { stars: 0 },
+    { max: { stars: 2 } },
+    { returning: "after" }
+  )
+  assert.strictEqual(found[0]?.document.stars, 2)
+  const id = yield* transaction(function* (tx) {
+    const { stars } = Option.getOrThrow(yield* tx.collection(Notes).get("a"))
+    // Makes the first attempt conflict.
+    yield* client.collection(Notes).update("a", { set: { stars: 4 } })
+    yield* tx.collection(Notes).update("a", { mul: { stars: 0.5 } })
+    return yield* tx.collection(Notes).add({ text: "copy", stars })
+  })
+  assert.strictEqual(Option.getOrThrow(yield* notes.get(id)).document.stars, 4)
+})
+
 test("[GW1] each WebSocket has the rights of its own user", function* () {
   const { client, connect } = yield* start({
     ...byToken,
@@ -87,6 +113,10 @@ test("[GW1] each WebSocket has the rights of its own user", function* () {
     "may not write notes"
   )
   assert.include(yield* failureOf(writer.collection(Notes).count()), "may not read notes")
+  assert.include(
+    yield* failureOf(writer.collection(Notes).findOneAndDelete({})),
+    "may not read notes"
+  )
   assert.strictEqual(yield* reader.collection(Notes).count(), 0)
 
   assert.include(yield* failureOf(admin.call(Hidden, undefined)), "ServiceNotFound")
@@ -105,6 +135,13 @@ test("[GW1] each WebSocket has the rights of its own user", function* () {
     secrets.read(),
     secrets.read({}, { skip: 1 }),
     secrets.count(),
+    admin.transaction((tx) => tx.count("secrets")),
+    admin.call(Preview, { write: { _tag: "DeleteDocuments", collection: "secrets", filter: {} } }),
+    admin.documents.execute({
+      _tag: "Batch",
+      operations: operations.slice(0, 1),
+      reads: [{ collection: "secrets", filter: {}, position: 0, hash: 0 }]
+    }),
     secrets.distinct("_id"),
     Stream.runDrain(secrets.watch()),
     secrets.add({}, { idempotencyKey: "k" }),
@@ -123,6 +160,8 @@ test("[GW3] an untyped write through the WebSocket has to fit the schema", funct
     { ...add, document: { text: 1 } },
     { ...update, set: { text: 1 } },
     { ...update, unset: ["text"] },
+    { _tag: "UpdateDocuments", collection: "notes", filter: {}, inc: { stars: 0.5 } } as const,
+    { _tag: "Batch", operations: [{ ...update, unset: ["text"] }], reads: [] } as const,
     { ...update, replace: { other: 1 } }
   ])
     assert.include(yield* failureOf(documents.execute(operation)), "InvalidDocument")

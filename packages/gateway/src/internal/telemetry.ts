@@ -11,7 +11,7 @@ import type { ApiRoute, Route } from "./http/route.ts"
 export const metricsRoute: ApiRoute = {
   method: "GET",
   path: "/metrics",
-  permission: { action: "monitor", name: "metrics" },
+  permissions: [{ action: "monitor", name: "metrics" }],
   handle: (exchange) =>
     Effect.flatMap(Prometheus.text, (text) => exchange.send(200, Prometheus.contentType, text)),
   operation: {
@@ -53,7 +53,7 @@ export const makeObserve = Effect.gen(function* () {
   return (exchange: Exchange, route: Route | undefined, serve: Effect.Effect<void>) => {
     const start = clock.monotonicTimeNanosUnsafe()
     // Probes and scrapes would crowd out the other traces.
-    const isTraced = hasTracer && route?.permission !== undefined && route !== metricsRoute
+    const isTraced = hasTracer && route?.permissions !== undefined && route !== metricsRoute
     return Effect.onExit(isTraced ? traced(exchange, route, serve) : serve, () => {
       const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
       seriesOf(route, statusOf(exchange)).updateUnsafe(seconds, context)

@@ -3,14 +3,14 @@
  * leaves part of that to the compiler.
  */
 import type * as Collection from "@distri/core/database/Collection"
+import { operatorNames, type Operators } from "@distri/store/command/Command"
 import { InvalidDocument } from "@distri/store/command/Refusal"
 import { isFields } from "@distri/store/value/Compare"
-import type { Fields } from "@distri/store/value/Value"
+import type { Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import * as SchemaAST from "effect/SchemaAST"
-import { typesAt, typesOf } from "./storedTypes.ts"
+import { type Types, typesAt, typesOf } from "./storedTypes.ts"
 
 /** The schema of a document to add: `_id`, and the fields that have a constructor default, are optional. */
 export const newDocumentSchema = (schema: Schema.Top): Schema.Top => {
@@ -39,28 +39,33 @@ export const strictDecoder = <A>(schema: Schema.Top) => {
     )
 }
 
-/** Returns a check that an update touches only declared fields, and removes only optional ones. */
-export const pathChecker = ({ document }: Collection.Any) => {
+/** Returns a check that an update writes only fields that the schema declares. */
+export const fieldChecker = ({ document }: Collection.Any) => {
   const types = typesOf(document)
-  const isRequired = (path: string) => {
-    const dot = path.lastIndexOf(".")
-    const parents = (dot < 0 ? types : typesAt(types, path.slice(0, dot))).filter(
-      SchemaAST.isObjects
-    )
-    const requires = ({ propertySignatures }: SchemaAST.Objects) =>
-      propertySignatures.some(
-        ({ name, type }) => name === path.slice(dot + 1) && !SchemaAST.isOptional(type)
-      )
-    return parents.length > 0 && parents.every(requires)
+  return (update: Operators): Effect.Effect<void, InvalidDocument> => {
+    const written = operatorNames.flatMap((name): ReadonlyArray<Value> => {
+      // The operands of these two are paths and durations, and not values of the fields.
+      if (name === "rename")
+        return Object.values(update.rename ?? {}).map((to) => ({ [String(to)]: null }))
+      if (name === "currentDate") return [Record.map(update.currentDate ?? {}, () => null)]
+      return [update[name] ?? null]
+    })
+    const [path] = undeclaredPaths(written, types)
+    return path === undefined
+      ? Effect.void
+      : Effect.fail(new InvalidDocument({ path, issue: "the schema has no such field" }))
   }
-  return (update: Fields): Effect.Effect<void, InvalidDocument> => {
-    const { if: _, unset = [], ...operators } = update
-    const removed = unset as ReadonlyArray<string>
-    const paths = Object.values(operators).filter(isFields).flatMap(Object.keys)
-    const unknown = [...paths, ...removed].find((path) => typesAt(types, path).length === 0)
-    const path = unknown ?? removed.find(isRequired)
-    const issue =
-      unknown === undefined ? "the schema requires this field" : "the schema has no such field"
-    return path === undefined ? Effect.void : Effect.fail(new InvalidDocument({ path, issue }))
-  }
+}
+
+const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<string> => {
+  if (Array.isArray(value)) return value.flatMap((item: Value) => undeclaredPaths(item, types))
+  if (!isFields(value)) return []
+  return Object.entries(value).flatMap(([name, member]) => {
+    const inner = name.startsWith("$") ? types : typesAt(types, name)
+    return inner.length === 0
+      ? [name]
+      : undeclaredPaths(member, inner)
+          .slice(0, 1)
+          .map((path) => `${name}.${path}`)
+  })
 }

@@ -72,21 +72,23 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** The body is read only after the login, and the permission is checked after it, since it has the payload. */
-const run = (auth: Auth, { decode, handle, permission }: Route, exchange: Exchange) => {
-  if (permission === undefined) return handle(exchange, undefined)
+const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
+  if (permissions === undefined) return handle(exchange, undefined)
   const login = Effect.suspend(() => auth.authenticate(exchange.request.headers))
   return Effect.flatMap(login, (user) => {
     const body = decode
       ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
       : Effect.void
     return Effect.flatMap(body, (payload) => {
-      const { action, name } = permission
       const authorize = (current: typeof user) => {
-        const denial = auth.denial(
-          current,
-          action === "call" ? { action, name, payload } : permission
-        )
-        return denial === undefined ? Effect.void : Effect.fail(new Problem(403, denial))
+        for (const { action, name } of permissions) {
+          const denial = auth.denial(
+            current,
+            action === "call" ? { action, name, payload } : { action, name }
+          )
+          if (denial !== undefined) return Effect.fail(new Problem(403, denial))
+        }
+        return Effect.void
       }
       exchange.user = user
       exchange.recheck = Effect.flatMap(login, authorize)

@@ -9,8 +9,8 @@ export interface Route {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE"
   /** The last segment may be `{id}`. */
   readonly path: string
-  /** If absent, the route needs no login. */
-  readonly permission?: Permission
+  /** The user needs all of them. If absent, the route needs no login. */
+  readonly permissions?: ReadonlyArray<Permission>
   /** Probes reach the route under any host name. */
   readonly allowsAnyHost?: boolean
   /** Decodes the body for `handle`. If absent, the body is not read. */

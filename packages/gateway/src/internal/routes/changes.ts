@@ -55,7 +55,7 @@ export const changesRoute = (
   return {
     method: "GET",
     path: `/collections/${name}/changes`,
-    permission: { action: "read", name },
+    permissions: [{ action: "read", name }],
     handle: Effect.fnUntraced(function* (exchange) {
       const query = yield* decodeQuery(exchange)
       const filter = yield* json.filter(query.filter)

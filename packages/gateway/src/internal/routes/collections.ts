@@ -63,7 +63,7 @@ const decodeNone = queryDecoder({})
 const find = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}`,
-  permission: { action: "read", name },
+  permissions: [{ action: "read", name }],
   handle: Effect.fnUntraced(function* (exchange) {
     const { filter, sort, ...page } = yield* decodeFind(exchange)
     const query = { filter: yield* json.filter(filter), sort: sort && (yield* json.sortKeys(sort)) }
@@ -99,7 +99,7 @@ const pageOf = (document: Schema.Top) =>
 const get = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}/{id}`,
-  permission: { action: "read", name },
+  permissions: [{ action: "read", name }],
   handle: Effect.fnUntraced(function* (exchange) {
     const id = yield* idOf(exchange)
     const found = yield* collection.get(id, {
@@ -133,7 +133,7 @@ const writeResult = {
 const add = ({ collection, json, name }: Exposed): ApiRoute => ({
   method: "POST",
   path: `/collections/${name}`,
-  permission: { action: "write", name },
+  permissions: [{ action: "write", name }],
   decode: (body) => json.document(body),
   handle: Effect.fnUntraced(function* (exchange, document) {
     yield* decodeNone(exchange)
@@ -158,42 +158,55 @@ const add = ({ collection, json, name }: Exposed): ApiRoute => ({
   }
 })
 
-const replace = ({ collection, json, name }: Exposed): ApiRoute => ({
+const replace = (exposed: Exposed): ApiRoute => ({
   ...writeById(
-    name,
+    exposed,
     "PUT",
     {
-      id: `${name}.replace`,
+      id: "replace",
       summary: "Replace or add a document",
-      body: { type: jsonType, schema: json.NewDocument }
+      body: { type: jsonType, schema: exposed.json.NewDocument }
     },
-    (_, document, options) => collection.replace(document as never, { upsert: true, ...options })
+    (_, document, options) =>
+      exposed.collection.replace(document as never, { upsert: true, ...options })
   ),
-  decode: (body, exchange) => Effect.flatMap(idOf(exchange), (id) => json.document(body, id))
+  decode: (body, exchange) =>
+    Effect.flatMap(idOf(exchange), (id) => exposed.json.document(body, id))
 })
 
-const update = ({ collection, json, name }: Exposed): ApiRoute => ({
+const update = (exposed: Exposed): ApiRoute => ({
   ...writeById(
-    name,
+    exposed,
     "PATCH",
     {
-      id: `${name}.update`,
+      id: "update",
       summary: "Update fields of a document",
-      body: { type: jsonType, schema: DocumentJson.Update }
+      body: { type: jsonType, schema: DocumentJson.Update },
+      responses: {
+        200: {
+          type: jsonType,
+          schema: Schema.Struct({
+            ...writeResult.schema.fields,
+            document: Schema.optionalKey(exposed.schema)
+          })
+        }
+      }
     },
-    // The body holds both the operators and options such as `upsert`.
-    (id, body, options) => collection.update(id, body, { ...body, ...options })
+    // The body holds both the operators and options such as `if`.
+    (id, body, options) => exposed.collection.update(id, body, { ...body, ...options })
   ),
-  decode: json.update
+  decode: exposed.json.update
 })
 
-const remove = ({ collection, name }: Exposed): ApiRoute =>
-  writeById(
-    name,
-    "DELETE",
-    { id: `${name}.delete`, summary: "Delete a document" },
-    (id, _, { upsert: __, ...options }) => collection.delete(id, options)
+const remove = (exposed: Exposed): ApiRoute =>
+  writeById(exposed, "DELETE", { id: "delete", summary: "Delete a document" }, (id, _, options) =>
+    exposed.collection.delete(id, options)
   )
+
+/** `document` is present if the write asked for it with `returning`. */
+type Result = Pick<Written, "modified" | "version"> & {
+  readonly document?: { readonly _id: string } | undefined
+}
 
 interface Precondition {
   readonly upsert?: false
@@ -201,34 +214,39 @@ interface Precondition {
 }
 
 const writeById = (
-  name: string,
+  { json, name }: Exposed,
   method: ApiRoute["method"],
-  operation: Pick<Operation, "body" | "id" | "summary">,
-  write: (id: string, body: object, options: Precondition) => Effect.Effect<Written, Failure>
+  operation: Pick<Operation, "id" | "summary"> & Partial<Operation>,
+  write: (id: string, body: object, options: Precondition) => Effect.Effect<Result, Failure>
 ): ApiRoute => ({
   method,
   path: `/collections/${name}/{id}`,
-  permission: { action: "write", name },
+  // The result of a write reveals what the document holds.
+  permissions: [
+    { action: "write", name },
+    { action: "read", name }
+  ],
   handle: Effect.fnUntraced(function* (exchange, body) {
     yield* decodeNone(exchange)
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
-    const { modified, version } = yield* write(id, body as object, options)
+    const { document, modified, version } = yield* write(id, body as object, options)
     const hasNewRevision = modified > 0 && method !== "DELETE"
     yield* exchange.sendJson(
-      toJson({ id, version, modified }),
+      toJson({ id, version, modified, document: document && (yield* json.encode(document)) }),
       hasNewRevision ? { etag: `"${version}"` } : {}
     )
   }),
   operation: {
-    ...operation,
     tag: name,
     headers: {
       "If-Match": text("Writes only if this is still the document's `ETag`."),
       ...timeoutHeader,
       ...keyHeader
     },
-    responses: { 200: writeResult }
+    responses: { 200: writeResult },
+    ...operation,
+    id: `${name}.${operation.id}`
   }
 })
 

@@ -11,14 +11,22 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { badRequest, Problem } from "../http/problem.ts"
 import { revive, typesAt, typesOf } from "../storedTypes.ts"
-import { newDocumentSchema, pathChecker, strictDecoder } from "../typedWrites.ts"
+import { newDocumentSchema, fieldChecker, strictDecoder } from "../typedWrites.ts"
 
-/** The body of a PATCH: all members of an update that the URL and the headers do not carry. */
+/** The body of a PATCH: an update without the members that the URL, the headers or the schema supply. */
 export const Update = Schema.Struct(
-  Struct.omit(UpdateDocument.fields, ["_tag", "collection", "id", "ifRev", "replace"])
+  Struct.omit(UpdateDocument.fields, [
+    "_tag",
+    "collection",
+    "id",
+    "ifRev",
+    "replace",
+    "constraints",
+    "previewed"
+  ])
 ).annotate({ identifier: "Update", examples: [{ set: { field: "value" } }] })
 
-const decodeUpdate = strictDecoder<Fields>(Update)
+const decodeUpdate = strictDecoder<typeof Update.Type>(Update)
 const updateHint = `an update looks like {"set": {"done": true}}, and may have ${Object.keys(Update.fields).join(", ")}`
 
 const parseObject = Effect.fnUntraced(function* (text: string) {
@@ -38,7 +46,7 @@ export const make = (definition: Collection.Any) => {
   const types = typesOf(definition.document)
   const NewDocument = newDocumentSchema(definition.document)
   const decodeNew = strictDecoder<{ readonly _id: string }>(NewDocument)
-  const checkPaths = pathChecker(definition)
+  const checkFields = fieldChecker(definition)
   const encode = Schema.encodeEffect(definition.document)
   /** A misspelled date in a filter would otherwise match nothing. */
   const reviveAll = (json: Fields) => {
@@ -63,7 +71,8 @@ export const make = (definition: Collection.Any) => {
       const update = yield* Effect.mapError(decodeUpdate(revived), ({ issue }) =>
         badRequest(`${updateHint}: ${issue}`)
       )
-      yield* checkPaths(update)
+      yield* checkFields(update)
+      yield* Effect.mapError(reviveAll(update.if ?? {}), badRequest)
       return update
     }),
     sortKeys: (text: string) =>

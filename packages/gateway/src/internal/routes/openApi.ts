@@ -85,7 +85,7 @@ const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: Gatew
   for (const route of routes)
     (paths[route.path] ??= {})[route.method.toLowerCase()] = {
       ...describeOperation(route, schemas),
-      security: hasLogin && route.permission ? [{ bearer: [] }] : []
+      security: hasLogin && route.permissions ? [{ bearer: [] }] : []
     }
   return {
     openapi: "3.1.0",

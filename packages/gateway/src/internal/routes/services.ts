@@ -30,7 +30,7 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
   return {
     method: "POST",
     path: `/call/${name.split("/").map(encodeURIComponent).join("/")}`,
-    permission: { action: "call", name },
+    permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
       if (input) return Effect.fail(new Problem(501, needsWebSocket))
       const decoded = sendsBytes(exchange)

@@ -1,0 +1,127 @@
+/**
+ * Authorizes and executes the writes of WebSocket clients. Each write is rebuilt with its collection's schema,
+ * because code in a browser cannot be trusted to have used it.
+ */
+import type { CallOptions, Client } from "@distri/core/client/Client"
+import type * as Collection from "@distri/core/database/Collection"
+import { Preview } from "@distri/core/database/DatabaseServicesV2"
+import type {
+  Batch,
+  Operation,
+  SingleOperation,
+  UserOperation
+} from "@distri/store/command/Command"
+import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { User } from "../../GatewayOptions.ts"
+import type { Settings } from "../settings.ts"
+import { fieldChecker, newDocumentSchema, strictDecoder } from "../typedWrites.ts"
+
+export type CheckedWrites = ReturnType<typeof make>
+
+export const make = (client: Client["Service"], { auth, collections }: Settings) => {
+  const exposed = new Map(
+    collections.map((one) => [
+      one.collection,
+      { schema: one.document, rebuild: rebuilder(client, one) }
+    ])
+  )
+
+  const denial = (user: User, action: "read" | "write", name: string) =>
+    exposed.has(name)
+      ? auth.denial(user, { action, name })
+      : `the gateway does not expose the collection "${name.slice(0, 64)}"`
+
+  /** A request carries independent writes, each with its own result, so a denial has to be a `WriteError`. */
+  const authorize = (...permission: Parameters<typeof denial>) => {
+    const issue = denial(...permission)
+    return issue === undefined
+      ? Effect.void
+      : Effect.fail(new InvalidCommand({ path: "collection", issue }))
+  }
+
+  const checkOne = Effect.fnUntraced(function* (operation: Operation, user: User) {
+    const name = "collection" in operation ? operation.collection : ""
+    yield* authorize(user, "write", name)
+    if (operation._tag !== "AddDocument") yield* authorize(user, "read", name)
+    return yield* exposed.get(name)!.rebuild(operation)
+  })
+
+  const check = Effect.fnUntraced(function* (operation: Operation, user: User) {
+    if (operation._tag !== "Batch") return yield* checkOne(operation, user)
+    for (const { collection } of operation.reads ?? []) yield* authorize(user, "read", collection)
+    const operations = yield* Effect.forEach(operation.operations, (one) => checkOne(one, user))
+    return { _tag: "Batch", operations } satisfies UserOperation
+  })
+
+  /**
+   * Only the client can run a transaction again after a conflict, so the gateway makes one attempt: it checks
+   * the documents of a dry run, and commits if the outcome is still the same.
+   */
+  const commit = Effect.fnUntraced(function* (write: typeof Batch.Type, options: CallOptions) {
+    const outcome = yield* Effect.result(client.call(Preview, { write, isReserved: true }))
+    const { hash = 0, written = [] } = outcome._tag === "Success" ? outcome.success : {}
+    const unfit = written.find(
+      ({ after, collection }) =>
+        Schema.decodeUnknownExit(exposed.get(collection)!.schema)(after)._tag === "Failure"
+    )
+    // No outcome has the hash 0. Such a write cannot take effect, but a retry gets its stored result.
+    const committed = client.documents.execute({ ...write, previewed: unfit ? 0 : hash }, options)
+    if (unfit === undefined) return yield* committed
+    const issue = `"${String(unfit.after["_id"])}" would not fit the schema of "${unfit.collection}"`
+    return yield* Effect.catchTag(committed, "InvalidCommand", () =>
+      Effect.fail(new InvalidDocument({ path: "", issue }))
+    )
+  })
+
+  const write = (operation: Operation, user: User, options: CallOptions) =>
+    Effect.flatMap(check(operation, user), (checked) =>
+      operation._tag === "Batch" && operation.reads !== undefined
+        ? commit(operation, options)
+        : client.documents.execute(checked, options)
+    )
+
+  return { denial, authorize, check, write }
+}
+
+const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
+  const { add, update, updateAll } = client.collection(definition).operations
+  const decodeNew = strictDecoder<object>(newDocumentSchema(definition.document))
+  const decodeWhole = strictDecoder(definition.document)
+  const checkFields = fieldChecker(definition)
+  return (
+    operation: Operation
+  ): Effect.Effect<SingleOperation, InvalidCommand | InvalidDocument> => {
+    // An update holds both its operators and its options. The typed API picks each by name.
+    const members = operation as never
+    switch (operation._tag) {
+      case "AddDocument":
+        return Effect.flatMap(decodeNew(operation.document), add)
+      case "UpdateDocument":
+        return operation.replace === undefined
+          ? Effect.andThen(checkFields(operation), update(operation.id, members, members))
+          : Effect.as(decodeWhole({ _id: operation.id, ...operation.replace }), operation)
+      case "UpdateDocuments":
+        return operation.replace === undefined
+          ? Effect.andThen(
+              checkFields(operation),
+              updateAll(operation.filter as never, members, members)
+            )
+          : notForwarded("a replacement by filter")
+      case "DeleteDocument":
+      case "DeleteDocuments":
+        return Effect.succeed(operation)
+      default:
+        return notForwarded(operation._tag)
+    }
+  }
+}
+
+const notForwarded = (what: string) =>
+  Effect.fail(
+    new InvalidCommand({
+      path: "",
+      issue: `the gateway does not forward ${what}; do that in a service`
+    })
+  )
