@@ -22,7 +22,7 @@ export const make = Effect.fnUntraced(function* (timeout: number) {
 
   /** The schema of these fields is enforced by language 2. Until it is enabled, they must work without it. */
   const increment = (field: "bounded" | "even") => ({
-    kind: `inc of a checked field: ${field}`,
+    kind: `checked inc, ${field}`,
     everyMs: 100,
     call: Effect.fnUntraced(function* (number: number) {
       const idempotencyKey = number % 2 === 0 ? `${field}/${number}` : undefined
