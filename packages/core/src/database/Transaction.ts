@@ -28,6 +28,7 @@ import type {
   Read,
   UpdateDocument
 } from "@distri/store/command/Command"
+import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { FilterOf } from "@distri/store/filter/TypedFilter"
 import type { Fields } from "@distri/store/value/Value"
 import type { Collection, DocumentSchema } from "./Collection.ts"
@@ -58,7 +59,7 @@ export interface TransactionOptions {
 
 /** Runs a generator function, or a function that returns an effect, as a transaction. @category models */
 export type RunTransaction<E = never> = <A, Step extends Effect.Effect<any, any, any>>(
-  body: (tx: Transaction<E>) => { [Symbol.iterator](): Iterator<Step, A, never> },
+  body: (tx: Transaction) => { [Symbol.iterator](): Iterator<Step, A, never> },
   options?: TransactionOptions
 ) => Effect.Effect<
   A,
@@ -73,45 +74,48 @@ export type TransactionWrite =
   | typeof DeleteDocument.Type
 
 /**
- * A transaction has up to 1,000 reads and 100 writes. Writes are only collected, so an error such as
- * `DuplicateKey` appears at the next read or at the commit.
+ * A transaction has up to 1,000 reads and 100 writes. An error of the database, such as `DuplicateKey` or
+ * `ConditionFailed`, fails the whole transaction: catch it outside the function.
  *
  * @category models
  */
-export interface Transaction<E = never> {
+export interface Transaction {
   readonly collection: <S extends DocumentSchema>(
     collection: Collection<string, S>
-  ) => TransactionCollection<S, WriteError | E>
+  ) => TransactionCollection<S>
 
   /** The untyped form of `TransactionCollection.find`. */
   readonly find: (
-    query: Omit<Read, "count">
-  ) => Effect.Effect<ReadonlyArray<Fields>, WriteError | E>
-  readonly count: (collection: string, filter?: Fields) => Effect.Effect<number, WriteError | E>
+    query: Pick<Read, "collection" | "filter" | "sort" | "limit">
+  ) => Effect.Effect<ReadonlyArray<Fields>>
+  readonly count: (collection: string, filter?: Fields) => Effect.Effect<number>
   /** Collects an untyped write, and returns the id of its document. */
-  readonly execute: (write: TransactionWrite) => Effect.Effect<string, WriteError>
+  readonly execute: (write: TransactionWrite) => Effect.Effect<string>
 }
 
 /** A typed collection inside a transaction. The writes are like those of `CollectionClient`. @category models */
-export interface TransactionCollection<S extends DocumentSchema, E> {
+export interface TransactionCollection<S extends DocumentSchema> {
   readonly get: (
     id: S["Type"]["_id"]
-  ) => Effect.Effect<Option.Option<S["Type"]>, DocumentDecodeError | E>
+  ) => Effect.Effect<Option.Option<S["Type"]>, DocumentDecodeError>
   /** All matches, or the first `limit`. At most 10,000 documents and 4 MiB. */
   readonly find: (
     query?: Pick<QueryOf<S["Encoded"]>, "filter" | "sort"> & { readonly limit?: number }
-  ) => Effect.Effect<ReadonlyArray<S["Type"]>, DocumentDecodeError | E>
-  readonly count: (filter?: FilterOf<S["Encoded"]>) => Effect.Effect<number, E>
+  ) => Effect.Effect<ReadonlyArray<S["Type"]>, DocumentDecodeError>
+  readonly count: (filter?: FilterOf<S["Encoded"]>) => Effect.Effect<number>
   /** Returns the id of the document. */
-  readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], E>
+  readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], InvalidDocument>
   readonly update: (
     id: S["Type"]["_id"],
     changes: Changes<S["Encoded"]>,
     options?: Guard<S["Encoded"]> & Upsert
-  ) => Effect.Effect<void, E>
+  ) => Effect.Effect<void, InvalidDocument>
   readonly replace: (
     document: MadeDocument<S>,
     options?: Guard<S["Encoded"]> & Upsert
-  ) => Effect.Effect<void, E>
-  readonly delete: (id: S["Type"]["_id"], options?: Guard<S["Encoded"]>) => Effect.Effect<void, E>
+  ) => Effect.Effect<void, InvalidDocument>
+  readonly delete: (
+    id: S["Type"]["_id"],
+    options?: Guard<S["Encoded"]>
+  ) => Effect.Effect<void, InvalidDocument>
 }

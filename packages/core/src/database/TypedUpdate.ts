@@ -71,7 +71,7 @@ interface ArrayOperands<Element> {
         /** Where to insert. A negative position counts from the end. */
         readonly $position?: number
         /** Sorts the whole array afterwards: by its elements, or by paths in them. */
-        readonly $sort?: 1 | -1 | SortOf<Element>
+        readonly $sort?: 1 | -1 | SortOf<Element> | { readonly [P in PathOf<Element>]?: 1 | -1 }
         /** Then keeps the first n elements, or the last if negative. */
         readonly $slice?: number
       }

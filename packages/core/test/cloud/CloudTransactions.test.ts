@@ -1,15 +1,18 @@
 import { assert, describe } from "@effect/vitest"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { Client } from "../../src/client/Client.ts"
-import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
+import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import * as Collection from "../../src/database/Collection.ts"
+import { Database } from "../../src/database/Database.ts"
 import { Execute } from "../../src/database/DatabaseServices.ts"
 import { Reserve } from "../../src/database/DatabaseServicesV2.ts"
 import type { Transaction } from "../../src/database/Transaction.ts"
 import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "./cloud.ts"
+import { address, Base, Services, startClient, startNode } from "./cloud.ts"
 
 class Products extends Collection.make("products", {
   document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })
@@ -33,7 +36,9 @@ type Shop = Effect.Success<ReturnType<typeof startShop>>
 
 const inShop = (
   name: string,
-  test: (shop: Shop) => Effect.fn.Return<void, unknown>,
+  test: (
+    shop: Shop
+  ) => Effect.fn.Return<void, unknown, Effect.Services<ReturnType<typeof startShop>>>,
   options: Array<Partial<CloudNodeOptions>> = []
 ) =>
   simulated(name, () =>
@@ -43,12 +48,12 @@ const inShop = (
     )
   )
 
-const stockIn = <E>(tx: Transaction<E>) =>
+const stockIn = (tx: Transaction) =>
   Effect.map(tx.collection(Products).get("lamp"), (lamp) => Option.getOrThrow(lamp).stock)
 
 /** Reads the stock, runs `between`, and writes the stock plus `amount`. */
 const restock = (
-  client: Client["Service"],
+  client: Pick<Client["Service"], "transaction">,
   amount: number,
   between: Effect.Effect<unknown, unknown> = Effect.void
 ) =>
@@ -181,6 +186,58 @@ describe("transactions", () => {
     ])
     assert.isAbove(yield* stock, 100_010)
   })
+
+  inShop(
+    "[WR9] transactions inside a node that does not lead take turns too",
+    function* ({ client, stock }) {
+      const node = yield* Layer.build(
+        CloudNode.layer(Services, { listen: address(7504), seeds: [address(7501)] })
+      )
+      const fast = Effect.forever(restock(Context.get(node, Database), 1))
+      yield* Effect.raceFirst(fast, restock(client, 100_000, Effect.sleep("400 millis")))
+      assert.isAbove(yield* stock, 100_010)
+    }
+  )
+
+  inShop("[WR8] cannot go on after a failed read", function* ({ client }) {
+    assert.strictEqual(
+      yield* tagOf(client.transaction((tx) => Effect.exit(tx.count("missing")))),
+      "CollectionNotFound"
+    )
+  })
+
+  inShop(
+    "refuse the spellings of other databases, as plain writes do",
+    function* ({ client, products, stock }) {
+      const untyped: any = products
+      const mistakes = [
+        [
+          untyped.deleteOne({}, { if: { stock: 0 } }),
+          'InvalidCommand: DeleteDocuments has no "if"'
+        ],
+        [
+          untyped.updateOne({}, takeOne, { orderBy: "stock", idempotencyKey: "k" }),
+          'has no "orderBy"'
+        ],
+        [untyped.update("lamp", { ...takeOne, $set: { stock: 1 } }), "without the $: set"],
+        [untyped.update("lamp", { unset: { stock: "" } }), "expected a list of paths"],
+        [untyped.update("lamp", { set: null }), "expected an object"],
+        [untyped.updateOne({}, takeOne, { sort: { stock: 1 } }), "expected a list, as in"],
+        [untyped.update("lamp", { currentDate: { at: { minute: 5 } } }), "expected true, or"],
+        [
+          untyped.updateAll({}, { set: { stock: 1 } }, { upsert: true, limit: 0 }),
+          "although others match"
+        ],
+        [
+          client.transaction((tx) => tx.collection(Products).find({ stock: 0 } as never)),
+          "find takes { filter"
+        ]
+      ] as Array<[Effect.Effect<unknown, unknown>, string]>
+      for (const [write, message] of mistakes)
+        assert.include(String(yield* Effect.flip(write)), message)
+      assert.strictEqual(yield* stock, 10)
+    }
+  )
 
   inShop("[WR9] go on when the lease of a lost one ends", function* ({ client, stock }) {
     yield* client.call(Reserve, { transaction: "lost", keys: ["products/"], leaseMs: 5000 })

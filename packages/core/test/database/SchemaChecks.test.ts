@@ -14,6 +14,8 @@ const Pair = Schema.Struct({ a: Small, b: Small })
 const Ordered = Pair.check(Schema.makeFilter(({ a, b }) => a <= b || "a is after b"))
 class PairClass extends Schema.Class<PairClass>("PairClass")(Pair) {}
 class OrderedClass extends Schema.Class<OrderedClass>("OrderedClass")(Ordered) {}
+const Defaulted = Small.pipe(Schema.withDecodingDefault(Effect.succeed(1)))
+const Sharing = Schema.Union([Pair, Schema.Struct({ a: Small, c: Schema.String })])
 const pair = { a: 1, b: 2 }
 
 /** The schema of the field `f`, values that fit it, and the paths to update. */
@@ -44,6 +46,8 @@ const fields: Record<string, [Schema.Top, Array<unknown>, Array<string>]> = {
     [pair],
     ["f.a"]
   ],
+  "a default": [Defaulted, [undefined, 3], ["f"]],
+  "a field that a union shares": [Sharing, [pair], ["f.a"]],
   "a record": [Schema.Record(Schema.String, Pair), [{ x: pair }], ["f.x", "f.y.a"]],
   "a list of objects": [Schema.Array(Pair), [[pair]], ["f.0.a", "f.1.a"]],
   "an optional list": [
@@ -111,6 +115,8 @@ simulated.each(Object.keys(fields))(
 )
 
 it.effect.each<[Schema.Top, object]>([
+  [Defaulted, { inc: { f: 1 } }],
+  [Sharing, { inc: { "f.a": 1 } }],
   [Small, { inc: { f: -1 } }],
   [Schema.optional(PairClass), { max: { "f.a": 1 } }],
   [Schema.DateTimeUtcFromDate, { currentDate: { f: "1 minute" } }],
@@ -247,5 +253,47 @@ simulated(
         String(yield* Effect.flip(things.update("x", { inc: { f: 2 } }))),
         "is not exact"
       )
+    }) as never
+)
+
+simulated(
+  "[WR12] an update never meets the earlier form, even where it would not change that",
+  () =>
+    Effect.gen(function* () {
+      const { documents, transaction } = (yield* writer()).database
+      const products = Collection.over(documents, Products)
+      yield* products.create
+      for (const _id of ["a", "b"])
+        yield* documents.execute({
+          _tag: "AddDocument",
+          collection: "products",
+          document: { _id, price: 10 }
+        })
+      const { document } = yield* products.update(
+        "a",
+        { inc: { cents: -5 } },
+        { if: { cents: 1000 }, returning: "after" }
+      )
+      const seen = yield* transaction(function* (tx) {
+        yield* tx.collection(Products).update("b", { inc: { cents: -5 } })
+        return Option.getOrThrow(yield* tx.collection(Products).get("b"))
+      })
+      assert.deepStrictEqual(
+        [document?.cents, seen.cents, yield* products.count({ cents: 995 })],
+        [995, 995, 2]
+      )
+    })
+)
+
+simulated(
+  "[WR5] one caller's validated updates of a document do not conflict",
+  () =>
+    Effect.gen(function* () {
+      const { database, things } = yield* open(Schema.Int.check(Schema.isMultipleOf(2)))
+      yield* things.add({ _id: "x", f: 0 })
+      const raise = things.update("x", { inc: { f: 2 } })
+      const { version } = yield* raise
+      yield* Effect.replicateEffect(raise, 50, { concurrency: 50 })
+      assert.strictEqual(yield* database.version, version + 50)
     }) as never
 )

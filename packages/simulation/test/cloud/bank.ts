@@ -76,7 +76,7 @@ const model: Model<Numbers, Input, Numbers> = {
   }
 }
 
-function* perform<E>(tx: Transaction<E>, input: Input) {
+function* perform(tx: Transaction, input: Input) {
   const [accounts, bookings] = [tx.collection(Accounts), tx.collection(Bookings)]
   const balanceOf = (number: number) =>
     Effect.map(

@@ -1,12 +1,12 @@
 /** Applies the operations that update or delete the documents that match a filter. */
-import type { DeleteDocuments, UpdateDocuments } from "../command/Command.ts"
-import { selectionMaxBytes } from "../command/Limits.ts"
+import { type DeleteDocuments, operatorNames, type UpdateDocuments } from "../command/Command.ts"
+import { documentMaxBytes, selectionMaxBytes } from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Found } from "../command/Result.ts"
 import * as Selection from "../query/Selection.ts"
 import * as Changes from "../update/Changes.ts"
 import { updateInSteps } from "../update/Update.ts"
-import { isId } from "../value/Canonical.ts"
+import { isId, ofFilter } from "../value/Canonical.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { removeStored, toFound, updateStored } from "./documents.ts"
@@ -41,6 +41,7 @@ export const update = Work.fn(function* (
   if ("_tag" in selected) return selected
   const { matches, selection } = selected
   if (matches.length === 0 && op.upsert === true) return yield* upsert(tx, op, selection, changes)
+  const operandBytes = op.limit === 1 ? 0 : bytesOfOperands(op)
   const found: Array<Found> = []
   let matched = 0
   let modified = 0
@@ -49,8 +50,12 @@ export const update = Work.fn(function* (
       if (op.limit === undefined || isInBatch) return tooManyBytes
       break
     }
+    const countedBytes = tx.updatedBytes
     const outcome = yield* Work.wait(updateStored(tx, op, changes, stored.document, stored))
     if (outcome._tag !== "Written") return inDocument(stored.document["_id"], outcome)
+    // Each document costs at least as much as the operands, however small it is.
+    tx.updatedBytes = Math.max(tx.updatedBytes, countedBytes + operandBytes)
+    Work.spend(operandBytes)
     matched += 1
     modified += outcome.modified
     found.push(...(outcome.found ?? []))
@@ -66,6 +71,15 @@ export const update = Work.fn(function* (
     ...(next !== undefined && { next })
   }
 })
+
+const bytesOfOperands = (op: typeof UpdateDocuments.Type): number => {
+  const operands = [
+    ...operatorNames.flatMap<unknown>((name) => op[name] ?? []),
+    ...(op.constraints ?? []).map(({ filter }) => filter)
+  ]
+  const canonical = ofFilter(operands)
+  return canonical._tag === "Canonical" ? canonical.bytes : documentMaxBytes
+}
 
 const tooManyBytes: OperationRefused = {
   _tag: "LimitReached",

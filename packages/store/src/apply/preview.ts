@@ -27,8 +27,7 @@ export const Preview = Schema.TaggedStruct("Preview", {
   written: Schema.Array(
     Schema.Struct({
       collection: Schema.String,
-      before: Schema.optionalKey(Found),
-      after: FieldsSchema
+      document: FieldsSchema
     })
   ),
   hash: Schema.Natural
@@ -63,16 +62,15 @@ export const preview = Work.fn(function* (
     : { _tag: "Preview", found: matches.map(toFound), written: [], hash }
 })
 
-/** One item per document, with its first and its last version. */
+/** One item per document, with its last version. */
 const writtenBy = ({ changes }: Transaction.Transaction): Preview["written"] => {
   const written = new Map<string, Preview["written"][number]>()
   for (const change of changes) {
     if (change.kind === "dropped") continue
-    const { after, before, collection, id } = change
+    const { after, collection, id } = change
     const key = `${collection}/${id}`
-    const first = written.get(key) ?? { collection, ...(before && { before: toFound(before) }) }
     if (after === undefined) written.delete(key)
-    else written.set(key, { ...first, after: after.document })
+    else written.set(key, { collection, document: after.document })
   }
   return Array.from(written.values())
 }

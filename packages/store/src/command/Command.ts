@@ -159,11 +159,13 @@ const queryFields = {
   filter: FilterSchema,
   /** Default: by `_id`. */
   sort: Schema.optionalKey(SortSchema),
-  limit: Schema.optionalKey(Schema.Natural)
+  limit: Schema.optionalKey(Schema.Natural),
+  /** The path of a date. Only documents whose date the log's time has reached match. */
+  due: Schema.optionalKey(Schema.String)
 }
 
-/** The path of a date. Only documents whose date the log's time has reached match. */
-const due = Schema.optionalKey(Schema.String)
+/** The `next` of an earlier result: continues after the last document of that write. */
+const cursor = Schema.optionalKey(Schema.String)
 
 /** @category models */
 export const UpdateDocument = Schema.TaggedStruct("UpdateDocument", {
@@ -175,9 +177,7 @@ export const UpdateDocument = Schema.TaggedStruct("UpdateDocument", {
 export const UpdateDocuments = Schema.TaggedStruct("UpdateDocuments", {
   ...queryFields,
   ...updateFields,
-  due,
-  /** The `next` of an earlier result: continues after the last document of that write. */
-  cursor: Schema.optionalKey(Schema.String),
+  cursor,
   /** The `_id` for an upsert whose filter names none. */
   newId: Schema.optionalKey(Schema.String)
 })
@@ -191,8 +191,7 @@ export const DeleteDocument = Schema.TaggedStruct("DeleteDocument", {
 /** Deletes all matching documents, or the first `limit`. @category models */
 export const DeleteDocuments = Schema.TaggedStruct("DeleteDocuments", {
   ...queryFields,
-  ...deleteFields,
-  due
+  ...deleteFields
 })
 
 /** @category models */
@@ -217,7 +216,11 @@ export const SingleOperation = Schema.Union(singleOperations)
 export type SingleOperation = typeof SingleOperation.Type
 
 /** A read of a transaction: the matching documents or, with `count`, their number. @category models */
-export const Read = Schema.Struct({ ...queryFields, count: Schema.optionalKey(Schema.Boolean) })
+export const Read = Schema.Struct({
+  ...queryFields,
+  cursor,
+  count: Schema.optionalKey(Schema.Boolean)
+})
 /** @category models */
 export type Read = typeof Read.Type
 

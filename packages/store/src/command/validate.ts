@@ -4,13 +4,14 @@
  * A node validates a command before appending it, to keep invalid ones out of the log. Every node validates
  * it again when applying it, so that the result depends on the log alone.
  */
+import * as Schema from "effect/Schema"
 import { own, parsePath } from "../filter/Path.ts"
 import { parseFilter } from "../query/find.ts"
 import * as Selection from "../query/Selection.ts"
 import * as IndexKeys from "../state/IndexKeys.ts"
 import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
-import { sortedNames } from "../value/Compare.ts"
+import { isFields, sortedNames } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -131,6 +132,8 @@ const checkSingle = (
   operation: Command.SingleOperation,
   scope: Scope
 ): Work.Work<OperationRefused | undefined> => {
+  const malformed = scope === "all" ? checkFields(operation) : undefined
+  if (malformed !== undefined) return malformed
   if (!Canonical.isName(operation.collection))
     return invalid(
       "collection",
@@ -165,6 +168,40 @@ const checkSingle = (
   }
 }
 
+const fieldsByTag = new Map<string, object>(
+  Command.SingleOperation.members.map(({ fields }) => [fields._tag.schema.literal, fields])
+)
+
+/** Catches what a caller without types may write, before encoding drops it or the other checks trip over it. */
+export const checkFields = (operation: Command.SingleOperation): OperationRefused | undefined => {
+  const known = fieldsByTag.get(operation._tag)
+  if (known === undefined) return undefined
+  for (const name in operation) {
+    const value: unknown = operation[name as "_tag"]
+    if (value === undefined) continue
+    if (!(name in known)) return invalid("", unknownFieldIssue(operation._tag, name, known))
+    const issue = typeIssue(name, value)
+    if (issue !== undefined) return invalid(name, issue)
+  }
+  return undefined
+}
+
+const unknownFieldIssue = (tag: string, name: string, known: object) =>
+  name.startsWith("$") && name.slice(1) in known
+    ? `write this operator without the $: ${name.slice(1)}`
+    : `${tag} has no "${name}", only ${Object.keys(known).join(", ")}`
+
+const isSort = Schema.is(Command.SortSchema)
+
+const typeIssue = (name: string, value: unknown): string | undefined => {
+  if (name === "sort") return isSort(value) ? undefined : `expected a list, as in [["age", -1]]`
+  if (name === "unset")
+    return Array.isArray(value) ? undefined : `expected a list of paths, as in ["email"]`
+  return name in Command.Operators.fields && !isFields(value)
+    ? "expected an object of paths and operands"
+    : undefined
+}
+
 const checkIf = (operation: { readonly if?: Fields }, scope: Scope) => {
   const parsed =
     scope === "all" && operation.if !== undefined ? parseFilter(operation.if) : undefined
@@ -179,8 +216,12 @@ const checkSelection = (input: Selection.Input, scope: Scope) => {
 const fieldOf = (path: string) => path.split(".", 1)[0]
 
 const checkCursor = (op: typeof Command.UpdateDocuments.Type) => {
+  if (op.upsert === true && (op.cursor !== undefined || op.limit === 0))
+    return invalid(
+      "upsert",
+      "with a cursor or a limit of 0, it would add a document although others match"
+    )
   if (op.cursor === undefined) return undefined
-  if (op.upsert === true) return invalid("cursor", "an upsert takes no cursor")
   const changed = new Set(Changes.pathsOf(op).map(fieldOf))
   const isChanged = (path: string) =>
     path !== "_id" && (op.replace !== undefined || changed.has(fieldOf(path)))

@@ -136,6 +136,8 @@ describe("writes by filter", () => {
       run(updateMatches({}, { set, limit: 2, returning: "after" }))._tag,
       "LimitReached"
     )
+    const push = { none: { $each: [set.text], $slice: 0 } }
+    assert.strictEqual(run(updateMatches({}, { push }))._tag, "LimitReached")
     assert.isEmpty(values("text").filter(Boolean))
     const { matched, next } = run(updateMatches({}, { set, limit: 99 }))
     assert.deepStrictEqual([matched, run(updateMatches({}, { set, cursor: next })).matched], [9, 2])

@@ -51,13 +51,21 @@ export const layer = (self: NodeId, isPinned: boolean) =>
         )
       )
 
+      const awaitOtherLeader = (known: string) =>
+        Effect.repeat(Effect.delay(status, "250 millis"), {
+          while: ({ leader }) => leader === known
+        })
+
       return {
         outdated: isPinned ? Effect.succeed([describeOutdated(self)]) : outdated,
         reserveOnLeader: (reservation) =>
           Effect.flatMap(status, ({ leader = self }) =>
             leader === self
               ? Effect.succeed(false)
-              : Effect.isSuccess(callNode(pool.connectToNode(leader))(Reserve, reservation))
+              : Effect.raceFirst(
+                  Effect.isSuccess(callNode(pool.connectToNode(leader))(Reserve, reservation)),
+                  Effect.as(awaitOtherLeader(leader), false)
+                )
           )
       }
     })

@@ -3,9 +3,10 @@
  * document: `inc: { stock: -1 }` gets `{ stock: { $gte: 0 } }`. A document that fitted the schema then still
  * fits, and concurrent updates need no retries.
  *
- * Every function here returns undefined if filters cannot express the demand, as for a custom check or a union.
+ * Every function here returns undefined if filters cannot express the demand, as for a custom check.
  */
 import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaGetter from "effect/SchemaGetter"
 import { type Constraint, operatorNames, type Operators } from "@distri/store/command/Command"
 import { isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
@@ -50,9 +51,12 @@ const along = (
   const name = segments[depth]
   if (name === undefined) return ofField(ast, change, mayBeMissing)
   const parent = unwrap(ast)
-  if (parent.checks !== undefined || parent.encoding !== undefined || hasEncodingChecks(parent))
-    return undefined
+  if (!isUnchecked(parent)) return undefined
   if (isAnything(parent)) return []
+  if (parent._tag === "Union") {
+    const shared = mayBeMissing ? undefined : sharedField(parent, name)
+    return shared && along(shared, change, depth + 1, isOptional(shared))
+  }
   // The store would create a missing array as an object.
   if (isList(parent))
     return mayBeMissing ? undefined : along(parent.rest[0]!, change, depth + 1, true)
@@ -83,6 +87,18 @@ const along = (
   return all([present, along(field, change, depth + 1, mayBeMissing || isOptional(field))])
 }
 
+/** The schema of the field `name`, if all members of the union are plain objects with that same schema for it. */
+const sharedField = ({ types }: SchemaAST.Union, name: string): SchemaAST.AST | undefined => {
+  const fields = types
+    .map(unwrap)
+    .map((member) =>
+      member._tag === "Objects" && isUnchecked(member) && member.indexSignatures.length === 0
+        ? member.propertySignatures.find((property) => property.name === name)?.type
+        : undefined
+    )
+  return fields.every((field) => field === fields[0]) ? fields[0] : undefined
+}
+
 const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Constraints => {
   const { operand, operator } = change
   if (operator === "set") return []
@@ -93,7 +109,7 @@ const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Con
   const isExtreme = operator === "min" || operator === "max"
   if (operator === "currentDate" || (isExtreme && isDate(operand)))
     return isPlainDate(field) ? [] : undefined
-  if (field.encoding !== undefined || hasEncodingChecks(field)) return undefined
+  if (isTransformed(field) || hasEncodingChecks(field)) return undefined
   if (operator === "inc" || operator === "mul" || isExtreme)
     return field._tag === "Number" && typeof operand === "number"
       ? all(checks.map((check) => ofNumberCheck(check, change)))
@@ -183,6 +199,20 @@ const isPlainDate = (ast: SchemaAST.AST): boolean => {
   if (ast._tag !== "Declaration" || ast.checks !== undefined) return false
   if (ast.encoding === undefined) return declarationName(ast) === "Date"
   return declarationName(ast) === "DateTimeUtc" && ast.encoding.every(({ to }) => isPlainDate(to))
+}
+
+const isUnchecked = (ast: SchemaAST.AST) =>
+  ast.checks === undefined && !isTransformed(ast) && !hasEncodingChecks(ast)
+
+/** A default for decoding does not count, since it leaves a stored value as it is. */
+const isTransformed = ({ encoding }: SchemaAST.AST): boolean => {
+  if (encoding === undefined) return false
+  const [{ to, transformation }] = encoding
+  return (
+    encoding.length > 1 ||
+    !SchemaAST.isOptional(to) ||
+    transformation.encode !== SchemaGetter.passthrough()
+  )
 }
 
 const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>

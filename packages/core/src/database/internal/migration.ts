@@ -3,29 +3,32 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
+import type { UpdateDocument } from "@distri/store/command/Command"
 import type { MigrationProgress } from "../CollectionClient.ts"
 import type { DocumentDecodeError } from "../CollectionError.ts"
 import type { ReadError, WriteError } from "../DatabaseError.ts"
 import type { Documents, Found } from "../Documents.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
 
-/**
- * Stores the upgraded form of a document. Returns `current` if it needs none, and `changed` if another write
- * came first.
- */
-export const rewrite = Effect.fnUntraced(function* <E>(
-  execute: Documents<E>["execute"],
-  { collection, upgrade }: DocumentCodec<unknown>,
-  found: Found
-) {
-  const replace = yield* upgrade(found)
-  if (replace === found.document) return "current"
-  const id = String(found.document["_id"])
-  return yield* execute({ _tag: "UpdateDocument", collection, id, replace, ifRev: found.rev }).pipe(
-    Effect.as("rewritten" as const),
-    Effect.catchIf(isLostRace, () => Effect.succeed("changed" as const))
+/** The operation that stores the upgraded form of a document, or undefined if it needs none. */
+export const replacementOf = ({ collection, upgrade }: DocumentCodec<unknown>, found: Found) =>
+  Effect.map(upgrade(found), (replace): typeof UpdateDocument.Type | undefined =>
+    replace === found.document
+      ? undefined
+      : {
+          _tag: "UpdateDocument",
+          collection,
+          id: String(replace["_id"]),
+          replace,
+          ifRev: found.rev
+        }
   )
-})
+
+/** Executes a replacement. Returns false if another write came first. */
+export const tryReplace = <E>(
+  execute: Documents<E>["execute"],
+  replacement: typeof UpdateDocument.Type
+) => Effect.catchIf(Effect.as(execute(replacement), true), isLostRace, () => Effect.succeed(false))
 
 const isLostRace = (error: unknown): boolean =>
   Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
@@ -40,9 +43,10 @@ export const migrate = <E>(
   const migrateOne = Effect.fnUntraced(function* (
     found: Found
   ): Effect.fn.Return<"current" | "rewritten", DocumentDecodeError | ReadError | WriteError | E> {
-    const outcome = yield* rewrite(execute, codec, found)
-    if (outcome !== "changed") return outcome
-    const latest = yield* get(collection, String(found.document["_id"]))
+    const replacement = yield* replacementOf(codec, found)
+    if (replacement === undefined) return "current"
+    if (yield* tryReplace(execute, replacement)) return "rewritten"
+    const latest = yield* get(collection, replacement.id)
     return Option.isSome(latest) ? yield* migrateOne(latest.value) : "current"
   })
 
@@ -83,5 +87,5 @@ interface Position {
   readonly progress: MigrationProgress
 }
 
-export const isUndecodable = (error: unknown): error is DocumentDecodeError =>
+const isUndecodable = (error: unknown): error is DocumentDecodeError =>
   Predicate.isTagged(error, "DocumentDecodeError")

@@ -31,7 +31,7 @@ export const tracedDocuments = <E>(
     traced(documents.explain(query, options), "ExplainQuery", query.collection)
 })
 
-const traced = <A, E>(effect: Effect.Effect<A, E>, operation: string, collection?: string) =>
+export const traced = <A, E>(effect: Effect.Effect<A, E>, operation: string, collection?: string) =>
   withChildSpan(effect, () => ({
     name: collection === undefined ? operation : `${operation} ${collection}`,
     attributes: {

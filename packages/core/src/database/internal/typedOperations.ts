@@ -11,8 +11,10 @@ import * as Schema from "effect/Schema"
 import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
 import * as Language from "@distri/store/command/Language"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
+import { checkFields } from "@distri/store/command/validate"
 import { elementsOf } from "@distri/store/update/arrayOperators"
 import { update as applyUpdate } from "@distri/store/update/Update"
+import { isFields } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionWrites.ts"
@@ -24,7 +26,7 @@ import { declaredFieldsOf, difference, schemaAt } from "./schemaFields.ts"
 import { withValidator } from "./transaction/validators.ts"
 
 export const make = <S extends DocumentSchema>(
-  { collection, document: schema, upgrades = [] }: Definition<S>,
+  { collection, document: schema }: Definition<S>,
   codec: DocumentCodec<S["Type"]>
 ): Operations<S> => {
   const declaredFields = declaredFieldsOf(schema.ast)
@@ -34,9 +36,15 @@ export const make = <S extends DocumentSchema>(
     fields: object,
     options: object | undefined,
     names: ReadonlyArray<string>
-  ) => ({ _tag, collection, ...fields, ...pickDefined(options, names) }) as never
-  const checked = (update: Update) =>
-    enforceSchema(update, schema, codec, upgrades.length > 0) as never
+  ) =>
+    ({
+      _tag,
+      collection,
+      ...fields,
+      ...pickDefined(options, names),
+      ...pickDefined(options, mustNotBeIgnored)
+    }) as never
+  const checked = (update: Update) => enforceSchema(update, schema, codec) as never
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
     checked(
@@ -76,23 +84,39 @@ export const make = <S extends DocumentSchema>(
   }
 }
 
-const byId = ["ifRev", "if", "returning"]
+const byId = ["returning"]
 const byFilter = ["sort", "limit", "due", "returning"]
+/** Guards, and options of other databases. They are passed on, so that an operation that lacks one is refused. */
+const mustNotBeIgnored = [
+  "if",
+  "ifRev",
+  "where",
+  "orderBy",
+  "skip",
+  "returnDocument",
+  "arrayFilters"
+]
 
 const operatorsOf = (changes: object): Operators => {
-  const operators: Operators = pickDefined(changes, operatorNames)
+  const operators: Operators = pickDefined(changes, [
+    ...operatorNames,
+    ...Object.keys(changes).filter((name) => name.startsWith("$"))
+  ])
   const { currentDate } = operators
-  return currentDate === undefined
+  return !isFields(currentDate)
     ? operators
     : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }
 
 /** Leaves anything but a duration as it is, for the store to accept or refuse. */
-const toMillis = (offset: Value): Value =>
-  Option.match(Duration.fromInput(offset as Duration.Input), {
-    onNone: () => offset,
-    onSome: Duration.toMillis
-  })
+const toMillis = (offset: Value): Value => {
+  const duration = Option.getOrUndefined(Duration.fromInput(offset as Duration.Input))
+  if (duration === undefined) return offset
+  // Effect reads NaN, a date and an object of unknown units as zero.
+  const isMisread =
+    Duration.isZero(duration) && typeof offset !== "string" && !Duration.isDuration(offset)
+  return isMisread ? offset : Duration.toMillis(duration)
+}
 
 /**
  * Makes sure that the update leaves only documents that fit the schema (WR5). Its values are checked here.
@@ -101,9 +125,10 @@ const toMillis = (offset: Value): Value =>
 const enforceSchema = Effect.fnUntraced(function* (
   update: Update,
   schema: DocumentSchema,
-  codec: DocumentCodec<unknown>,
-  hasUpgrades: boolean
+  codec: DocumentCodec<unknown>
 ): Effect.fn.Return<Update, InvalidDocument> {
+  // `execute` reports a malformed update.
+  if (checkFields(update) !== undefined) return update
   for (const [path, value] of Object.entries(update.set ?? {}))
     yield* checkValue(schema, path, value)
   if (update._tag === "UpdateDocument" && update.upsert === true) {
@@ -117,7 +142,8 @@ const enforceSchema = Effect.fnUntraced(function* (
     if (added._tag === "Updated") yield* codec.check(added.document)
   }
   const mayAddByFilter = update._tag === "UpdateDocuments" && update.upsert === true
-  const constraints = hasUpgrades || mayAddByFilter ? undefined : constraintsOf(schema.ast, update)
+  const constraints =
+    codec.hasUpgrades || mayAddByFilter ? undefined : constraintsOf(schema.ast, update)
   if (constraints === undefined) return withValidator(update, codec)
   for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
     const elements = operand === undefined ? [] : elementsOf(operand)

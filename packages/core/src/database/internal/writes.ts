@@ -179,7 +179,7 @@ const senderOf = (
 const ownerFor = (caller: Caller): Effect.Effect<string> =>
   caller === "remote" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(sharedOwner)
 
-const refuse = (refused: Refused) => Effect.fromResult(Propose.reject(refused))
+export const refuse = (refused: Refused) => Effect.fromResult(Propose.reject(refused))
 
 /** Decodes a client's command. It must be a valid user operation in a session that the client owns. */
 const parseCommand = (data: Uint8Array, state: State, owner: string): Work.Work<Parsed> =>

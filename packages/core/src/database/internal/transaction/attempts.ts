@@ -1,6 +1,5 @@
 /** The retry loop of optimistic writes: previews on one snapshot, a commit, and a new attempt after a conflict. */
 import * as SecureRandom from "effect/crypto/SecureRandom"
-import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
@@ -10,6 +9,7 @@ import type { WriteError } from "../../DatabaseError.ts"
 import { TransactionTimedOut } from "../../Transaction.ts"
 import { countdown } from "../writeSession.ts"
 import {
+  type Backend,
   collectionKeyOf,
   keysMax,
   keysOf,
@@ -28,12 +28,7 @@ export type Preview<E> = (
 /** The last step of an attempt. It is not interrupted at the deadline, which would leave its outcome unknown. */
 export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
 
-export type RunAttempts<E> = <A, E1, E2, R>(
-  timeout: Duration.Input | undefined,
-  prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>
-) => Effect.Effect<A, E | E1 | E2 | WriteError | TransactionTimedOut, R>
-
-export const make = Effect.fnUntraced(function* <E>(host: TransactionHost<E>) {
+export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const background = yield* Effect.scope
 
@@ -45,6 +40,7 @@ export const make = Effect.fnUntraced(function* <E>(host: TransactionHost<E>) {
   const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
     timeout: Duration.Input,
     prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
+    lock: Semaphore.Semaphore | undefined,
     scope: Scope.Scope
   ) {
     const timeLeft = yield* countdown(Duration.fromInputUnsafe(timeout))
@@ -60,10 +56,14 @@ export const make = Effect.fnUntraced(function* <E>(host: TransactionHost<E>) {
         ? orElse()
         : Effect.timeoutOrElse(effect, { duration, orElse })
     }
+    if (lock !== undefined) yield* beforeDeadline(Scope.provide(hold(lock), scope))
+    const awaitReserved = Effect.suspend(
+      () => (conflicts === 0 && host.awaitReserved?.(coarsen(keys))) || Effect.void
+    )
     for (;;) {
-      const attempt = makeAttempt(host, keys, conflicts > 0, timeLeft)
+      const preview = makePreview(host, keys, conflicts > 0, timeLeft)
       const [spent, result] = yield* beforeDeadline(
-        attempt.abortOnConflict(prepare(attempt.preview))
+        Effect.tap(prepare(preview), awaitReserved)
       ).pipe(
         Effect.flatMap((commit) => commit(Duration.max(timeLeft(), commitTimeoutMin))),
         Effect.result,
@@ -77,10 +77,16 @@ export const make = Effect.fnUntraced(function* <E>(host: TransactionHost<E>) {
       yield* beforeDeadline(host.reserve({ transaction, keys: coarsen(keys), leaseMs }))
     }
   })
-  const run: RunAttempts<E> = (timeout = "10 seconds", prepare) =>
-    Effect.scopedWith((scope) => loop(timeout, prepare, scope))
-  return run
+  /** `lock` is held during all attempts. */
+  return <A, E1, E2, R>(
+    prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
+    timeout: Duration.Input = "10 seconds",
+    lock?: Semaphore.Semaphore
+  ) => Effect.scopedWith((scope) => loop(timeout, prepare, lock, scope))
 })
+
+const hold = (lock: Semaphore.Semaphore) =>
+  Effect.acquireRelease(lock.take(1), () => lock.release(1), { interruptible: true })
 
 const commitTimeoutMin = Duration.seconds(1)
 const leaseMinMs = 250
@@ -93,14 +99,13 @@ const coarsen = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
   )
 
 /** Adds the keys that the attempt depends on to `keys`. */
-const makeAttempt = <E>(
+const makePreview = <E>(
   host: TransactionHost<E>,
   keys: Set<string>,
   isReserved: boolean,
   timeLeft: () => Duration.Duration
 ) => {
   const first = Semaphore.makeUnsafe(1)
-  const aborted = Deferred.makeUnsafe<never, WriteError | E>()
   let snapshot: SnapshotRef | undefined
 
   const send: Preview<E> = (request) =>
@@ -109,17 +114,9 @@ const makeAttempt = <E>(
         { ...request, ...(snapshot && { snapshot }), isReserved },
         Duration.sum(timeLeft(), commitTimeoutMin)
       )
-      .pipe(
-        Effect.tap((reply) => Effect.sync(() => (snapshot = reply.snapshot))),
-        // The application's code must not be able to catch a conflict, and go on without the read.
-        Effect.tapError((error) =>
-          isConflict(error)
-            ? Effect.andThen(Deferred.fail(aborted, error), Effect.never)
-            : Effect.void
-        )
-      )
+      .pipe(Effect.tap((reply) => Effect.sync(() => (snapshot = reply.snapshot))))
 
-  const preview: Preview<E> = (request) => {
+  return (request: Parameters<Preview<E>>[0]) => {
     for (const key of keysOf(request)) keys.add(key)
     // Concurrent previews wait until the first has chosen the snapshot.
     const sendIfFirst = Effect.suspend(() =>
@@ -128,10 +125,5 @@ const makeAttempt = <E>(
     return Effect.flatMap(first.withPermits(1)(sendIfFirst), (reply) =>
       reply === undefined ? send(request) : Effect.succeed(reply)
     )
-  }
-  return {
-    preview,
-    abortOnConflict: <A, E1, R>(effect: Effect.Effect<A, E1, R>) =>
-      Effect.raceFirst(effect, Deferred.await(aborted))
   }
 }

@@ -25,12 +25,12 @@ export const make = Effect.fnUntraced(function* (
   home: string
 ): Effect.fn.Return<TransactionHost, never, Scope.Scope> {
   const pacer = yield* Pacer.make
-  const { awaitPresent, reserve } = yield* Reservations.make
+  const reserve = yield* Reservations.make
   return {
     reserve,
     preview: Effect.fnUntraced(function* (request, timeout) {
       const { isReserved, read, snapshot, write = noWrite } = request
-      if (isReserved !== true) yield* awaitPresent(keysOf(request))
+      if (isReserved !== true) yield* reserve({ keys: keysOf(request), leaseMs: 0 })
       const nowMs = yield* Clock.currentTimeMillis
       const state =
         snapshot === undefined ? yield* stateFor({ timeout }) : snapshots.get(snapshot.id, nowMs)

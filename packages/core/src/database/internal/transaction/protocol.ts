@@ -34,10 +34,10 @@ const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
  * A transaction's place in the queue for documents (`collection/id`) or whole collections (`collection/`).
- * Without `keys`, it gives up the place.
+ * Without `keys`, it gives up the place. Without `transaction`, it only waits for the present reservations.
  */
 export const Reservation = Schema.Struct({
-  transaction: Name,
+  transaction: Schema.optionalKey(Name),
   keys: Schema.Array(Name).check(Schema.isMaxLength(keysMax)),
   leaseMs: Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: leaseMaxMs }))
 })
@@ -71,4 +71,7 @@ export interface TransactionHost<E = never> {
   readonly reserve: (reservation: Reservation) => Effect.Effect<void>
 }
 
-export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {}
+export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
+  /** Waits for the present reservations, if they are on another node than the previews. */
+  readonly awaitReserved?: (keys: ReadonlyArray<string>) => Effect.Effect<unknown>
+}

@@ -48,8 +48,8 @@ export const make = Effect.gen(function* () {
     })
 
   /** A transaction that reserves again keeps its position. */
-  const reserve = Effect.fnUntraced(
-    function* ({ keys, leaseMs, transaction }: Reservation) {
+  const enqueue = Effect.fnUntraced(
+    function* ({ keys, leaseMs, transaction }: Required<Reservation>) {
       yield* FiberMap.remove(leases, transaction)
       const known = entries.get(transaction)
       if (keys.length === 0 || (known === undefined && entries.size >= entriesMax))
@@ -67,12 +67,10 @@ export const make = Effect.gen(function* () {
     (wait, { transaction }) => Effect.onInterrupt(wait, () => release(transaction))
   )
 
-  return {
-    reserve,
-    /** Waits for the present reservations of these keys, without making one. */
-    awaitPresent: (keys: ReadonlyArray<string>) =>
-      Effect.suspend(() => awaitEarlier(arrivals, keys))
-  }
+  return ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
+    transaction === undefined
+      ? Effect.suspend(() => awaitEarlier(arrivals, keys))
+      : enqueue({ keys, leaseMs, transaction })
 })
 
 const overlapsWith = (keys: ReadonlyArray<string>) => {

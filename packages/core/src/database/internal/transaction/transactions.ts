@@ -1,36 +1,33 @@
 /** Implements `RunTransaction`, and an `execute` that runs validators, for clients and nodes alike. */
 import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Deferred from "effect/Deferred"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { isConflict } from "@distri/store/apply/conflicts"
-import { type Batch, Read, type UserOperation } from "@distri/store/command/Command"
-import { BatchRefused, Refusal, type Refused } from "@distri/store/command/Refusal"
-import type { Found, Written } from "@distri/store/command/Result"
+import { type Batch, Read } from "@distri/store/command/Command"
+import { BatchRefused, InvalidCommand, type Refused } from "@distri/store/command/Refusal"
+import type { Found } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
-import * as Selection from "@distri/store/query/Selection"
-import { Overloaded } from "../../../rpc/RpcError.ts"
 import type { Any, DocumentSchema } from "../../Collection.ts"
 import type { WriteError } from "../../DatabaseError.ts"
-import type { Documents, WriteOptions } from "../../Documents.ts"
+import type { Documents } from "../../Documents.ts"
 import {
   type RunTransaction,
   type Transaction,
   type TransactionCollection,
-  TransactionTimedOut,
   type TransactionWrite
 } from "../../Transaction.ts"
 import * as DocumentCodec from "../documentCodec.ts"
-import { isUpgradeNeeded } from "../language.ts"
-import { reject } from "../propose.ts"
 import { pickDefined } from "../pickDefined.ts"
+import { traced } from "../tracedDocuments.ts"
 import * as TypedOperations from "../typedOperations.ts"
-import { withIds } from "../writes.ts"
+import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "./protocol.ts"
-import { hasValidator, validate } from "./validators.ts"
+import * as ValidatedWrites from "./validatedWrites.ts"
+import { hasValidator, upgradesBefore, validate } from "./validators.ts"
 
 type Random = SecureRandom.SecureRandom["Service"]
 
@@ -38,75 +35,40 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const runAttempts = yield* Attempts.make(backend)
 
-  /** Returns the operation, bound to the outcome that its validators have accepted. */
-  const validated = Effect.fnUntraced(function* (
-    write: UserOperation,
-    preview: Attempts.Preview<E>
-  ) {
-    const outcome = yield* preview({ write })
-    yield* validate(backend.execute, write, outcome)
-    return { ...write, previewed: outcome.hash }
-  })
+  const executeValidated = yield* ValidatedWrites.make(backend)
 
-  const prepareTransaction = Effect.fnUntraced(function* (
-    body: (tx: Transaction<E>) => unknown,
+  const prepare = Effect.fnUntraced(function* (
+    body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
   ) {
-    const { end, tx } = begin(random, preview)
-    const value = yield* Effect.ensuring(toEffect(body(tx)), Effect.sync(end))
-    const batch = end()
+    const { aborted, end, tx } = begin(random, preview)
+    const value = yield* Effect.ensuring(
+      Effect.raceFirst(toEffect(body(tx)), aborted),
+      Effect.sync(end)
+    )
+    let write = end()
     // All reads saw one version, so there is nothing to validate.
-    if (batch.operations.length === 0) return () => Effect.succeed(value)
-    const write = hasValidator(batch) ? yield* withoutPosition(validated(batch, preview)) : batch
+    if (write.operations.length === 0) return () => Effect.succeed(value)
+    if (hasValidator(write)) {
+      const outcome = yield* withoutPosition(preview({ write }))
+      yield* validate(write, outcome)
+      write = { ...write, previewed: outcome.hash }
+    }
     return (timeout: Duration.Duration) =>
       Effect.as(withoutPosition(backend.execute(write, { timeout })), value)
   })
-
-  const prepareWrite = Effect.fnUntraced(function* (
-    operation: UserOperation,
-    idempotencyKey: string | undefined,
-    preview: Attempts.Preview<E>
-  ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
-    const write = yield* withIds(random, operation)
-    yield* failIfRefused(Validate.check(write))
-    const result = yield* Effect.result(validated(write, preview))
-    if (result._tag === "Success")
-      return (timeout) => backend.execute(result.success, { idempotencyKey, timeout })
-    const { failure } = result
-    if (isUpgradeNeeded(failure))
-      return (timeout) => backend.execute(write, { idempotencyKey, timeout })
-    if (idempotencyKey === undefined || !isRefusal(failure)) return yield* Effect.fail(failure)
-    // This may be the retry of a write that took effect. No outcome has the hash 0, so the write cannot take
-    // effect now, but it gets the result that is stored under its key.
-    const probe = { ...write, previewed: 0 }
-    return (timeout) =>
-      Effect.mapError(backend.execute(probe, { idempotencyKey, timeout }), (error) =>
-        isConflict(error) ? failure : error
-      )
-  })
-
-  const executeValidated = (
-    operation: UserOperation,
-    { idempotencyKey, timeout }: WriteOptions = {}
-  ) =>
-    runAttempts(timeout, (preview) => prepareWrite(operation, idempotencyKey, preview)).pipe(
-      Effect.mapError((error) =>
-        error instanceof TransactionTimedOut
-          ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
-          : error
-      )
-    )
 
   const execute: Documents<E>["execute"] = (operation, options) =>
     hasValidator(operation)
       ? executeValidated(operation, options)
       : backend.execute(operation, options)
   const transaction: RunTransaction<E> = (body, options) =>
-    runAttempts(options?.timeout, (preview) => prepareTransaction(body, preview)) as never
+    traced(
+      runAttempts((preview) => prepare(body, preview), options?.timeout),
+      "Transaction"
+    ) as never
   return { execute, transaction }
 })
-
-const isRefusal = (error: unknown) => Schema.is(Refusal)(error) && !isConflict(error)
 
 const toEffect = (result: unknown): Effect.Effect<unknown> => {
   if (Effect.isEffect(result)) return result as Effect.Effect<unknown>
@@ -121,8 +83,14 @@ const toEffect = (result: unknown): Effect.Effect<unknown> => {
 const withoutPosition = <A, E>(effect: Effect.Effect<A, E>) =>
   Effect.mapError(effect, (error) => (error instanceof BatchRefused ? error.reason : error))
 
-const failIfRefused = (refused: Refused | undefined) =>
-  refused === undefined ? Effect.void : Effect.fromResult(reject(refused))
+const decodeRead = Schema.decodeUnknownEffect(Read, { onExcessProperty: "error" })
+
+const checkRead = (query: Read) =>
+  Effect.mapError(
+    decodeRead(pickDefined(query, Object.keys(query))),
+    ({ message }) =>
+      new InvalidCommand({ path: "", issue: `find takes { filter, sort, limit }: ${message}` })
+  )
 
 /** Begins one attempt. `end` returns the batch that commits it. */
 const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
@@ -135,20 +103,23 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       : Effect.void
   )
 
+  const failure = Deferred.makeUnsafe<never, WriteError | E>()
+  /** The function must not catch a failed read and go on, since the commit could not validate that read. */
+  const orAbort = <A>(step: Effect.Effect<A, WriteError | E>): Effect.Effect<A> =>
+    step.pipe(Effect.catch((error) => Effect.andThen(Deferred.fail(failure, error), Effect.never)))
+
   const runRead = Effect.fnUntraced(function* (query: Read) {
     yield* ensureOpen
-    const read = pickDefined(query, Object.keys(Read.fields)) as Read
-    const parsed = Selection.parse(read)
-    yield* failIfRefused(parsed._tag === "Selection" ? undefined : parsed)
+    const read = yield* checkRead(query)
     const position = operations.length
     const write = { _tag: "Batch", operations: [...operations] } as const
     const reply = yield* withoutPosition(preview({ write, read }))
     reads.push({ ...read, position, hash: reply.hash })
     return reply
-  })
+  }, orAbort)
   const find = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
 
-  const tx: Transaction<E> = {
+  const tx: Transaction = {
     collection: (collection) => typed(collection as Any, tx, find) as never,
     find: (query) => Effect.map(find(query), (found) => found.map(({ document }) => document)),
     count: (collection, filter = {}) =>
@@ -156,18 +127,21 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     execute: Effect.fnUntraced(function* (operation) {
       yield* ensureOpen
       const write = (yield* withIds(random, operation)) as TransactionWrite
-      yield* failIfRefused(
+      const refused =
         write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notById
-      )
+      if (refused !== undefined) return yield* refuse(refused)
+      // The commit validates the read, so these need no revision.
+      for (const { ifRev: _, ...replacement } of yield* upgradesBefore(write, find))
+        operations.push(replacement)
       operations.push(write)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
-    })
+    }, orAbort)
   }
   const end = (): typeof Batch.Type => {
     hasEnded = true
     return { _tag: "Batch", operations, reads }
   }
-  return { tx, end }
+  return { tx, end, aborted: Deferred.await(failure) }
 }
 
 const notById: Refused = {
@@ -182,11 +156,11 @@ const compile = memoize((definition: Any) => {
   return { codec, operations: TypedOperations.make(definition, codec) }
 })
 
-const typed = <E>(
+const typed = (
   definition: Any,
-  { count, execute }: Transaction<E>,
-  findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>, WriteError | E>
-): TransactionCollection<DocumentSchema, WriteError | E> => {
+  { count, execute }: Transaction,
+  findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>
+): TransactionCollection<DocumentSchema> => {
   const { collection } = definition
   const { codec, operations } = compile(definition)
   const decode = (found: Found) => Effect.map(codec.decode(found), ({ document }) => document)

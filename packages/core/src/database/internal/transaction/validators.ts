@@ -5,14 +5,17 @@
  * that it still has the same outcome.
  */
 import * as Effect from "effect/Effect"
-import { conflict } from "@distri/store/apply/conflicts"
 import type { Preview } from "@distri/store/apply/preview"
-import type { Update, UserOperation } from "@distri/store/command/Command"
-import { InvalidCommand } from "@distri/store/command/Refusal"
-import type { WriteError } from "../../DatabaseError.ts"
-import type { Documents } from "../../Documents.ts"
+import {
+  Read,
+  type Update,
+  type UpdateDocument,
+  type UserOperation
+} from "@distri/store/command/Command"
+import type { Found } from "../../Documents.ts"
 import type { DocumentCodec } from "../documentCodec.ts"
-import { isUndecodable, rewrite } from "../migration.ts"
+import { replacementOf } from "../migration.ts"
+import { pickDefined } from "../pickDefined.ts"
 
 type Validator = DocumentCodec<unknown>
 
@@ -30,37 +33,44 @@ export const hasValidator = (operation: UserOperation): boolean =>
     ? operation.operations.some(hasValidator)
     : validatorOf(operation) !== undefined
 
-/**
- * Validates the documents that `operation` would write. If some were stored under an earlier schema, rewrites
- * them and fails with a conflict, so that the update meets the fields that it was written for.
- */
-export const validate = Effect.fnUntraced(function* <E>(
-  execute: Documents<E>["execute"],
-  operation: UserOperation,
-  { written }: Preview
-): Effect.fn.Return<void, WriteError | E> {
-  const validators = (operation._tag === "Batch" ? operation.operations : [operation]).map(
-    validatorOf
-  )
-  const toValidate = written.flatMap((item) => {
-    const validator = validators.find((each) => each?.collection === item.collection)
-    return validator === undefined ? [] : [{ ...item, validator }]
-  })
-  const outcomes = yield* Effect.forEach(
-    toValidate,
-    ({ before, validator }) =>
-      before === undefined
-        ? isCurrent
-        : // The update may repair such a document.
-          (Effect.catchIf(
-            rewrite(execute, validator, before),
-            isUndecodable,
-            () => isCurrent
-          ) as Effect.Effect<string, WriteError | E>),
-    { concurrency: 100 }
-  )
-  if (outcomes.some((outcome) => outcome !== "current")) return yield* new InvalidCommand(conflict)
-  for (const { after, validator } of toValidate) yield* validator.check(after)
-})
+const operationsOf = (operation: UserOperation) =>
+  operation._tag === "Batch" ? operation.operations : [operation]
 
-const isCurrent = Effect.succeed("current")
+/** Validates the documents that `operation` would write. */
+export const validate = (operation: UserOperation, { written }: Preview) => {
+  const validators = operationsOf(operation).map(validatorOf)
+  return Effect.forEach(
+    written,
+    ({ collection, document }) =>
+      validators.find((each) => each?.collection === collection)?.check(document) ?? Effect.void,
+    { discard: true }
+  )
+}
+
+/**
+ * An update must meet the fields that it was written for. So this finds the documents that `operation` would
+ * update, and returns the replacements of those that were stored under an earlier schema.
+ */
+export const upgradesBefore = Effect.fnUntraced(function* <E>(
+  operation: UserOperation,
+  find: (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
+) {
+  const replacements: Array<typeof UpdateDocument.Type> = []
+  for (const update of operationsOf(operation)) {
+    const validator = validatorOf(update)
+    if (validator?.hasUpgrades !== true) continue
+    const byId = "id" in update && { filter: { _id: update.id } }
+    for (const found of yield* find({
+      ...(pickDefined(update, Object.keys(Read.fields)) as Read),
+      ...byId
+    })) {
+      // The update may repair a document that fits no schema.
+      const replacement = yield* Effect.orElseSucceed(
+        replacementOf(validator, found),
+        () => undefined
+      )
+      if (replacement !== undefined) replacements.push(replacement)
+    }
+  }
+  return replacements
+})

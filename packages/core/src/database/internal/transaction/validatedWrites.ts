@@ -1,0 +1,88 @@
+/** Executes the writes that have a validator (`validators.ts`), outside a transaction. */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
+import { conflict, isConflict } from "@distri/store/apply/conflicts"
+import type { UserOperation } from "@distri/store/command/Command"
+import { Refusal } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import * as Validate from "@distri/store/command/validate"
+import { Overloaded } from "../../../rpc/RpcError.ts"
+import type { WriteError } from "../../DatabaseError.ts"
+import type { WriteOptions } from "../../Documents.ts"
+import { TransactionTimedOut } from "../../Transaction.ts"
+import { isUpgradeNeeded } from "../language.ts"
+import { tryReplace } from "../migration.ts"
+import { refuse, withIds } from "../writes.ts"
+import * as Attempts from "./attempts.ts"
+import { type Backend, keysOf } from "./protocol.ts"
+import { upgradesBefore, validate } from "./validators.ts"
+
+/** Writes of one document share a lock, so that they do not conflict. This also bounds the writes in flight. */
+const lockCount = 128
+
+/**
+ * No outcome has this hash, so a write that carries it cannot take effect. It gets the result that is stored
+ * under its idempotency key, or the store's refusal, or else a conflict.
+ */
+const probeHash = 0
+
+const isRefusal = Schema.is(Refusal)
+
+export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
+  const random = yield* SecureRandom.SecureRandom
+  const runAttempts = yield* Attempts.make(backend)
+  const locks: Array<Semaphore.Semaphore> = []
+
+  const prepare = Effect.fnUntraced(function* (
+    write: UserOperation,
+    idempotencyKey: string | undefined,
+    preview: Attempts.Preview<E>
+  ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
+    const commit = (previewed?: number) => (timeout: Duration.Duration) =>
+      backend.execute(
+        { ...write, ...(previewed !== undefined && { previewed }) },
+        { idempotencyKey, timeout }
+      )
+
+    const replacements = yield* upgradesBefore(write, (read) =>
+      Effect.map(preview({ read }), ({ found }) => found)
+    )
+    yield* Effect.forEach(replacements, (each) => tryReplace(backend.execute, each), {
+      concurrency: 100
+    })
+    if (replacements.length > 0) return yield* refuse(conflict)
+
+    const outcome = yield* Effect.result(preview({ write }))
+    if (outcome._tag === "Failure") {
+      if (isUpgradeNeeded(outcome.failure)) return commit()
+      // The log has the last word: this may be a retry, or a document may have expired meanwhile.
+      return isRefusal(outcome.failure) ? commit(probeHash) : yield* Effect.fail(outcome.failure)
+    }
+    const verdict = yield* Effect.result(validate(write, outcome.success))
+    if (verdict._tag === "Success") return commit(outcome.success.hash)
+    if (idempotencyKey === undefined) return yield* verdict.failure
+    return (timeout) =>
+      Effect.mapError(commit(probeHash)(timeout), (error) =>
+        isConflict(error) ? verdict.failure : error
+      )
+  })
+
+  return (write: UserOperation, { idempotencyKey, timeout }: WriteOptions = {}) =>
+    Effect.flatMap(withIds(random, write), (withId) => {
+      const refused = Validate.check(withId)
+      if (refused !== undefined) return refuse(refused)
+      const slot = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
+      const lock = (locks[slot] ??= Semaphore.makeUnsafe(1))
+      return Effect.mapError(
+        runAttempts((preview) => prepare(withId, idempotencyKey, preview), timeout, lock),
+        (error) =>
+          error instanceof TransactionTimedOut
+            ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
+            : error
+      )
+    })
+})
