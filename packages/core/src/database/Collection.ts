@@ -24,6 +24,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
 import type { PathOf } from "@distri/store/filter/TypedFilter"
+import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
@@ -66,14 +67,18 @@ export type DocumentSchema = Schema.Codec<
  * An index on one to four paths of the encoded document. With `unique`, no two documents may have the same
  * values at these paths; documents that lack all of the paths are exempt.
  *
+ * For text search, `name.$folded` serves `$startsWith`, and `name.$suffixes` serves `$contains` too.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface IndexOf<Encoded> {
   readonly name: string
-  readonly keys: readonly [PathOf<Encoded>, PathOf<Encoded>?, PathOf<Encoded>?, PathOf<Encoded>?]
+  readonly keys: readonly [KeyOf<Encoded>, KeyOf<Encoded>?, KeyOf<Encoded>?, KeyOf<Encoded>?]
   readonly unique?: boolean
 }
+
+type KeyOf<Encoded> = PathOf<Encoded> | `${PathOf<Encoded>}.${TextIndex.Kind}`
 
 /**
  * @category models

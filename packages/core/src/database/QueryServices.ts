@@ -4,14 +4,14 @@
  * Called by name, each takes the collection as its only parameter, and a JSON object with the other fields of
  * its payload as the data: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`.
  *
- * A node of an earlier release does not offer these services, so a client routes around that node.
+ * A node of an earlier release does not offer these services, so a client routes around that node (QA10).
  */
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "@distri/store/command/Command"
 import { Aggregation } from "@distri/store/query/Aggregation"
-import { Query } from "@distri/store/query/Query"
+import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Service from "../rpc/Service.ts"
 import type { Database } from "./Database.ts"
@@ -21,8 +21,9 @@ import { livePoll } from "./internal/livePoll.ts"
 import { localChanges } from "./internal/liveQuery.ts"
 import * as Pacer from "./internal/pacer.ts"
 import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
-import { serveRead } from "./internal/redirect.ts"
+import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { packed } from "./Packed.ts"
+import { WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
 
@@ -34,6 +35,16 @@ export class Find extends Service.make("distri/Find", {
   payload: packed(FindRequest),
   success: packed(PageReply),
   bytes: { decode: JsonApi.decodeRequest(FindRequest), encode: JsonApi.encodePage }
+}) {}
+
+const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
+
+/** Reports the plan of a query and its cost. @category protocols */
+export class Explain extends Service.make("distri/Explain", {
+  ...readOptions,
+  payload: packed(ExplainRequest),
+  success: Explained,
+  bytes: { decode: JsonApi.decodeRequest(ExplainRequest) }
 }) {}
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
@@ -98,7 +109,14 @@ export class LiveQuery extends Service.make("distri/LiveQuery", {
 }) {}
 
 /** @category protocols */
-export class QueryServices extends RpcGroup.make(Find, Aggregate, Distinct, LiveQuery) {}
+export class QueryServices extends RpcGroup.make(
+  Find,
+  Explain,
+  Aggregate,
+  Distinct,
+  LiveQuery,
+  WatchText
+) {}
 
 /** A request has the fields of both the query and its options, so the handlers pass it as either. */
 export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
@@ -107,6 +125,10 @@ export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
     return QueryServices.of({
       "distri/Find": (request) =>
         serveRead((wait) => documents.read(request, { ...request, ...wait })),
+      "distri/Explain": (request) =>
+        serveRead((wait) => documents.explain(request, { ...request, ...wait })),
+      "distri/Watch": (request) =>
+        Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable),
       "distri/Aggregate": (request) =>
         serveRead((wait) => documents.aggregate(request, { ...request, ...wait })),
       "distri/Distinct": ({ collection, filter, path, ...options }) =>

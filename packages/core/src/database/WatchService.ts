@@ -30,18 +30,7 @@ const encodeUntypedReply = ({ events, token }: WatchReply) =>
     new TextEncoder().encode(JSON.stringify({ events: Json.toJson(events as never), token }))
   )
 
-/**
- * Returns a collection's changes after the position `WatchPoll.after`. Poll again with the `token` of the
- * reply.
- *
- * When called with `sendDataWithParams`: data is a filter or empty; parameters are the collection, a token or
- * the version of a read (default: from now on), the most events per reply, and the wait in ms. `""` selects a
- * parameter's default. The reply has `events` and `token`.
- *
- * @category protocols
- * @since 0.1.0
- */
-export class Watch extends Service.make("Watch", {
+const options = {
   payload: packed(WatchPoll),
   success: packed(WatchReply),
   error: WatchError,
@@ -53,4 +42,20 @@ export class Watch extends Service.make("Watch", {
   // The largest part of a poll is its filter, which has at most 16 KiB.
   bodyBytesMax: 64 * 1024,
   bytes: { decode: decodeUntypedPoll, encode: encodeUntypedReply }
-}) {}
+} as const
+
+/**
+ * Returns a collection's changes after the position `WatchPoll.after`. Poll again with the `token` of the
+ * reply.
+ *
+ * When called with `sendDataWithParams`: data is a filter or empty; parameters are the collection, a token or
+ * the version of a read (default: from now on), the most events per reply, and the wait in ms. `""` selects a
+ * parameter's default. The reply has `events` and `token`.
+ *
+ * @category protocols
+ * @since 0.1.0
+ */
+export class Watch extends Service.make("Watch", options) {}
+
+/** `Watch` under a name that only nodes with text search offer (QA10). @category protocols */
+export class WatchText extends Service.make("distri/Watch", options) {}

@@ -54,6 +54,12 @@ export const filterDepthMax = 20
 export const filterClausesMax = 200
 /** Values of `$in`, `$nin` and `$all`. @category configuration */
 export const filterListMax = 1000
+/**
+ * Code units of the folded operand of `$contains`. With a longer one, a search can take quadratic time.
+ *
+ * @category configuration
+ */
+export const containsMax = 250
 /** Segments of a dotted path. @category configuration */
 export const pathMax = 16
 /** Documents on a page, at most; the default is 100. @category configuration */

@@ -4,6 +4,7 @@
  * The predicates run for every document of a scan. They avoid allocation, and each closure handles one
  * operand type so that the JavaScript engine can optimize its comparison.
  */
+import { fold } from "../text/fold.ts"
 import { compare, equals, isFields, rank, typeNames } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 import type { RangeOperator, RangeValue, TypeName } from "./Node.ts"
@@ -66,6 +67,18 @@ export const among = (operands: ReadonlyArray<Value>): Check => {
 /** @category constructors */
 export const prefix = (text: string): Check => ({
   self: (value) => typeof value === "string" && value.startsWith(text),
+  elements: true
+})
+
+/** @category constructors */
+export const contains = (folded: string): Check => ({
+  self: (value) => typeof value === "string" && fold(value).includes(folded),
+  elements: true
+})
+
+/** @category constructors */
+export const startsWith = (folded: string): Check => ({
+  self: (value) => typeof value === "string" && fold(value).startsWith(folded),
   elements: true
 })
 

@@ -10,7 +10,7 @@
  * `command/Command.ts`). Filters decide which documents a command modifies, so all nodes must match the same
  * documents (ST9).
  */
-import { filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
+import { depthMax, filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isFields, sortedNames } from "../value/Compare.ts"
@@ -50,6 +50,19 @@ export const parse = (filter: unknown): Filter | FilterRefused => {
     ? toFilterError(node)
     : { _tag: "Filter", node, text: canonical.text }
 }
+
+/**
+ * Whether an unparsed filter has `$contains` or `$startsWith`, which need version 2 of the language.
+ *
+ * @category predicates
+ */
+export const searchesText = (filter: unknown, depth = 0): boolean =>
+  depth < depthMax &&
+  (isFields(filter) || Array.isArray(filter)) &&
+  (textOperators.some((name) => Object.hasOwn(filter, name)) ||
+    Object.values(filter).some((part) => searchesText(part, depth + 1)))
+
+const textOperators = ["$contains", "$startsWith"]
 
 const toFilterError = ({ issue, path }: Issue.Issue): FilterRefused => ({
   _tag: "FilterError",

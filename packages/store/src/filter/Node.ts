@@ -32,6 +32,7 @@ export type Test =
   | { readonly _tag: "In"; readonly values: ReadonlyArray<Value> }
   | { readonly _tag: "Range"; readonly op: RangeOperator; readonly value: RangeValue }
   | { readonly _tag: "Prefix"; readonly prefix: string }
+  | { readonly _tag: "Contains" | "StartsWith"; readonly folded: string }
   | { readonly _tag: "All"; readonly values: ReadonlyArray<Value> }
   | { readonly _tag: "Size"; readonly size: number }
   | { readonly _tag: "Exists"; readonly exists: boolean }

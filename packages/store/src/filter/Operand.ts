@@ -2,7 +2,8 @@
  * Validates the operand of a filter's field operator, such as the 5 in `{ $gt: 5 }`, and builds the
  * operator's node in the syntax tree, a `Test`.
  */
-import { filterListMax } from "../command/Limits.ts"
+import { containsMax, filterListMax } from "../command/Limits.ts"
+import { fold } from "../text/fold.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isDate, typeNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -35,6 +36,10 @@ export const parseTest = (name: string, operand: unknown): Test | Issue.Issue =>
     case "$prefix":
       if (typeof operand !== "string") return Issue.make("it takes a text")
       return { _tag: "Prefix", prefix: operand }
+    case "$contains":
+      return textTest("Contains", operand)
+    case "$startsWith":
+      return textTest("StartsWith", operand)
     case "$all":
       return checkList(operand) ?? allTest(operand as ReadonlyArray<Value>)
     case "$size":
@@ -71,6 +76,14 @@ const inTest = (operand: unknown): Test => ({
   values: normalizeValue(operand as Value) as ReadonlyArray<Value>
 })
 const not = (negated: Test): Test => ({ _tag: "Not", tests: [negated] })
+
+const textTest = (_tag: "Contains" | "StartsWith", operand: unknown): Test | Issue.Issue => {
+  if (typeof operand !== "string") return Issue.make("the operand must be a string")
+  const folded = fold(operand)
+  return _tag === "Contains" && folded.length > containsMax
+    ? Issue.make(`the operand has at most ${containsMax} characters after folding`)
+    : { _tag, folded }
+}
 
 const allTest = (values: ReadonlyArray<Value>): Test | Issue.Issue =>
   values.length === 0

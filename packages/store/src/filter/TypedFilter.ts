@@ -54,7 +54,11 @@ export type OperatorsOf<V> = {
   readonly $gte?: RangeOperand<V | ElementOf<V>>
   readonly $lt?: RangeOperand<V | ElementOf<V>>
   readonly $lte?: RangeOperand<V | ElementOf<V>>
-  readonly $prefix?: [Extract<V | ElementOf<V>, string>] extends [never] ? never : string
+  readonly $prefix?: TextOperand<V>
+  /** Like `$prefix`, but ignores case and accents. */
+  readonly $startsWith?: TextOperand<V>
+  /** The text has the operand anywhere in it. Ignores case and accents. */
+  readonly $contains?: TextOperand<V>
   readonly $all?: ReadonlyArray<Operand<V>>
   readonly $size?: [Extract<V, List>] extends [never] ? never : number
   readonly $elemMatch?: ElementTest<ElementOf<V>>
@@ -100,6 +104,8 @@ type List = ReadonlyArray<unknown>
 type ElementOf<V> = V extends ReadonlyArray<infer Item> ? Item : never
 
 type Operand<V> = V | ElementOf<V> | null
+
+type TextOperand<V> = [Extract<V | ElementOf<V>, string>] extends [never] ? never : string
 
 /** Widens literal types: a range over `"a" | "b"` may be bounded by any string. */
 type RangeOperand<V> = V extends number

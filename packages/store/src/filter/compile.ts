@@ -111,6 +111,10 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
       return [Check.range(test.op, test.value)]
     case "Prefix":
       return [Check.prefix(test.prefix)]
+    case "Contains":
+      return [Check.contains(test.folded)]
+    case "StartsWith":
+      return [Check.startsWith(test.folded)]
     case "All":
       return test.values.map(Check.equal)
     case "Size":

@@ -6,8 +6,11 @@
  * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
  * `$type`, `$size`) and `$elemMatch` are ignored. Every document that the index yields is checked against the
  * whole filter afterwards, so ignoring a condition costs only time.
+ *
+ * A text search becomes a bound on the paths that `text/TextIndex.ts` defines.
  */
 import type { Node, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
+import { suffixAt } from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
@@ -35,12 +38,20 @@ export const none: Clauses = new Map()
 /** @category constructors */
 export const of = (node: Node): Clauses => {
   const clauses = new Map<string, Clause>()
-  for (const each of node._tag === "And" ? node.nodes : [node])
-    if (each._tag === "Field") {
-      const { text } = each.path
-      const clause = addTest(clauses.get(text) ?? unbounded, each.test)
-      if (clause !== undefined) clauses.set(text, clause)
-    }
+  const add = (path: string, test: Test) => {
+    const clause = addTest(clauses.get(path) ?? unbounded, test)
+    if (clause !== undefined) clauses.set(path, clause)
+  }
+  for (const each of node._tag === "And" ? node.nodes : [node]) {
+    if (each._tag !== "Field") continue
+    const { path, test } = each
+    if (test._tag === "StartsWith")
+      add(`${path.text}.$folded`, { _tag: "Prefix", prefix: test.folded })
+    if (!("folded" in test)) add(path.text, test)
+    // An empty text contains the empty operand, but has no suffix in the index.
+    else if (test.folded !== "")
+      add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
+  }
   return clauses
 }
 

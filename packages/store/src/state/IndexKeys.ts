@@ -12,6 +12,7 @@ import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import { parsePath, step, values, type Path } from "../filter/Path.ts"
 import { invariant } from "../invariant.ts"
+import * as TextIndex from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { equals } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -29,15 +30,27 @@ export interface Keys {
 }
 
 /** Validates the name and paths of an index definition. @category predicates */
-export const checkDefinition = ({ keys, name }: IndexDefinition): OperationRefused | undefined => {
+export const checkDefinition = ({
+  keys,
+  name,
+  unique
+}: IndexDefinition): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
   if (keys.length === 0 || keys.length > Limits.indexKeysMax)
     return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
   for (let at = 0; at < keys.length; at += 1) {
-    const path = parsePath(keys[at]!)
+    const path = parsePath(TextIndex.fieldOf(keys[at]!))
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
     if (keys.indexOf(keys[at]!) < at) return invalid(`keys[${at}]`, "the index has this path twice")
   }
+  const suffixPaths = keys.filter((key) => TextIndex.kindOf(key) === "$suffixes").length
+  if (suffixPaths > 1)
+    return invalid(
+      "keys",
+      "an index has at most one $suffixes path; create an index for each field"
+    )
+  if (suffixPaths > 0 && unique)
+    return invalid("unique", "an index on $suffixes cannot be unique; use $folded")
   return undefined
 }
 
@@ -62,7 +75,7 @@ export const keysOf = (
   let suffix = ""
   let arrayAt = -1
   for (let at = 0; at < paths.length; at += 1) {
-    const value = singleValueAt(document, paths[at]!)
+    const value = indexedValueAt(document, paths[at]!)
     if (value === multiValued) {
       if (arrayAt >= 0) return refuseTwoArrays(definition.name, paths[arrayAt]!, paths[at]!)
       arrayAt = at
@@ -75,7 +88,9 @@ export const keysOf = (
     return prefix.length + suffix.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, "")
       : { _tag: "Keys", keys: [prefix + suffix], multi: false }
-  const all = encodeElements(values(document, paths[arrayAt]!))
+  const indexed = indexedValuesAt(document, paths[arrayAt]!)
+  if (indexed === undefined) return refuseLongText(definition.name, paths[arrayAt]!)
+  const all = encodeElements(indexed)
   if (all.length > Limits.indexEntriesMax)
     return refuseKeyCount(definition.name, paths[arrayAt]!, all.length)
   const { bytes, longest } = measure(prefix, suffix, all)
@@ -103,20 +118,38 @@ export const singleValueAt = (
 /** The path leads to an array, or through one. */
 export const multiValued: unique symbol = Symbol("several")
 
+/** The path of a field, and how the index transforms its text, if at all. */
+interface IndexPath extends Path {
+  readonly kind: TextIndex.Kind | undefined
+}
+
+const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof singleValueAt> => {
+  const value = path.kind === "$suffixes" ? multiValued : singleValueAt(document, path)
+  return path.kind === "$folded" && value !== multiValued ? TextIndex.foldValue(value) : value
+}
+
+/** Returns undefined if the text at `path` is too long for `$suffixes`. */
+const indexedValuesAt = (document: Document, path: IndexPath) => {
+  const reached = values(document, path)
+  if (path.kind === undefined) return reached
+  const items = reached.flat()
+  return path.kind === "$folded" ? items.map(TextIndex.foldValue) : TextIndex.suffixesOf(items)
+}
+
 /** Parses and caches the paths. An index keeps the same `keys` array for life, so that is the cache key. */
-const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<Path> => {
+const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<IndexPath> => {
   const known = pathCache.get(keys)
   if (known !== undefined) return known
   const paths = keys.map((key) => {
-    const path = parsePath(key)
+    const path = parsePath(TextIndex.fieldOf(key))
     invariant(path._tag === "Path", "ST2: the definition of an index was checked")
-    return path
+    return { ...path, kind: TextIndex.kindOf(key) }
   })
   pathCache.set(keys, paths)
   return paths
 }
 
-const pathCache = new WeakMap<ReadonlyArray<string>, ReadonlyArray<Path>>()
+const pathCache = new WeakMap<ReadonlyArray<string>, ReadonlyArray<IndexPath>>()
 
 /** Encodes each value and each array element as a key string. The result is sorted and distinct. */
 const encodeElements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArray<string> => {
@@ -144,13 +177,22 @@ const measure = (prefix: string, suffix: string, elements: ReadonlyArray<string>
 }
 
 /** Truncates long paths, because the refusal is stored in the state. */
-const refuseTwoArrays = (index: string, one: Path, other: Path): OperationRefused => {
+const refuseTwoArrays = (index: string, one: IndexPath, other: IndexPath): OperationRefused => {
+  if (one.kind === "$suffixes" || other.kind === "$suffixes") {
+    const { text } = one.kind === "$suffixes" ? other : one
+    return invalidDocument(text, `the index "${index}" cannot combine an array with $suffixes`)
+  }
   const what = `an array, as under ${Issue.quoteName(one.text)}: the index "${index}" takes one of them`
   return invalidDocument(other.text, what)
 }
 
 const refuseKeyCount = (index: string, { text }: Path, count: number): OperationRefused => {
   const what = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
+  return invalidDocument(text, what)
+}
+
+const refuseLongText = (index: string, { text }: Path): OperationRefused => {
+  const what = `the index "${index}" on $suffixes takes at most ${Limits.indexEntriesMax} characters; search longer texts without it`
   return invalidDocument(text, what)
 }
 
@@ -161,7 +203,7 @@ const refuseKeyLength = (
   longest: string
 ): OperationRefused => {
   const lengths = pathsOf(keys).map((path) => {
-    const value = singleValueAt(document, path)
+    const value = indexedValueAt(document, path)
     return value === multiValued ? longest.length : KeyText.of(value ?? null).length
   })
   const length = lengths.reduce((sum, each) => sum + each, idOf(document).length)

@@ -57,7 +57,8 @@ export const isName = (text: unknown): text is string => {
   return true
 }
 
-const isAscii = (text: string): boolean => {
+/** @category predicates */
+export const isAscii = (text: string): boolean => {
   for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 0x7f) return false
   return true
 }

@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { StatsService } from "../../cloud/PublicServices.ts"
 import { LiveQuery } from "../../database/QueryServices.ts"
-import { Watch } from "../../database/WatchService.ts"
+import { Watch, WatchText } from "../../database/WatchService.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { type StreamKind, streamKindOf } from "../../rpc/codec/Parts.ts"
@@ -29,7 +29,9 @@ type CallArguments = [
   options?: CallOptions | undefined
 ]
 
-const uncounted: ReadonlySet<string> = new Set([Watch._tag, LiveQuery._tag, StatsService._tag])
+const uncounted: ReadonlySet<string> = new Set(
+  [Watch, WatchText, LiveQuery, StatsService].map(({ _tag }) => _tag)
+)
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(

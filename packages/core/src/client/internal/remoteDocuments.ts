@@ -3,7 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { pageMax } from "@distri/store/command/Limits"
 import { FilterError } from "@distri/store/command/Refusal"
-import { parse as parseFilter } from "@distri/store/filter/Filter"
+import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
 import { CursorExpired, type ReadError } from "../../database/DatabaseError.ts"
 import type { Documents, ReadOptions } from "../../database/Documents.ts"
 import {
@@ -12,7 +12,7 @@ import {
   ExplainQuery,
   ReadCollection
 } from "../../database/DatabaseServices.ts"
-import { Find } from "../../database/QueryServices.ts"
+import { Aggregate, Explain, Find } from "../../database/QueryServices.ts"
 import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
@@ -46,6 +46,7 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  // A read uses a service of every release if it can, and else one that only newer nodes offer (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
       const page = {
@@ -53,9 +54,8 @@ export const make = Effect.fnUntraced(function* (
         ...omitUndefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       }
       const defined = { ...omitUndefined(query), collection: query.collection }
-      // Nodes of every release offer `ReadCollection`, so it serves what it can.
       const readAt = (options: CallOptions) =>
-        skip === 0
+        skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: defined, ...page }, options)
           : call(Find, { ...defined, ...page, skip }, options)
       const read = readAt(callOptions(timeout)).pipe(
@@ -71,32 +71,32 @@ export const make = Effect.fnUntraced(function* (
       return withValidFilter(query.filter, read)
     },
     get: ReadBatcher.make(call, nowMs),
-    count: (collection, filter, { timeout, ...readOptions } = {}) =>
-      withValidFilter(
-        filter,
-        call(
-          CountDocuments,
-          {
-            collection,
-            ...ReadBatcher.encodeConsistency(readOptions),
-            ...omitUndefined({ filter })
-          },
-          callOptions(timeout)
-        )
-      ),
+    count: (collection, filter, { timeout, ...readOptions } = {}) => {
+      const consistency = ReadBatcher.encodeConsistency(readOptions)
+      const payload = { collection, ...consistency, ...omitUndefined({ filter }) }
+      const count = searchesText(filter)
+        ? Effect.map(
+            call(
+              Aggregate,
+              { ...payload, fields: { count: { $count: {} } } },
+              callOptions(timeout)
+            ),
+            ({ groups }) => Number(groups[0]?.["count"] ?? 0)
+          )
+        : call(CountDocuments, payload, callOptions(timeout))
+      return withValidFilter(filter, count)
+    },
     describe: (collection, { timeout } = {}) =>
       call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
-    explain: (query, { timeout, ...readOptions } = {}) =>
-      withValidFilter(
-        query.filter,
-        call(
-          ExplainQuery,
-          { query, ...ReadBatcher.encodeConsistency(readOptions) },
-          callOptions(timeout)
-        )
-      )
+    explain: (query, { timeout, ...readOptions } = {}) => {
+      const consistency = ReadBatcher.encodeConsistency(readOptions)
+      const explain = searchesText(query.filter)
+        ? call(Explain, { ...query, ...consistency }, callOptions(timeout))
+        : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
+      return withValidFilter(query.filter, explain)
+    }
   }
   return documents
 })

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { searchesText } from "@distri/store/filter/Filter"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
 import type { ChangeEvent, Documents, WatchSpec } from "../../database/Documents.ts"
@@ -13,7 +14,7 @@ import type { OpenChanges } from "../../database/internal/liveQuery.ts"
 import { fromStart } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { Watch } from "../../database/WatchService.ts"
+import { Watch, WatchText } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
@@ -98,7 +99,7 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
       const node = Address.parse(info.address)
       if (status === "down" || info.state !== "ready" || node._tag === "Failure") continue
       const options = { node: node.success, timeout: fallbackTimeout } as const
-      const result = yield* Effect.result(call(Watch, poll, options))
+      const result = yield* Effect.result(call(serviceFor(poll), poll, options))
       if (result._tag === "Success") return result.success
       if (result.failure._tag === "ResumeExpired")
         bestFailure = withOldestChanges(bestFailure, result.failure)
@@ -125,8 +126,12 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
     for (;;) {
       const request: Effect.Effect<WatchReply, Failure> =
         pinnedNode === undefined
-          ? call(Watch, poll)
-          : call(Watch, { ...poll, waitMs: waitMaxMs }, { ...longPollOptions, node: pinnedNode })
+          ? call(serviceFor(poll), poll)
+          : call(
+              serviceFor(poll),
+              { ...poll, waitMs: waitMaxMs },
+              { ...longPollOptions, node: pinnedNode }
+            )
       const result = yield* Effect.result(
         Effect.catchTag(request, ["ResumeExpired", "Unavailable"], (failure) =>
           tryOtherNodes(poll, failure, initialToken)
@@ -152,6 +157,8 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
     }
   })
 }
+
+const serviceFor = ({ filter }: WatchPoll) => (searchesText(filter) ? WatchText : Watch)
 
 /** The longest time that a node holds a poll, plus a margin for the call itself. */
 const longPollOptions: CallOptions = { timeout: waitMaxMs + 10_000 }

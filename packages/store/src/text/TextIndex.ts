@@ -1,0 +1,57 @@
+/**
+ * Defines the index paths that serve text search. Each is a field's path with one more segment.
+ *
+ * - `name.$folded` holds the folded text (`fold.ts`). `$startsWith` is a range of it.
+ * - `name.$suffixes` holds the start of each suffix of the folded text, like a suffix array. Every part of a
+ *   text begins one of its suffixes, so `$contains` is a range of it.
+ *
+ * No field name begins with `$`, so these paths need no new field in a command or a snapshot.
+ */
+import { indexEntriesMax } from "../command/Limits.ts"
+import type { Value } from "../value/Value.ts"
+import { fold } from "./fold.ts"
+
+/** @category models */
+export type Kind = "$folded" | "$suffixes"
+
+const kinds: ReadonlyArray<Kind> = ["$folded", "$suffixes"]
+
+/** Undefined for an ordinary path. @category getters */
+export const kindOf = (path: string): Kind | undefined =>
+  kinds.find((kind) => path.endsWith(`.${kind}`))
+
+/** The path of the indexed field. @category getters */
+export const fieldOf = (path: string): string =>
+  kindOf(path) === undefined ? path : path.slice(0, path.lastIndexOf("."))
+
+/** What `$folded` holds of a value. @category getters */
+export const foldValue = (value: Value = null): Value =>
+  typeof value === "string" ? fold(value) : value
+
+/**
+ * What `$suffixes` holds of the strings among `values`. Undefined if they are too long to index.
+ *
+ * @category getters
+ */
+export const suffixesOf = (values: ReadonlyArray<Value | undefined>): Array<string> | undefined => {
+  const suffixes: Array<string> = []
+  for (const value of values) {
+    if (typeof value !== "string") continue
+    const folded = fold(value)
+    let at = 0
+    for (const character of folded) {
+      if (suffixes.push(suffixAt(folded, at)) > indexEntriesMax) return undefined
+      at += character.length
+    }
+  }
+  return suffixes
+}
+
+/** The indexed part of the suffix that begins at `at`. Never splits a surrogate pair. @category getters */
+export const suffixAt = (folded: string, at: number): string => {
+  const end = at + suffixLength
+  return folded.slice(at, (folded.codePointAt(end - 1) ?? 0) > 0xffff ? end + 1 : end)
+}
+
+/** A longer operand is looked up by its start, and the filter checks the rest. */
+const suffixLength = 16

@@ -1,0 +1,53 @@
+/**
+ * Folds text for search: removes case and accents, so that "Émile", "EMILE" and "emile" are the same.
+ *
+ * `normalize` and `toLowerCase` follow the Unicode version of the runtime, which may differ between nodes.
+ * So folding uses a fixed table (QA8). It maps each code point regardless of its neighbours, so a part of a
+ * text folds to a part of the folded text.
+ */
+import { isAscii } from "../value/Text.ts"
+import * as Work from "../Work.ts"
+import { foldTable } from "./foldTable.ts"
+
+/** @category combinators */
+export const fold = (text: string): string => {
+  Work.spend(text.length)
+  // The case of ASCII is the same in every version of Unicode.
+  if (isAscii(text)) return text.toLowerCase()
+  replacements ??= loadReplacements()
+  let folded = ""
+  let copiedTo = 0
+  for (let at = 0, next = 0; at < text.length; at = next) {
+    const point = text.codePointAt(at)!
+    next = at + (point > 0xffff ? 2 : 1)
+    const replacement = replacements.get(point)
+    if (replacement === undefined) continue
+    folded += text.slice(copiedTo, at) + replacement
+    copiedTo = next
+  }
+  return folded + text.slice(copiedTo)
+}
+
+let replacements: ReadonlyMap<number, string> | undefined
+
+const loadReplacements = () => {
+  const loaded = new Map<number, string>()
+  for (const entry of foldTable.trim().replaceAll("\n", " ").split(" ")) {
+    const [range = "", target = ""] = entry.split(":")
+    const [first = 0, last = first] = range.split("-").map(parseHex)
+    const points = target === "" ? [] : target.split(",").map(parseHex)
+    for (let offset = 0; first + offset <= last; offset += 1)
+      loaded.set(first + offset, String.fromCodePoint(...points.map((point) => point + offset)))
+  }
+  // A Hangul syllable is an initial consonant, a vowel and an optional final consonant (Unicode §3.12).
+  let syllable = 0xac00
+  for (let initial = 0x1100; initial <= 0x1112; initial += 1)
+    for (let vowel = 0x1161; vowel <= 0x1175; vowel += 1) {
+      loaded.set(syllable++, String.fromCharCode(initial, vowel))
+      for (let final = 0x11a8; final <= 0x11c2; final += 1)
+        loaded.set(syllable++, String.fromCharCode(initial, vowel, final))
+    }
+  return loaded
+}
+
+const parseHex = (digits: string) => Number.parseInt(digits, 16)
