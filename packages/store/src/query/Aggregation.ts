@@ -52,7 +52,8 @@ export interface ComputedField {
 
 type Getter = (document: Fields) => Value | undefined
 
-const groupPathsMax = 4
+/** @category configuration */
+export const groupPathsMax = 4
 const fieldsMax = 32
 
 /** @category constructors */

@@ -13,7 +13,7 @@ import * as Sort from "./Sort.ts"
  * The maximum size of a cursor's sort values: the fields by which the page's last document is sorted. The
  * cursor must fit into one message with its page.
  */
-const positionMaxBytes = 64 * 1024
+export const positionMaxBytes = 64 * 1024
 
 /** @category models */
 export class PageBuilder {
@@ -67,7 +67,7 @@ export class PageBuilder {
 type PageOrRefusal = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
 
 /** Measures the values as a JSON array (one comma or bracket each), and stops once over the limit. */
-const isTooLong = (values: ReadonlyArray<Value>): boolean => {
+export const isTooLong = (values: ReadonlyArray<Value>): boolean => {
   let bytes = 1
   return values.some((value) => (bytes += jsonBytes(value) + 1) > positionMaxBytes)
 }

@@ -12,10 +12,11 @@ import { rank } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type { Accumulator } from "./Accumulator.ts"
-import type { Grouping } from "./Aggregation.ts"
+import { groupPathsMax, type Grouping } from "./Aggregation.ts"
 import { checkWindow, invalidQuery } from "./invalidQuery.ts"
 import { locate, openMatches, type Search } from "./locate.ts"
 import * as OrderKey from "./OrderKey.ts"
+import { isTooLong, positionMaxBytes } from "./PageBuilder.ts"
 import { plan, type Choice } from "./plan.ts"
 import * as Sort from "./Sort.ts"
 
@@ -52,7 +53,7 @@ export const group = Work.fn(function* (
   const { search } = located
   const choice = plan(search.collection, search.clauses, Sort.byId)
   const table = yield* accumulate(search, choice, grouping, memoryMaxBytes)
-  if (table === undefined) return memoryExceeded
+  if ("_tag" in table) return table
 
   const { sort } = grouping
   const edit = Tree.makeEdit()
@@ -72,6 +73,12 @@ export const group = Work.fn(function* (
 })
 
 const memoryExceeded: MemoryExceeded = { _tag: "MemoryExceeded" }
+
+/** An id is encoded without a pause, so it has the same limit as the sort values in a cursor. */
+const idTooLong = invalidQuery(
+  "",
+  `a group's _id or a distinct value exceeds ${positionMaxBytes / 1024} KiB; choose a path with shorter values`
+)
 
 /** Estimates of the heap that a group and each of its fields take, apart from strings. */
 const groupBytes = 256
@@ -101,13 +108,13 @@ class GroupTable {
   }
 }
 
-/** Adds each match to its groups. Returns undefined as soon as the groups exceed `memoryMaxBytes`. */
+/** Adds each match to its groups. Stops as soon as a limit is exceeded. */
 function* accumulate(
   search: Search,
   { access, fallback }: Choice,
   grouping: Grouping,
   memoryMaxBytes: number
-): Work.Steps<GroupTable | undefined> {
+): Work.Steps<GroupTable | MemoryExceeded | ReadRefused> {
   const { fields, idsOf } = grouping
   const table = new GroupTable()
   const matches = openMatches(search, access, Sort.byId)
@@ -121,10 +128,12 @@ function* accumulate(
     if (matched > Limits.sortMax && access.index?.multi === true)
       return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
     const { bytes, document } = matches.value
+    const isLarge = bytes * groupPathsMax > positionMaxBytes
     Work.spend(bytes)
     for (const id of idsOf(document)) {
+      if (isLarge && isTooLong(Array.isArray(id) ? id : [id])) return idTooLong
       const { accumulators } = table.getOrAdd(id, fields)
-      if (table.memoryBytes > memoryMaxBytes) return undefined
+      if (table.memoryBytes > memoryMaxBytes) return memoryExceeded
       Work.spend(Work.entryCost)
       if (Work.isDue()) yield
       for (let at = 0; at < fields.length; at += 1) {

@@ -120,8 +120,10 @@ it.each<[Request, string]>([
 
 it("[QA2] fails instead of cutting a result short", () => {
   const state = stateWith(["x", "y", "z"].map((a) => ({ a: a.repeat(300_000) })))
-  assert.throws(() => distinct(state, "a"), "only 2 of 3 results fit")
-  assert.lengthOf(aggregate(state, { groupBy: "a", skip: 1 }), 2)
+  const request = { groupBy: "_id", fields: { a: { $max: "a" } } }
+  assert.throws(() => distinct(state, "a"), "exceeds 64 KiB")
+  assert.throws(() => aggregate(state, request), "only 2 of 3 results fit")
+  assert.lengthOf(aggregate(state, { ...request, skip: 1 }), 2)
 })
 
 it("[QA2] pauses within one document, and stops as soon as the groups exceed their memory", () => {
