@@ -8,6 +8,7 @@ import { gateway } from "./gateway/gateway.ts"
 import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
 import { log } from "./log/log.ts"
+import { query } from "./query/query.ts"
 import { raft } from "./raft/raft.ts"
 import { checkedRequest, request, tracedRequest } from "./request/request.ts"
 import { stream } from "./stream/stream.ts"
@@ -105,6 +106,7 @@ const benchmarks = [
   ...gateway,
   peer,
   ...database,
+  ...query,
   ...raft,
   ...contention,
   ...log

@@ -2,7 +2,7 @@
 import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
 
-const usPerOperation: Metric = {
+export const usPerOperation: Metric = {
   name: "us each",
   better: "less",
   compute: ({ operations, seconds }) => (seconds / operations) * 1e6
@@ -26,7 +26,7 @@ const makeComparison = (
   ...overrides
 })
 
-const sizes = [10, 100, 1000, 10_000, 100_000, 1_000_000]
+export const sizes = [10, 100, 1000, 10_000, 100_000, 1_000_000]
 
 export const database: ReadonlyArray<Benchmark> = [
   makeComparison("scan", "Filter scan of 100,000 documents", ["mingo", "lokijs"]),

@@ -43,7 +43,7 @@ export const makeFilledState = (count: number, indexes = ["age", "city"]): State
   let state = applyOperation(State.empty, {
     _tag: "CreateCollection",
     collection: "people",
-    indexes: indexes.map((name) => ({ name, keys: [name] }))
+    indexes: indexes.map((path) => ({ name: path.split(".")[0]!, keys: [path] }))
   })
   for (const document of makePeople(count))
     state = applyOperation(state, { _tag: "AddDocument", collection: "people", document })

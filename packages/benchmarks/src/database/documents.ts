@@ -45,3 +45,6 @@ export const randomBelow = (() => {
   let seed = 1
   return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound
 })()
+
+/** The start of one person's street, in another case. No other of `count` streets contains it. */
+export const randomStreet = (count: number): string => `${count / 2 + randomBelow(count / 2)} LONG`

@@ -4,10 +4,10 @@ import type { Operation } from "@distri/store/command/Command"
 import * as Work from "@distri/store/Work"
 import type { State } from "@distri/store/state/State"
 import { get } from "@distri/store/query/locate"
-import type { Contender } from "../Benchmark.ts"
-import { loopSync } from "../closedLoop.ts"
+import * as Record from "effect/Record"
 import { makeFilledState, readFirstPage, applyOperation } from "./distri.ts"
 import { idOf, makePerson, randomBelow } from "./documents.ts"
+import { selectSizedTask } from "./task.ts"
 
 const byId = { _tag: "UpdateDocument", collection: "people" } as const
 const byFilter = { _tag: "UpdateDocuments", collection: "people" } as const
@@ -68,12 +68,7 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
   })
 }
 
-export const connect: Contender["connect"] = async () => {
-  const task = tasks[new URL(import.meta.url).searchParams.get("task") ?? ""]!
-  let cached: { readonly size: number; readonly state: State } | undefined
-  return (load) => {
-    const size = load.inFlight
-    if (cached?.size !== size) cached = { size, state: makeFilledState(size) }
-    return loopSync(task(cached.state, size))({ ...load, inFlight: 1 })
-  }
-}
+export const connect = selectSizedTask(
+  import.meta.url,
+  Record.map(tasks, (task) => (size: number) => task(makeFilledState(size), size))
+)

@@ -1,5 +1,6 @@
 /** Lets the module of one contender (see `Benchmark.ts`) implement several database benchmarks. */
 import type { Contender, Load, Run } from "../Benchmark.ts"
+import { loopSync } from "../closedLoop.ts"
 
 /** A contender's tasks by name. Each does its unmeasured setup and returns the function to measure. */
 export type Tasks = Readonly<Record<string, (port: number) => RunLoad | Promise<RunLoad>>>
@@ -13,4 +14,20 @@ export const selectTask =
     const task = tasks[name]
     if (task === undefined) throw new Error(`there is no task ${name}`)
     return task(port)
+  }
+
+/** Like `selectTask`, where `load.inFlight` is the number of documents. The warm-up round does the setup. */
+export const selectSizedTask =
+  (
+    module: string,
+    tasks: Readonly<Record<string, (size: number) => () => unknown>>
+  ): Contender["connect"] =>
+  async () => {
+    const task = tasks[new URL(module).searchParams.get("task") ?? ""]!
+    let current: { readonly size: number; readonly run: RunLoad } | undefined
+    return (load) => {
+      const size = load.inFlight
+      if (current?.size !== size) current = { size, run: loopSync(task(size)) }
+      return current.run({ ...load, inFlight: 1 })
+    }
   }

@@ -35,7 +35,10 @@ const makeFields = (count: number, name = (n: number) => `f${n.toString(36)}`): 
 const largestOrFilter = (clause: (n: number) => Fields) => ({
   $or: times(Limits.filterClausesMax - 2, clause)
 })
-const indexOn = (...keys: ReadonlyArray<string>) => ({ name: keys.join("-"), keys })
+const indexOn = (...keys: ReadonlyArray<string>) => ({
+  name: keys.join("-").replace(".$", "-"),
+  keys
+})
 
 /** Succeeds only if the node rejects `operation` with `tag`, which shows that the limit was reached. */
 const rejected = (tag: string, operation: Operation) =>
@@ -263,6 +266,44 @@ const history: Scenario = (client) => {
   }
 }
 
+const queries: Scenario = (client) => {
+  const { count, create, fill, index } = makeOperations(client)
+  const { aggregate, distinct, live } = client.documents
+  const large: ReadonlyArray<Fields> = [
+    { list: times(80_000, Number) },
+    { text: "É한".repeat(100_000) },
+    { text: "a".repeat(500_000) },
+    ...times(2, () => ({ map: makeFields(55_000) }))
+  ]
+  const add = fill(large.length, 1, (n) => ({ _id: `large-${n}`, ...large[n] }))
+  const maxima = Object.fromEntries(times(32, (n) => [`f${n}`, { $max: "map" }]))
+  const skipAll = { collection, skip: 1_000_000 }
+  return {
+    "add 5 large documents": Effect.andThen(create(), add),
+    "distinct of 80,000 elements": distinct(
+      collection,
+      "list",
+      {},
+      { ...longTimeout, limit: 40_000 }
+    ),
+    "refuse to group by an object of 55,000 fields": rejected(
+      "InvalidQuery",
+      aggregate({ ...skipAll, groupBy: times(4, () => "map") }, longTimeout)
+    ),
+    "32 maxima of that object": aggregate({ ...skipAll, fields: maxima }, longTimeout),
+    "count, 198 times $contains": count(largestOrFilter((n) => ({ text: { $contains: `e${n}` } }))),
+    "count, $contains of 250 characters": count({
+      text: { $contains: "ab".padEnd(Limits.containsMax, "a") }
+    }),
+    "add 99,000 documents": fill(990, 100, (n) => ({ name: `Zoë ${n}` })),
+    "an index of 880,000 suffixes": index("name.$suffixes"),
+    "8 aggregations of 99,000 groups at once": runTimes(8, 8, () =>
+      aggregate({ ...skipAll, groupBy: "name" }, longTimeout)
+    ),
+    "a live query of 10,000": Stream.runHead(live({ collection }, { limit: 10_000 }))
+  }
+}
+
 const expiry: Scenario = (client) => {
   const { batch, create, execute, fill } = makeOperations(client)
   const until = new Date(Date.now() + 15_000)
@@ -376,6 +417,7 @@ export const scenarios: Record<string, Scenario> = {
   million,
   gibibyte,
   history,
+  queries,
   expiry,
   keys,
   results,

@@ -1,0 +1,17 @@
+/** LokiJS in the benchmark of live queries. Its view has no limit, so it keeps all documents in order. */
+import Loki from "lokijs"
+import { makePeople, randomBelow, type Person } from "../database/documents.ts"
+import { selectSizedTask } from "../database/task.ts"
+
+export const connect = selectSizedTask(import.meta.url, {
+  live: (size) => {
+    const people = new Loki("people.db").addCollection<Person>("people", { indices: ["age"] })
+    people.insert([...makePeople(size)])
+    const view = people.addDynamicView("oldest").applySimpleSort("age", true)
+    let age = 100
+    return () => {
+      people.update({ ...people.data[randomBelow(size)]!, age: ++age })
+      if (view.data()[0]?.age !== age) throw new Error("the view is wrong")
+    }
+  }
+})
