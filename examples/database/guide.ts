@@ -1,4 +1,4 @@
-/** Runs the examples of docs/database.md, in order, on two nodes in this process: `node guide.ts` */
+/** Runs the examples of docs/database.md and docs/queries.md, in order, on two nodes in this process: `node guide.ts` */
 import { Client, type Database } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Console, Effect, Layer } from "effect"
@@ -7,6 +7,7 @@ import * as Changing from "./guide/Changing.ts"
 import * as Growing from "./guide/Growing.ts"
 import * as Nodes from "./guide/Nodes.ts"
 import * as Once from "./guide/Once.ts"
+import * as Querying from "./guide/Querying.ts"
 import * as Reading from "./guide/Reading.ts"
 import * as Watching from "./guide/Watching.ts"
 import * as Writing from "./guide/Writing.ts"
@@ -32,6 +33,11 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["Project", Reading.projecting],
   ["Explain", Reading.explaining],
   ["Page", Reading.paging],
+  ["Page numbers", Querying.skipping],
+  ["Search text", Querying.searching],
+  ["Aggregate", Querying.aggregating],
+  ["Distinct values", Querying.distinct],
+  ["Live query", Querying.live],
   ["Page through a snapshot", Reading.snapshot],
   ["Consistency", Reading.consistency],
   ["Batch", Writing.batch],

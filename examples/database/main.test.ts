@@ -59,6 +59,7 @@ it.live(
         'the document "ada" of "users" has this key in the unique index "email" already',
         'Index city (address.city = "Oslo", age >= 60): 28 looked at, 28 found',
         "Scan: 252 looked at, 1 found",
+        "User 249: 0, User 247: 0\nUser 7: 50, User 249: 0",
         "initial order-1\nready\nleft order-1",
         "alan has spent 100",
         '[{"_id":"n1","by":"ada","at":{"$date":1893456000000}}]'

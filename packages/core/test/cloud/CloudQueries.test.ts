@@ -4,6 +4,8 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
+import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
+import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
 import { makeNetwork } from "./network.ts"
@@ -71,6 +73,43 @@ simulated("[QA5] a live query by name replies when its page has changed, or its 
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
+simulated(
+  "[QA10] a read uses a service that earlier releases lack if, and only if, it needs one",
+  () =>
+    Effect.gen(function* () {
+      const client = yield* oneNode
+      yield* client.documents.execute(put("d", { n: 4, name: "Zoë" }))
+      const used: Array<string> = []
+      const call: RemoteDocuments.Call = (service, ...rest) => {
+        used.push(service._tag)
+        return client.call(service, ...rest)
+      }
+      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.never)
+      const watch = RemoteWatch.watch(call, read, { nodes: undefined as never })
+      for (const name of ["Zoë", { $contains: "OE" }]) {
+        const query = { collection, filter: { $or: [{ name }] } }
+        assert.lengthOf((yield* read(query, { skip: 0 })).found, 1)
+        assert.strictEqual(yield* count(collection, query.filter), 1)
+        assert.strictEqual((yield* explain(query)).matched, 1)
+        yield* Stream.runHead(watch(query))
+      }
+      assert.deepStrictEqual(used.slice(0, 4), [
+        "ReadCollection",
+        "CountDocuments",
+        "ExplainQuery",
+        "Watch"
+      ])
+      assert.deepStrictEqual(used.slice(4), [
+        "distri/Find",
+        "distri/Aggregate",
+        "distri/Explain",
+        "distri/Watch"
+      ])
+      const missing = yield* Effect.flip(client.send("OfALaterRelease", {}))
+      assert.include(missing.message, "upgrade the nodes")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
 const fill = (client: Client["Service"]) => {
   const operations = [
     { _tag: "CreateCollection", collection } as const,
@@ -83,12 +122,12 @@ const fill = (client: Client["Service"]) => {
 
 const oneNode = Effect.gen(function* () {
   yield* startNode(7401)
-  const { documents, sendDataWithParams } = yield* fill(yield* startClient([7401]))
+  const { call, documents, sendDataWithParams } = yield* fill(yield* startClient([7401]))
   const send = (service: string, request: object) => {
     const data = new TextEncoder().encode(JSON.stringify(request))
     return Effect.map(sendDataWithParams(data, `distri/${service}`, [collection]), (reply) =>
       JSON.parse(new TextDecoder().decode(reply))
     )
   }
-  return { documents, send }
+  return { call, documents, send }
 })

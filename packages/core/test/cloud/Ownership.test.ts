@@ -91,6 +91,11 @@ describe("ownership", () => {
         { service: "GetDocument", params: [own, "client/web", "local"] },
         { service: "GetDocument", params: [own, "client/web"] },
         { service: "distri/GetDocuments", data: { collection: own, ids: ["client/web"] } },
+        ...["Find", "Explain", "Aggregate", "LiveQuery", "Watch"].map((name) => ({
+          service: `distri/${name}`,
+          params: [own]
+        })),
+        { service: "distri/Distinct", data: { path: "_id" }, params: [own] },
         { service: "Watch", params: [own] }
       ]
       const connection = yield* connect({ proof: local })
