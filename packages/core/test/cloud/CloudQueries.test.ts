@@ -51,6 +51,10 @@ simulated("[QA1] [QA3] a client aggregates and skips, by type and by name", () =
     })
     const { found } = yield* documents.read({ collection, sort }, { skip: 1, limit: 1 })
     assert.deepStrictEqual(found[0]?.document, { _id: "b", n: 2 })
+    assert.match(
+      (yield* Effect.flip(documents.read({ collection }, { skip: NaN }))).message,
+      /^skip: /
+    )
     const page = yield* send("Find", { sort, skip: 1, projection: { include: [] } })
     assert.deepStrictEqual(page.documents, [{ _id: "b" }, { _id: "a" }])
     assert.include((yield* Effect.flip(send("Aggregate", { groupby: "n" }))).message, "groupby")

@@ -2,8 +2,9 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { pageMax } from "@distri/store/command/Limits"
-import { FilterError } from "@distri/store/command/Refusal"
+import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
 import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
+import { checkWindow } from "@distri/store/query/invalidQuery"
 import { CursorExpired, type ReadError } from "../../database/DatabaseError.ts"
 import type { Documents, ReadOptions } from "../../database/Documents.ts"
 import {
@@ -49,6 +50,8 @@ export const make = Effect.fnUntraced(function* (
   // A read uses a service of every release if it can, and else one that only newer nodes offer (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
+      const refused = checkWindow(skip)
+      if (refused !== undefined) return Effect.fail(new InvalidQuery(refused))
       const page = {
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
         ...omitUndefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
