@@ -65,9 +65,13 @@ it("[QA7] a search agrees with a model, with each kind of index", () => {
 it.each<[string, Fields]>([
   ["a.$folded", { $startsWith: "ZOE 42" }],
   ["a.$suffixes", { $startsWith: "ZOE 42" }],
-  ["a.$suffixes", { $contains: "É 42" }]
+  ["a.$suffixes", { $contains: "É 42" }],
+  ["a.$suffixes", { $contains: "42 has a long family name" }]
 ])("[QA7] with an index on %s, %j examines only its match", (key, a) => {
-  const documents = Array.from({ length: 50 }, (_, at) => ({ _id: `${at}`, a: `Zoë ${at}` }))
+  const documents = Array.from({ length: 50 }, (_, at) => ({
+    _id: `${at}`,
+    a: `Zoë ${at} has a long family name`
+  }))
   const state = Model.stateOf(Model.collectionOf(documents, [indexOn(key)]))
   assert.nestedInclude(Model.finish(explain(state, { collection: "things", filter: { a } })), {
     "explained.scanned": 1,
