@@ -1,6 +1,7 @@
 /** Distri in the database benchmarks: the store runs in this process, without a network. */
 import { apply } from "@distri/store/apply/apply"
-import { language, type Operation } from "@distri/store/command/Command"
+import type { Operation } from "@distri/store/command/Command"
+import { latest as language } from "@distri/store/command/Language"
 import * as Reader from "@distri/store/query/Reader"
 import * as Count from "@distri/store/query/count"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
@@ -40,11 +41,14 @@ export const applyOperation = (state: State.State, operation: Operation): State.
 
 /** Returns a state whose collection `people` has `count` documents. */
 export const makeFilledState = (count: number, indexes = ["age", "city"]): State.State => {
-  let state = applyOperation(State.empty, {
-    _tag: "CreateCollection",
-    collection: "people",
-    indexes: indexes.map((path) => ({ name: path.split(".")[0]!, keys: [path] }))
-  })
+  let state = applyOperation(
+    { ...State.empty, language },
+    {
+      _tag: "CreateCollection",
+      collection: "people",
+      indexes: indexes.map((path) => ({ name: path.split(".")[0]!, keys: [path] }))
+    }
+  )
   for (const document of makePeople(count))
     state = applyOperation(state, { _tag: "AddDocument", collection: "people", document })
   return state

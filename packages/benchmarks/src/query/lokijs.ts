@@ -5,8 +5,9 @@ import { selectSizedTask } from "../database/task.ts"
 
 export const connect = selectSizedTask(import.meta.url, {
   live: (size) => {
-    const people = new Loki("people.db").addCollection<Person>("people", { indices: ["age"] })
+    const people = new Loki("people.db").addCollection<Person>("people")
     people.insert([...makePeople(size)])
+    people.ensureIndex("age")
     const view = people.addDynamicView("oldest").applySimpleSort("age", true)
     let age = 100
     return () => {

@@ -88,7 +88,7 @@ simulated(
         used.push(service._tag)
         return client.call(service, ...rest)
       }
-      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.never)
+      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
       const watch = RemoteWatch.watch(call, read, { nodes: undefined as never })
       for (const name of ["Zoë", { $contains: "OE" }]) {
         const query = { collection, filter: { $or: [{ name }] } }

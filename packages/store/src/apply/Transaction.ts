@@ -10,6 +10,7 @@
  * those of earlier transactions that share the edit. An operation that can be refused after it has written
  * must call `savepoint` first.
  */
+import type { Command } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
 import { invariant } from "../invariant.ts"
@@ -27,6 +28,8 @@ export interface Transaction {
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
+  /** The language version of the command. Undefined in a dry run, which uses the latest. */
+  readonly language: number | undefined
   /** The time that `currentDate` writes. */
   readonly nowMs: number
   /** The size of the documents updated so far. */
@@ -41,7 +44,11 @@ export type Outcome = Written | OperationRefused
 /** Begins the transaction for the entry that directly follows `state`. @category constructors */
 export const make = (
   state: State,
-  { index, time }: { readonly index: LogIndex; readonly time: LogTime },
+  {
+    command,
+    index,
+    time
+  }: { readonly index: LogIndex; readonly time: LogTime; readonly command?: Command | undefined },
   edit: Tree.Edit
 ): Transaction => {
   invariant(index === next(state.index), "ST4: entries are applied in order, without gaps")
@@ -51,6 +58,7 @@ export const make = (
     state: { ...state, index, time },
     edit,
     changes: [],
+    language: command?.language,
     nowMs: time,
     updatedBytes: 0,
     returnedBytes: 0

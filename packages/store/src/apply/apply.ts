@@ -174,7 +174,7 @@ const applyCommand = (
 ): Work.Work<Result> => {
   if (language > tx.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
-  const refused = checkOutside(operation)
+  const refused = checkOutside(operation, language)
   if (refused !== undefined) return refused
   switch (operation._tag) {
     case "OpenSession":

@@ -95,7 +95,7 @@ const inDocument = (id: string, refused: OperationRefused): OperationRefused =>
 function* select(tx: Transaction.Transaction, op: Selection.Input & { collection: string }) {
   const collection = Transaction.getCollection(tx, op.collection)
   if (collection === undefined) return Transaction.collectionNotFound(op.collection)
-  const selection = Selection.parse(op)
+  const selection = Selection.parse(op, tx.language)
   if (selection._tag !== "Selection") return selection
   const matches = yield* Work.wait(Selection.select(selection, collection, tx.state.time))
   if ("_tag" in matches) return matches

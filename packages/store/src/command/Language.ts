@@ -4,7 +4,9 @@
  * A node stops at a command that it does not understand (ST13). So each command carries the lowest version
  * that can express it, and a version may be used only after `SetLanguage` has enabled it.
  */
-import type { Operation } from "./Command.ts"
+import { searchesText } from "../filter/Filter.ts"
+import * as TextIndex from "../text/TextIndex.ts"
+import type { IndexSchema, Operation } from "./Command.ts"
 
 /** The highest version that this release supports. @category configuration */
 export const latest = 2
@@ -30,14 +32,34 @@ const version1: Partial<Record<Operation["_tag"], ReadonlyArray<string>>> = {
 export const of = (operation: Operation): number => (newFeatureOf(operation) === undefined ? 1 : 2)
 
 /** Names a feature of the operation that version 1 lacks, such as `push`. @category getters */
-export const newFeatureOf = (operation: Operation): string | undefined => {
+export const newFeatureOf = (operation: Operation): string | undefined =>
+  newFieldOf(operation) ?? (usesTextSearch(operation) ? "text search" : undefined)
+
+/** Version 1 can decode such an operation, and refuses it as invalid (QA9). */
+const usesTextSearch = (operation: Operation): boolean => {
+  switch (operation._tag) {
+    case "DeleteDocuments":
+      return searchesText(operation.filter)
+    case "CreateIndex":
+      return isTextIndex(operation.index)
+    case "CreateCollection":
+      return operation.indexes?.some(isTextIndex) === true
+    default:
+      return operation._tag === "Batch" && operation.operations.some(usesTextSearch)
+  }
+}
+
+const isTextIndex = ({ keys }: typeof IndexSchema.Type) => keys.some(TextIndex.kindOf)
+
+/** Names the tag or a field of the operation, if version 1 cannot decode it. @category getters */
+export const newFieldOf = (operation: Operation): string | undefined => {
   const fields = version1[operation._tag]
   if (fields === undefined) return operation._tag
   for (const name in operation)
     if (name !== "_tag" && !fields.includes(name) && operation[name as "_tag"] !== undefined)
       return name
   if (operation._tag !== "Batch") return undefined
-  return operation.operations.map(newFeatureOf).find((feature) => feature !== undefined)
+  return operation.operations.map(newFieldOf).find((feature) => feature !== undefined)
 }
 
 /**

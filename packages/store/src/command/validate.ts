@@ -35,18 +35,21 @@ export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | 
  *
  * @category predicates
  */
-export const checkOutside = (operation: Command.Operation): Refused | undefined =>
-  Work.finish(checkOperation(operation, "outside"))
+export const checkOutside = (
+  operation: Command.Operation,
+  language?: number
+): Refused | undefined => Work.finish(checkOperation(operation, "outside", language))
 
 type Scope = "all" | "outside"
 
 const checkOperation = (
   operation: Command.Operation,
-  scope: Scope
+  scope: Scope,
+  language?: number
 ): Work.Work<Refused | undefined> => {
   switch (operation._tag) {
     case "Batch":
-      return checkBatch(operation, scope)
+      return checkBatch(operation, scope, language)
     case "OpenSession":
       return checkId("session", operation.session) ?? checkId("owner", operation.owner)
     case "ExpireSessions":
@@ -57,7 +60,7 @@ const checkOperation = (
         ? undefined
         : invalid("language", "the first language version is 1")
     default:
-      return checkSingle(operation, scope)
+      return checkSingle(operation, scope, language)
   }
 }
 
@@ -98,7 +101,8 @@ export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type)
 
 const checkBatch = (
   { operations, reads = [] }: typeof Command.Batch.Type,
-  scope: Scope
+  scope: Scope,
+  language?: number
 ): Work.Work<Refused | undefined> => {
   if (operations.length > batchMax)
     return { _tag: "LimitReached", what: "operations in a batch", max: batchMax }
@@ -113,7 +117,7 @@ const checkBatch = (
     const checked =
       isOnceInBatch(operation) && seen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
-        : checkSingle(operation, scope)
+        : checkSingle(operation, scope, language)
     if (isOnceInBatch(operation)) seen.add(_tag)
     return Work.andThen(
       checked,
@@ -126,11 +130,13 @@ const checkBatch = (
 const isOnceInBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||
   operation._tag === "AlterCollection" ||
-  (operation._tag === "DeleteDocuments" && !(operation.limit === 1 && Language.of(operation) > 1))
+  (operation._tag === "DeleteDocuments" &&
+    !(operation.limit === 1 && Language.newFieldOf(operation) !== undefined))
 
 const checkSingle = (
   operation: Command.SingleOperation,
-  scope: Scope
+  scope: Scope,
+  language?: number
 ): Work.Work<OperationRefused | undefined> => {
   const malformed = scope === "all" ? checkFields(operation) : undefined
   if (malformed !== undefined) return malformed
@@ -142,11 +148,11 @@ const checkSingle = (
   switch (operation._tag) {
     case "CreateCollection":
     case "AlterCollection":
-      return checkCollection(operation)
+      return checkCollection(operation, language)
     case "DeleteCollection":
       return undefined
     case "CreateIndex":
-      return checkIndex(operation.index, "index")
+      return checkIndex(operation.index, "index", language)
     case "DeleteIndex":
       return Canonical.isName(operation.index)
         ? undefined
@@ -233,11 +239,10 @@ const checkCursor = (op: typeof Command.UpdateDocuments.Type) => {
     : undefined
 }
 
-const checkCollection = ({
-  collection,
-  expires,
-  indexes = []
-}: Omit<typeof Command.CreateCollection.Type, "_tag">): OperationRefused | undefined => {
+const checkCollection = (
+  { collection, expires, indexes = [] }: Omit<typeof Command.CreateCollection.Type, "_tag">,
+  language?: number
+): OperationRefused | undefined => {
   if (indexes.length > indexesMax)
     return { _tag: "LimitReached", what: "indexes of a collection", max: indexesMax }
   const path = expires === undefined ? undefined : parsePath(expires)
@@ -246,7 +251,7 @@ const checkCollection = ({
   for (let at = 0; at < indexes.length; at += 1) {
     const index = indexes[at]!
     const place = `indexes[${at}]`
-    const refused = checkIndex(index, place)
+    const refused = checkIndex(index, place, language)
     if (refused !== undefined) return refused
     if (names.has(index.name)) return { _tag: "IndexExists", collection, index: index.name }
     names.add(index.name)
@@ -258,9 +263,10 @@ const checkCollection = ({
 
 const checkIndex = (
   { keys, name, unique = false }: typeof Command.IndexSchema.Type,
-  place: string
+  place: string,
+  language?: number
 ): OperationRefused | undefined => {
-  const refused = IndexKeys.checkDefinition({ name, keys, unique })
+  const refused = IndexKeys.checkDefinition({ name, keys, unique }, language)
   return refused?._tag === "InvalidCommand"
     ? invalid(`${place}.${refused.path}`, refused.issue)
     : refused

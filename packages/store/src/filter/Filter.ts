@@ -40,12 +40,15 @@ export interface Filter {
  *
  * @category constructors
  */
-export const parse = (filter: unknown): Filter | FilterRefused => {
+export const parse = (filter: unknown): Filter | FilterRefused => parseIn(undefined, filter)
+
+/** Like `parse`, in a version of the language. Undefined means the latest. @category constructors */
+export const parseIn = (language: number | undefined, filter: unknown): Filter | FilterRefused => {
   const canonical = Canonical.ofFilter(filter)
   if (canonical._tag === "Issue") return toFilterError(canonical)
   if (canonical.bytes > filterMaxBytes)
     return toFilterError(Issue.make(`a filter has at most ${filterMaxBytes} bytes`))
-  const node = readFilter(filter, 1, { clauses: 0 })
+  const node = readFilter(filter, 1, { clauses: 0, language })
   return node._tag === "Issue"
     ? toFilterError(node)
     : { _tag: "Filter", node, text: canonical.text }
@@ -70,20 +73,21 @@ const toFilterError = ({ issue, path }: Issue.Issue): FilterRefused => ({
   issue
 })
 
-/** Counts clauses: one per field operator, and one per field that has a plain value. */
-interface ClauseCount {
+interface Context {
+  readonly language: number | undefined
+  /** Counts clauses: one per field operator, and one per field that has a plain value. */
   clauses: number
 }
 
 // Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
-const readFilter = (filter: unknown, depth: number, count: ClauseCount): Node | Issue.Issue => {
+const readFilter = (filter: unknown, depth: number, context: Context): Node | Issue.Issue => {
   if (!isFields(filter)) return Issue.make("a filter is an object")
   if (depth > filterDepthMax)
     return Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
   const nodes: Array<Node> = []
   for (const name of sortedNames(filter)) {
     const read = name.startsWith("$") ? readLogicalOperator : readField
-    const found = read(name, filter[name], depth, count)
+    const found = read(name, filter[name], depth, context)
     if (found._tag === "Issue") return Issue.inField(found, name)
     if (found._tag === "And") nodes.push(...found.nodes)
     else nodes.push(found)
@@ -98,7 +102,7 @@ const readLogicalOperator = (
   name: string,
   filters: unknown,
   depth: number,
-  count: ClauseCount
+  context: Context
 ): Node | Issue.Issue => {
   const tag = name === "$and" ? "And" : name === "$or" ? "Or" : name === "$nor" ? "Nor" : undefined
   if (tag === undefined) return Issue.make("it is not an operator on filters")
@@ -106,7 +110,7 @@ const readLogicalOperator = (
     return Issue.make("it takes a list of filters that is not empty")
   const nodes: Array<Node> = []
   for (const [at, filter] of filters.entries()) {
-    const node = readFilter(filter, depth + 1, count)
+    const node = readFilter(filter, depth + 1, context)
     if (node._tag === "Issue") return Issue.inItem(node, at)
     if (tag === "And" && node._tag === "And") nodes.push(...node.nodes)
     else nodes.push(node)
@@ -118,13 +122,13 @@ const readField = (
   name: string,
   value: unknown,
   depth: number,
-  count: ClauseCount
+  context: Context
 ): Node | Issue.Issue => {
   const path = parsePath(name)
   if (path._tag === "Issue") return Issue.make(path.issue)
   const tests = hasOperators(value)
-    ? readTests(value, depth, count)
-    : (countClause(count) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
+    ? readTests(value, depth, context)
+    : (countClause(context) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
   if ("_tag" in tests) return tests
   return and(tests.map((test): Node => ({ _tag: "Field", path, test })))
 }
@@ -140,11 +144,11 @@ const hasOperators = (value: unknown): value is Fields =>
 const readTests = (
   operators: Fields,
   depth: number,
-  count: ClauseCount
+  context: Context
 ): ReadonlyArray<Test> | Issue.Issue => {
   const tests: Array<Test> = []
   for (const name of sortedNames(operators)) {
-    const test = countClause(count) ?? readTest(name, operators[name], depth, count)
+    const test = countClause(context) ?? readTest(name, operators[name], depth, context)
     if (test._tag === "Issue") return Issue.inField(test, name)
     tests.push(test)
   }
@@ -155,31 +159,32 @@ const readTest = (
   name: string,
   operand: unknown,
   depth: number,
-  count: ClauseCount
+  context: Context
 ): Test | Issue.Issue => {
   if (!name.startsWith("$")) return Issue.make("a plain field stands beside operators")
+  if (context.language === 1 && textOperators.includes(name)) return Operand.unknownOperator
   switch (name) {
     case "$not":
-      return readNot(operand, depth, count)
+      return readNot(operand, depth, context)
     case "$elemMatch":
-      return readElemMatch(operand, depth, count)
+      return readElemMatch(operand, depth, context)
     default:
       return Operand.parseTest(name, operand)
   }
 }
 
-const readNot = (operand: unknown, depth: number, count: ClauseCount): Test | Issue.Issue => {
+const readNot = (operand: unknown, depth: number, context: Context): Test | Issue.Issue => {
   if (!hasOperators(operand)) return Issue.make("it takes an object of operators")
-  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, count)
+  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, context)
   return "_tag" in tests ? tests : { _tag: "Not", tests }
 }
 
-const readElemMatch = (operand: unknown, depth: number, count: ClauseCount): Test | Issue.Issue => {
+const readElemMatch = (operand: unknown, depth: number, context: Context): Test | Issue.Issue => {
   if (!hasOperators(operand) || Object.keys(operand).some(isLogicalOperator)) {
-    const node = readFilter(operand, depth + 1, count)
+    const node = readFilter(operand, depth + 1, context)
     return node._tag === "Issue" ? node : { _tag: "ElemMatch", node }
   }
-  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, count)
+  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, context)
   return "_tag" in tests ? tests : { _tag: "ElemMatch", tests }
 }
 
@@ -190,9 +195,9 @@ const checkDepth = (depth: number): Issue.Issue | undefined =>
     ? undefined
     : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
 
-const countClause = (count: ClauseCount): Issue.Issue | undefined => {
-  count.clauses += 1
-  return count.clauses > filterClausesMax
+const countClause = (context: Context): Issue.Issue | undefined => {
+  context.clauses += 1
+  return context.clauses > filterClausesMax
     ? Issue.make(`a filter has at most ${filterClausesMax} clauses`)
     : undefined
 }

@@ -52,9 +52,12 @@ export const parseTest = (name: string, operand: unknown): Test | Issue.Issue =>
     case "$type":
       return parseTypes(operand)
     default:
-      return Issue.make("it is not an operator")
+      return unknownOperator
   }
 }
+
+/** @category constructors */
+export const unknownOperator = Issue.make("it is not an operator")
 
 /**
  * Validates a comparison operand. The enclosing filter has already passed `Canonical.ofFilter`, but that

@@ -33,8 +33,8 @@ export interface Selection {
 }
 
 /** @category constructors */
-export const parse = (input: Input): Selection | OperationRefused => {
-  const filter = parseFilter(input.filter)
+export const parse = (input: Input, language?: number): Selection | OperationRefused => {
+  const filter = parseFilter(input.filter, language)
   if (filter._tag !== "Filter") return filter
   const sort = parseSort(input.sort)
   if (sort._tag !== "Sort") return sort

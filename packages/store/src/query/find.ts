@@ -58,8 +58,11 @@ function* take(matches: Matches, max: number): Work.Steps<ReadonlyArray<Stored>>
 }
 
 /** Parses the filter of a command, and charges the cost to the current step. @category constructors */
-export const parseFilter = (filter: Fields): Filter.Filter | Filter.FilterRefused => {
-  const parsed = Filter.parse(filter)
+export const parseFilter = (
+  filter: Fields,
+  language?: number
+): Filter.Filter | Filter.FilterRefused => {
+  const parsed = Filter.parseIn(language, filter)
   if (parsed._tag === "Filter") Work.spend(Work.entryCost * parsed.text.length)
   return parsed
 }

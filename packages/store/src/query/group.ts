@@ -32,7 +32,7 @@ export interface MemoryExceeded {
 }
 
 /** The documents to group, and the groups to return. @category models */
-export interface Selection {
+export interface GroupQuery {
   readonly collection: string
   readonly filter?: Fields | undefined
   readonly skip?: number | undefined
@@ -42,7 +42,7 @@ export interface Selection {
 /** @category getters */
 export const group = Work.fn(function* (
   state: State,
-  { collection, filter, limit, skip = 0 }: Selection,
+  { collection, filter, limit, skip = 0 }: GroupQuery,
   grouping: Grouping,
   memoryMaxBytes: number
 ): Work.Steps<Grouped | MemoryExceeded | ReadRefused> {

@@ -29,17 +29,16 @@ export interface Keys {
   readonly multi: boolean
 }
 
-/** Validates the name and paths of an index definition. @category predicates */
-export const checkDefinition = ({
-  keys,
-  name,
-  unique
-}: IndexDefinition): OperationRefused | undefined => {
+/** Validates the name and paths of an index definition, by default in the latest language. @category predicates */
+export const checkDefinition = (
+  { keys, name, unique }: IndexDefinition,
+  language?: number
+): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
   if (keys.length === 0 || keys.length > Limits.indexKeysMax)
     return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
   for (let at = 0; at < keys.length; at += 1) {
-    const path = parsePath(TextIndex.fieldOf(keys[at]!))
+    const path = parsePath(language === 1 ? keys[at]! : TextIndex.fieldOf(keys[at]!))
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
     if (keys.indexOf(keys[at]!) < at) return invalid(`keys[${at}]`, "the index has this path twice")
   }

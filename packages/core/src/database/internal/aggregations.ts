@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { InvalidQuery } from "@distri/store/command/Refusal"
 import * as Aggregation from "@distri/store/query/Aggregation"
-import { group, type Selection } from "@distri/store/query/group"
+import { group, type GroupQuery } from "@distri/store/query/group"
 import type { QueryRefused } from "@distri/store/query/invalidQuery"
 import type { ReadOptions } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
@@ -19,14 +19,14 @@ export const make = (
   const large = Semaphore.makeUnsafe(1)
 
   const run = Effect.fnUntraced(function* (
-    selection: Selection,
+    query: GroupQuery,
     grouping: Aggregation.Grouping | QueryRefused,
     options: ReadOptions = {}
   ) {
     if (grouping._tag !== "Grouping") return yield* reject(grouping)
     const attempt = Effect.fnUntraced(function* (freshness: ReadOptions, maxBytes: number) {
       const state = yield* stateFor(freshness)
-      const result = yield* pacer.run(() => group(state, selection, grouping, maxBytes))
+      const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
       return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
     })
