@@ -42,7 +42,12 @@ import { Uptime } from "../Uptime.ts"
 import { LogMember } from "./LogMember.ts"
 import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
-import { type InitialState, replaces, replacedError } from "./membership/initialState.ts"
+import {
+  type InitialState,
+  initialStateOf,
+  replaces,
+  replacedError
+} from "./membership/initialState.ts"
 import * as Member from "./membership/logMember.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
 import { nodeOf } from "./membership/pure/VoterPolicy.ts"
@@ -313,12 +318,16 @@ const tickLoop = (raftNode: RaftNode, tickMs: number) =>
  */
 const campaignAtStart = Effect.fnUntraced(function* (
   raftNode: RaftNode,
-  { entries, snapshot: { configuration, index } }: Restored,
+  { entries, hardState, snapshot: { configuration, index } }: Restored,
   transport: RaftTransport["Service"],
   remote: LogClient.LogClient
 ) {
-  const isFounder =
-    index === 1 && entries.length === 0 && configuration.voters.includes(raftNode.id)
+  // A log that was restored from a backup starts at a later index. Its first election ends term 1.
+  const isNewLog =
+    initialStateOf(raftNode.log) === undefined
+      ? index === 1 && entries.length === 0
+      : hardState.term === 1
+  const isFounder = isNewLog && configuration.voters.includes(raftNode.id)
   if (!isFounder) yield* checkFolderAgainstPeers(raftNode, transport, remote)
   if (!isFounder && !isOnlyVoter(configuration, raftNode.id)) return
   yield* Effect.suspend(() => {
