@@ -1,5 +1,6 @@
 /** The command `distri`: its subcommands, and the flags that all of them take. */
 import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -42,6 +43,11 @@ const db = Command.make("db").pipe(
   ])
 )
 
+const Completions = GlobalFlag.Action({
+  ...GlobalFlag.Completions,
+  flag: Flag.withMetavar(GlobalFlag.Completions.flag, "SHELL")
+})
+
 export const distri = Command.make("distri").pipe(
   describe(
     "Inspects and operates a Distri cloud. If the cloud has a key, DISTRI_KEY names the key file",
@@ -55,7 +61,7 @@ export const distri = Command.make("distri").pipe(
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),
-  Command.withGlobalFlags([AddressFlag, JsonFlag, GlobalFlag.Completions]),
+  Command.withGlobalFlags([AddressFlag, JsonFlag, Completions]),
   // Logs go to stderr, because stdout may be redirected to a file.
   Command.provide(Layer.succeed(Logger.LogToStderr, true))
 )

@@ -67,13 +67,11 @@ type Write = (data: Uint8Array | string) => Effect.Effect<void, Unusable>
  */
 export const toStdout: Write = (data) =>
   Effect.flatMap(StandardStreams, ({ stdout }) =>
-    Effect.callback<void, Unusable>((resume) => {
+    Effect.callback<void>((resume) => {
       const safe =
         stdout.isTTY && typeof data === "string" ? data.split("\n").map(sanitize).join("\n") : data
-      stdout.write(safe, (error?: NodeJS.ErrnoException | null) => {
-        if (error?.code === "EPIPE") resume(Effect.interrupt)
-        else resume(error ? Effect.fail(fileError("write", "standard output")(error)) : Effect.void)
-      })
+      // `Program.run` reports an error of standard output, and stops the command.
+      stdout.write(safe, (error) => resume(error ? Effect.never : Effect.void))
     })
   )
 

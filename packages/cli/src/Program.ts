@@ -42,12 +42,12 @@ export const run = <Name extends string, Input, E, R extends PlatformServices, C
   command: Command.Command<Name, Input, ContextInput, E, R>,
   interruptedStatus: () => number = () => 130
 ) => {
-  stopOnClosedOutput()
+  const hasOutputFailed = stopOnOutputError()
   NodeRuntime.runMain(main(command, process.argv.slice(2)), {
     disableErrorReporting: true,
     teardown: (exit, onExit) =>
       Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
-        ? onExit(interruptedStatus())
+        ? onExit(hasOutputFailed() ? 1 : interruptedStatus())
         : Runtime.defaultTeardown(exit, onExit)
   })
 }
@@ -65,11 +65,22 @@ export const main = <Name extends string, Input, E, R extends PlatformServices, 
     Effect.tapCause((cause) => printFailure(args, cause))
   ) as Effect.Effect<void, unknown>
 
-/** Stops the program when its output is closed, for example by `| head -1`. */
-const stopOnClosedOutput = () => {
+/**
+ * Stops the program when its output fails: silently after `| head -1`, and otherwise, as on a full disk, with
+ * a message. Returns a function that tells whether the latter has happened.
+ */
+const stopOnOutputError = () => {
+  let hasFailed = false
   for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", () => process.kill(process.pid, "SIGTERM"))
+    stream.on("error", ({ code, message }: NodeJS.ErrnoException) => {
+      if (code !== "EPIPE" && !hasFailed) {
+        hasFailed = true
+        process.stderr.write(`error: the output is incomplete: ${message}\n`)
+      }
+      process.kill(process.pid, "SIGTERM")
+    })
   }
+  return () => hasFailed
 }
 
 /** The Effect services that a command may require. */
@@ -132,7 +143,12 @@ const usageErrorPresenter = (args: ReadonlyArray<string>) =>
   CliOutput.layerPresenter({
     present: (event) => {
       if (event._tag !== "InvalidInvocation") return CliOutput.defaultPresenter.present(event)
-      const issues = event.errors.map(({ message }) => collapseWhitespace(message))
+      const all = event.errors.map(({ message }) => collapseWhitespace(message))
+      // `--sort -age` would also list -a, -g and -e as unknown flags.
+      const issues =
+        all.length > 1 && all[0]!.startsWith("Missing value")
+          ? [all[0], "if the value begins with -, write --flag=-value"]
+          : all
       return printError(
         args,
         new Unusable({ issue: `${issues.join("; ")} (--help shows all flags)` })

@@ -63,7 +63,10 @@ interface Copy {
 
 /** Nodes apply only committed entries, so the highest version has everything that the others have. */
 const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
-  const replied = (yield* nodeStats).filter(hasReplied).toSorted((a, b) => b.version - a.version)
+  const all = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
+    unusable(`${issue}\nto read the folder of a stopped node, use --from DIR`)
+  )
+  const replied = all.filter(hasReplied).toSorted((a, b) => b.version - a.version)
   const [newest] = replied
   if (newest === undefined || newest.version <= 1)
     return yield* unusable(

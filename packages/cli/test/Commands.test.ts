@@ -71,7 +71,10 @@ it.live("[CM2] [CM8] reads and changes documents, and deletes many only when con
   Effect.gen(function* () {
     const { error, json, text } = yield* startNode()
     assert.strictEqual(yield* text('db add items {"_id":"a","n":1,"old":true}'), "a")
-    yield* text('db update items b {"n":2} --upsert')
+    yield* text('db update items b {"n":1} --upsert')
+    const guarded = 'db update items b {"$mul":{"n":2}} --if {"n":1}'
+    yield* text(guarded)
+    yield* error(guarded)
     const [{ rev }] = yield* json("db get items a --rev")
     const change = `db update items a {"$inc":{"n":-1},"$unset":{"old":""}} --if-rev ${rev}`
     yield* text(change)

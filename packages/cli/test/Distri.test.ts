@@ -1,7 +1,7 @@
 /** The command `distri` as a user runs it. What needs a cloud is in `hosts/`. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { execFile } from "node:child_process"
+import { execFile, spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import * as path from "node:path"
@@ -37,6 +37,17 @@ it("makes a client's key, and prints nothing else: it may go into a file", async
   } finally {
     fs.rmSync(folder, { recursive: true })
   }
+})
+
+it.runIf(fs.existsSync("/dev/full"))("fails with a message if its output cannot be written", () => {
+  const full = fs.openSync("/dev/full", "w")
+  const { status, stderr } = spawnSync(process.execPath, [file, "db", "import", "a", "--dry-run"], {
+    input: "{}",
+    stdio: ["pipe", full, "pipe"]
+  })
+  fs.closeSync(full)
+  assert.match(String(stderr), /error: the output is incomplete: ENOSPC/)
+  assert.strictEqual(status, 1)
 })
 
 it("prints an error as one line, and exits with status 1", async () => {

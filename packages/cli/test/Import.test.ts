@@ -4,12 +4,18 @@ import * as Effect from "effect/Effect"
 import { gzipSync } from "node:zlib"
 import { commands } from "./inProcess.ts"
 
-const { error, json } = commands("--dry-run")
+const { error, json, text } = commands("--dry-run")
 
 const sold = { $date: "2026-01-31T00:00:00.000Z" }
 const lamp = { name: "Lämp", price: 1234.5, sold }
 const csv = "name,price,sold\r\nLämp,1234.5,2026-01-31\r\n"
 const oid = "65a1b2c3d4e5f60718293a4b"
+
+it.live("prints equal documents equally, whatever the order of their fields", () =>
+  Effect.map(text("db import items", { stdin: '{"b":[{"d":1,"c":2}],"A":1,"_id":"x"}' }), (line) =>
+    assert.strictEqual(line, '{"_id":"x","A":1,"b":[{"c":2,"d":1}]}')
+  )
+)
 
 type Input = string | Uint8Array
 
@@ -17,6 +23,13 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
   ["UTF-16", Buffer.from(`\uFEFF${csv}`, "utf16le")],
   ["UTF-16BE without a byte order mark", Buffer.from(csv, "utf16le").swap16()],
   ["Windows-1252", Buffer.from(csv, "latin1"), lamp, "--encoding windows-1252"],
+  [
+    "amounts, day numbers and a total",
+    "n,sold\n($4.25),46053\nTotal,",
+    { n: -4.25, sold },
+    "--type n=number,sold=date --last-line 2"
+  ],
+  ["the euro sign of Windows", Buffer.from("a\n\x80", "latin1"), { a: "€" }, "--encoding cp1252"],
   ["gzip", gzipSync(csv)],
   [
     "semicolons and a title",
@@ -64,6 +77,8 @@ it.live.each<readonly [says: string, input: Input]>([
   ["is reserved", "__proto__.a,b\n1,2"],
   ["--encoding windows-1252", Buffer.from(csv, "latin1")],
   ["save it as CSV", "PK\x03\x04"],
+  ["skip it with --last-line 2", "a,b\nx,1\nTotal,1"],
+  ["Markdown", "```csv\na\nx\n```"],
   ["is empty", ""],
   ["at line 3, column 5", '{}\n{\n"a":}'],
   ["the array is not closed", "[{},"],

@@ -8,6 +8,7 @@ import { bulkLoad, Client, type LoadOptions } from "@distri/core"
 import { Refusal } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
 import { isFields } from "@distri/store/value/Compare"
+import { isName } from "@distri/store/value/Text"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
@@ -57,8 +58,12 @@ export const importCommand = Command.make(
     idField,
     onConflict = "fail"
   }) {
+    if (!isName(collection))
+      return yield* unusable(
+        `"${collection}" is not a valid collection name; write: distri db import COLLECTION FILE`
+      )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
-      return yield* unusable("name the collection and then the file, or pipe the documents in")
+      return yield* unusable("name a file, or pipe the documents in")
     const isPipe = (yield* Files.sizeOf(file)) === undefined
     const { start, text } = yield* openText(
       isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
@@ -66,6 +71,8 @@ export const importCommand = Command.make(
     )
     // A failed command earlier in a pipe must not look like a successful import.
     if (start.trim() === "") return yield* unusable(`${Files.nameOf(file)} is empty`)
+    if (start.trimStart().startsWith("```"))
+      return yield* unusable("the input is a Markdown code block; remove the lines with ```")
     const isCsv = format ? format === "csv" : looksLikeCsv(file, start)
     const parsed = isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text)
     const records = Stream.mapArrayEffect(parsed, (batch) =>

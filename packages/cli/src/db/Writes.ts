@@ -1,6 +1,7 @@
 /** `distri db add`, `update`, `delete`, `drop` and `index`. */
 import { Client, LogIndex } from "@distri/core"
 import {
+  operatorNames,
   type SingleOperation,
   UpdateDocument,
   type UserOperation
@@ -27,7 +28,9 @@ import * as Progress from "../Progress.ts"
 import { collection, createIfMissing, id, readObject, suggestCollection } from "./Arguments.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
-  const { _tag, ...written } = yield* (yield* Client).documents.execute(operation)
+  const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
+    timeout: "1 minute"
+  })
   return written
 })
 
@@ -63,7 +66,7 @@ export const add = Command.make(
   withClient
 )
 
-const operators = ["$set", "$unset", "$inc"]
+const operators = operatorNames.map((name) => `$${name}`)
 
 /** Converts MongoDB's update document. Fields without an operator are set. */
 const changesOf = Effect.fnUntraced(function* (given: Fields) {
@@ -90,9 +93,10 @@ export const update = Command.make(
     ),
     replace: booleanFlag("replace", "Replaces the whole document with CHANGES"),
     upsert: booleanFlag("upsert", "Adds the document if it is missing"),
+    condition: textFlag("if", "FILTER", "Fails unless the document matches this filter"),
     guard
   },
-  Effect.fnUntraced(function* ({ changes, guard, replace, ...target }) {
+  Effect.fnUntraced(function* ({ changes, condition, guard, replace, ...target }) {
     const given = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: given } : yield* changesOf(given)
     const written = yield* execute(
@@ -100,6 +104,7 @@ export const update = Command.make(
         _tag: "UpdateDocument",
         ...target,
         ...guard,
+        ...(condition !== undefined && { if: yield* readObject("--if", condition) }),
         ...fields
       })
     )
@@ -111,7 +116,7 @@ export const update = Command.make(
   describe(
     `Changes one document. The operators are ${operators.join(", ")}`,
     `distri db update users u1 '{"address.city":"Cairo"}'`,
-    `distri db update products lamp '{"$inc":{"stock":-1}}'`
+    `distri db update products lamp '{"$inc":{"stock":-1}}' --if '{"stock":{"$gt":0}}'`
   ),
   withClient
 )

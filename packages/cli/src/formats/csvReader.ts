@@ -28,6 +28,7 @@ export const csvFlags = {
     "header-line",
     "CSV: the line with the names of the columns. Default: detected"
   ),
+  lastLine: countFlag("last-line", "CSV: the last line of data, above any totals"),
   declared: listFlag(
     "type",
     "FIELD=TYPE",
@@ -81,6 +82,10 @@ export const fromCsv = Effect.fnUntraced(function* (
           `line ${line}: "${extra.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
         )
   })
+  if (options.lastLine === undefined && last !== undefined && looksLikeFooter(last, header))
+    return yield* unusable(
+      `line ${last.line} looks like a total or a footnote, or is cut short; skip it with --last-line ${last.line - 1}, or import it with --last-line ${last.line}`
+    )
 
   const known = new Set(
     columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
@@ -92,19 +97,19 @@ export const fromCsv = Effect.fnUntraced(function* (
   yield* note(
     `columns in line ${header.line}: ${typed.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
   )
-  if (last !== undefined && looksLikeFooter(last, header))
-    yield* note(
-      `line ${last.line} may be a total, a footnote or cut short, and is read as a document too`
-    )
   return Stream.mapArrayEffect(rows, (batch) =>
     Effect.forEach(batch, (row) => toDocument(row, typed))
   )
 })
 
-const looksLikeFooter = (row: Row, header: Row) =>
-  row.cells.length < filled(header) ||
-  (filled(row) === 1 && filled(header) > 2) ||
-  /^\s*(grand )?(totals?|sum)\b/i.test(row.cells.join(" "))
+/** A table with an `_id` column is an export, which has no totals or footnotes. */
+const looksLikeFooter = (row: Row, header: Row) => {
+  const isTotal = /^\s*(grand )?(totals?|sum)\b/i.test(row.cells.join(" "))
+  const isFootnote = filled(row) === 1 && filled(header) > 2
+  return (
+    row.cells.length < filled(header) || (!header.cells.includes("_id") && (isTotal || isFootnote))
+  )
+}
 
 /** A heading may declare its type as in `zip.string()`, the notation of mongoimport. */
 const typedHeading = new RegExp(String.raw`^(.*?)(?:\.(${types.join("|")})\(\))?$`, "s")

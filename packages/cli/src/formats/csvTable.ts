@@ -17,13 +17,17 @@ const sampleRows = 50
 export const openTable = Effect.fnUntraced(function* (
   text: Text,
   start: string,
-  given: { readonly delimiter: string | undefined; readonly headerLine: number | undefined }
+  given: {
+    readonly delimiter: string | undefined
+    readonly headerLine: number | undefined
+    readonly lastLine: number | undefined
+  }
 ) {
   const delimiter = given.delimiter?.replace(/^(tab|\\t)$/, "\t") ?? detectDelimiter(start)
   if (!/^[^"\r\n]$/.test(delimiter))
     return yield* unusable("--delimiter takes one character, or tab")
-  const all = parseRows(text, delimiter)
-  const { headerLine } = given
+  const { headerLine, lastLine = Infinity } = given
+  const all = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
   const sample = yield* all.pipe(
     Stream.filter(({ line }) => line >= (headerLine ?? 1)),
     Stream.take(sampleRows),

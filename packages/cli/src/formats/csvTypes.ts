@@ -8,7 +8,7 @@ import { equals } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import { parseDate } from "./dates.ts"
+import { expandDayNumber, parseDate } from "./dates.ts"
 import { exactNumber, finiteNumber, parseValue } from "./extendedJson.ts"
 
 export const types = ["string", "number", "boolean", "date", "json"] as const
@@ -28,7 +28,8 @@ export interface Locale {
   readonly timeZone?: DateTime.TimeZone | undefined
 }
 
-const formulaStart = /^'*[=+\-@\t\r]/
+/** Includes `ObjectId(`, which the reader would unwrap. */
+const formulaStart = /^'*(?:[=+\-@\t\r]|ObjectId\()/
 
 /** Keeps a spreadsheet from running text as a formula (CM7). */
 export const escapeFormula = (text: string) => (formulaStart.test(text) ? `'${text}` : text)
@@ -55,12 +56,18 @@ const numberPatterns = {
 /** Digits that name something: postal codes, phone numbers, IP addresses. */
 const code = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
 
+/** `(4.25)` and `4.25-`. */
+const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
+
 const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser => ({
   type: "number",
   flag: `--decimal ${decimal}`,
   parse: (cell) => {
     if (!isDeclared && code.test(cell)) return undefined
-    const text = cell.replace("−", "-").replace(/^\+?(?:0+(?=\d+$))?/, "")
+    const amount = isDeclared
+      ? cell.replaceAll(/\s?\p{Sc}\s?/gu, "").replace(accountingNegative, "-$1$2")
+      : cell
+    const text = amount.replace("−", "-").replace(/^\+?(?:0+(?=\d+$))?/, "")
     if (!numberPatterns[decimal].test(text)) return undefined
     const plain = text
       .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")
@@ -88,7 +95,7 @@ export const parsersFor = (
     ...(dateOrder ? [dateOrder] : (["dmy", "mdy"] as const)).map((order): Parser => ({
       type: "date",
       flag: `--date-order ${order}`,
-      parse: (text) => parseDate(text, order, timeZone)
+      parse: (text) => parseDate(declared ? expandDayNumber(text) : text, order, timeZone)
     })),
     {
       type: "json",

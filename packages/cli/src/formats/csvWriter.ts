@@ -50,6 +50,9 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
   const spooled = yield* spool(
     toLines(Stream.mapArrayEffect(documents, (page) => Effect.forEach(page, observe)))
   )
+  const unreadable = [...columns.keys()].find((path) => /^\s|\.[\s)]|(^|[\s.]|\(\))$/.test(path))
+  if (unreadable !== undefined)
+    yield* note(`the field "${unreadable}" would import under another name; JSON keeps it`)
   if (hasBlanks)
     yield* note(
       "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"

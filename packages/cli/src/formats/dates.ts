@@ -52,6 +52,13 @@ export const parseDate = (
     : asUtc
 }
 
+/** Rewrites the number of days since 30 December 1899, in which spreadsheets store a date. */
+export const expandDayNumber = (text: string): string => {
+  if (!/^\d{5}([.,]\d+)?$/.test(text)) return text
+  const seconds = Math.round(Number(text.replace(",", ".")) * 86_400)
+  return new Date(Date.UTC(1899, 11, 30, 0, 0, seconds)).toISOString().slice(0, -1)
+}
+
 const pad = (part: string | number | undefined) => String(part).padStart(2, "0")
 
 const offsetMinutes = (offset: string) => {

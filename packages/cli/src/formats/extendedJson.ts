@@ -6,7 +6,7 @@
  */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import * as Base64 from "@distri/store/value/Base64"
-import { isFields } from "@distri/store/value/Compare"
+import { isFields, sortedNames } from "@distri/store/value/Compare"
 import { nestingMax } from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -19,9 +19,10 @@ export const stringify = (value: unknown, indent?: number): string =>
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
   )
 
-const toJson = (value: unknown): unknown => {
+/** Nodes may differ in the order of a document's fields, so those are sorted: equal data prints equally. */
+const toJson = (value: unknown, isInDocument = false): unknown => {
   if (typeof value !== "object" || value === null) return value
-  if (Array.isArray(value)) return value.map(toJson)
+  if (Array.isArray(value)) return value.map((item) => toJson(item, isInDocument))
   if (value instanceof Uint8Array)
     return { $binary: { base64: Base64.encode(value), subType: "00" } }
   if (value instanceof Date) {
@@ -34,7 +35,9 @@ const toJson = (value: unknown): unknown => {
     }
   }
   const fields: Record<string, unknown> = "_id" in value ? { _id: value._id } : {}
-  for (const [name, member] of Object.entries(value)) fields[name] = toJson(member)
+  const sorts = isInDocument || "_id" in value
+  for (const name of sorts ? sortedNames(value) : Object.keys(value))
+    fields[name] = toJson((value as Fields)[name], sorts)
   return fields
 }
 
