@@ -39,18 +39,11 @@ export const withClient = <Name extends string, Input, ContextInput, E, R>(
   command: Command.Command<Name, Input, ContextInput, E, R>
 ) => Command.provide(command, CloudClient)
 
-/** The latest report of each node. A node sends them before its first reply, so this waits for one. */
-export const nodeViews = Effect.gen(function* () {
-  const { nodes } = yield* Client
-  const current = Effect.map(Stream.runHead(nodes), (views) => [
-    ...Option.getOrThrow(views).values()
-  ])
-  if ((yield* current).length === 0) yield* firstReply
-  return yield* current
-})
-
-/** Addresses each seed directly, because placement would skip a node that is not ready. */
-const firstReply = Effect.gen(function* () {
+/**
+ * Waits for a reply from any seed, because a node sends the reports of all nodes before its first reply.
+ * Addresses each seed directly, since placement would skip a node that is not ready.
+ */
+export const discover = Effect.gen(function* () {
   const { call } = yield* Client
   const failures: Array<string> = []
   const ask = (address: string) =>
@@ -71,6 +64,14 @@ const firstReply = Effect.gen(function* () {
   )
 })
 
+const currentViews = Effect.gen(function* () {
+  const views = yield* Stream.runHead((yield* Client).nodes)
+  return [...Option.getOrThrow(views).values()]
+})
+
+/** The latest report of each node. */
+export const nodeViews = Effect.andThen(discover, currentViews)
+
 const whyNoReply = (error: CallError) =>
   (error._tag === "CloudUnreachable" ? error.tried[0]?.why : undefined) ?? error.message
 
@@ -88,9 +89,9 @@ export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   return { node: Address.Address.make(found.address) }
 })
 
-/** The stats of each node, or why it did not reply. */
-export const nodeStats = Effect.gen(function* () {
-  const views = yield* nodeViews
+/** The stats of each node discovered so far, or why it did not reply. */
+export const currentStats = Effect.gen(function* () {
+  const views = yield* currentViews
   const { collectStats } = yield* Client
   return Array.from(yield* collectStats, ([address, result]): Stats.Stats | Unreachable => {
     if (result._tag === "Success") return result.success
@@ -98,6 +99,8 @@ export const nodeStats = Effect.gen(function* () {
     return { node, address, state: "unreachable", error: whyNoReply(result.failure) }
   }).toSorted((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }))
 })
+
+export const nodeStats = Effect.andThen(discover, currentStats)
 
 export interface Unreachable {
   readonly node: string

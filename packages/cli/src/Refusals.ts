@@ -21,11 +21,11 @@ export const refuse = Command.make(
   { name },
   Effect.fnUntraced(function* ({ name }) {
     const { call } = yield* Client
+    const connectedNames = (yield* nodeViews).map(({ info }) => `node/${info.node}`)
     yield* call(Refuse, { name })
     yield* report({ name, refused: true }, `${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return
     // Warn if the node name may be mistyped. Client names cannot be checked: there is no list of them.
-    const connectedNames = (yield* nodeViews).map(({ info }) => `node/${info.node}`)
     if (!connectedNames.includes(name))
       yield* note(`${name} is not connected; connected are ${connectedNames.join(", ")}`)
   })

@@ -4,7 +4,15 @@ import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { sumAll } from "effect/Number"
-import { atNode, hasReplied, nodeStats, type Unreachable, withClient } from "./Connection.ts"
+import {
+  atNode,
+  currentStats,
+  discover,
+  hasReplied,
+  nodeStats,
+  type Unreachable,
+  withClient
+} from "./Connection.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
 import { type Columns, describe, JsonFlag, plural, report, reportAll, table } from "./Output.ts"
 import { print, StandardStreams } from "./Program.ts"
@@ -146,10 +154,11 @@ export const top = Command.make(
   },
   Effect.fnUntraced(function* ({ count = Infinity, interval = Duration.seconds(2) }) {
     const { stdout } = yield* StandardStreams
+    yield* discover
     let before: ReadonlyArray<Stats.Stats> = []
     for (let sample = 0; sample < count; sample += 1) {
       if (sample > 0) yield* Effect.sleep(interval)
-      const all = yield* nodeStats
+      const all = yield* currentStats
       const text = screen(before, all)
       const visible = text
         .split("\n", (stdout.rows || 1000) - 1)

@@ -168,10 +168,10 @@ it.live("[CM3] [BK2] [BK7] backs up, restores in both ways, and recovers from a 
   Effect.gen(function* () {
     const folder = yield* newFolder
     const [file, data] = [`${folder}/shop.backup`, `${folder}/data`]
-    const { error, json, stats, text } = yield* startNode()
+    const { error, json, text } = yield* startNode()
     yield* text("db import items", { stdin: lines })
     const [saved] = yield* json(`backup ${file}`)
-    assert.strictEqual(saved.digest, (yield* stats).digest)
+    assert.deepStrictEqual(saved.collections, [{ name: "items", documents: 3 }])
     assert.include(yield* error(`backup ${file}`), "--force")
     yield* error(`db export items --sort a..b --out ${file} --force`)
     assert.deepStrictEqual(yield* offline.json(`restore ${file} --check`), [saved])
