@@ -59,3 +59,13 @@ export const dial = async (
   await once(socket, "secureConnect")
   return socket
 }
+
+/** Calls `receive` with the complete lines of each read. */
+export const onLines = (socket: Socket, receive: (lines: ReadonlyArray<string>) => void): void => {
+  let partial = ""
+  socket.setEncoding("utf8").on("data", (text) => {
+    const lines = (partial + text).split("\n")
+    partial = lines.pop()!
+    if (lines.length > 0) receive(lines)
+  })
+}

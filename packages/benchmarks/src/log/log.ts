@@ -1,6 +1,6 @@
 /**
  * Benchmarks replicated writes, reads, catch-up and failover. Writes are compared with etcd, JetStream,
- * Redis and PostgreSQL.
+ * Redis, PostgreSQL and a minimal Node.js program.
  */
 import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByNode, p50, p99, perSecond } from "../metrics.ts"
@@ -41,6 +41,7 @@ const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
   inFlight: [1, 64, 256],
   contenders: [
     ["distri, 3 nodes", moduleUrl("distri", { storage })],
+    ["minimal Node.js, 3 nodes", moduleUrl("minimal", { storage })],
     ["etcd, 3 nodes", moduleUrl("etcd", { storage })],
     ...jetStream[storage],
     ["Redis, one server", moduleUrl("redis", { storage })],

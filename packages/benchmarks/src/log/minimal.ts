@@ -1,0 +1,54 @@
+/**
+ * The baseline of the write benchmarks: a minimal Node.js program with the same processes, messages and
+ * syncs as Distri. It has no elections, checksums, validation, sessions or ordered index.
+ *
+ * The client sends the documents of one event loop tick as a line of JSON. The leader (`minimalNode.ts`)
+ * replies to each line with the number of documents that it holds.
+ */
+import { once } from "node:events"
+import { fileURLToPath } from "node:url"
+import type { Contender } from "../Benchmark.ts"
+import * as Programs from "../programs.ts"
+import { dial, onLines } from "../tcp.ts"
+import { storageOf } from "./storage.ts"
+import { loopPromiseWrites, makeKeyGenerator, value } from "./writes.ts"
+
+const storage = storageOf(import.meta.url)
+const program = fileURLToPath(new URL("minimalNode.ts", import.meta.url))
+
+export const serve = async () =>
+  startNode("leader", await Promise.all([startNode("second", []), startNode("third", [])]))
+
+/** Resolves with the node's port. */
+const startNode = async (name: string, followers: ReadonlyArray<number>): Promise<number> => {
+  const args = followers.map((port) => `--follower=${port}`)
+  if (storage === "disk") args.push(`--data=${Programs.makeTempFolder("minimal", storage)}`)
+  const node = await Programs.start(process.execPath, [program, ...args], {
+    name,
+    stdio: ["ignore", "inherit", "inherit", "ipc"]
+  })
+  const [port] = await once(node, "message")
+  return port
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const socket = await dial(port)
+  const nextKey = makeKeyGenerator()
+  const sent: Array<ReadonlyArray<() => void>> = []
+  let unsent: Array<() => void> = []
+  let count = 0
+  onLines(socket, (lines) => {
+    count = Number(lines.at(-1))
+    for (const resolve of sent.splice(0, lines.length).flat()) resolve()
+  })
+  const send = () => {
+    socket.write(`${JSON.stringify(unsent.map(() => ({ _id: nextKey(), value })))}\n`)
+    sent.push(unsent)
+    unsent = []
+  }
+  const write = () =>
+    new Promise<void>((resolve) => {
+      if (unsent.push(resolve) === 1) setImmediate(send)
+    })
+  return loopPromiseWrites(write, { count: async () => count, leader: async () => "leader" })
+}

@@ -1,0 +1,88 @@
+/**
+ * One node of `minimal.ts`: `node minimalNode.ts [--follower PORT ...] [--data FOLDER]`.
+ *
+ * A log entry is a line of JSON. The leader forwards it, and applies and answers it once two of the three
+ * nodes have stored it. A follower replies with the number of entries that it has stored.
+ */
+import * as fs from "node:fs"
+import type { Socket } from "node:net"
+import { join } from "node:path"
+import { parseArgs } from "node:util"
+import { dial, listen, onLines } from "../tcp.ts"
+
+const { values } = parseArgs({
+  options: { follower: { type: "string", multiple: true, default: [] }, data: { type: "string" } }
+})
+
+const fileBytes = 64 * 1024 * 1024
+const pageBytes = 4096
+
+/** Preallocates the file, so that a sync does not have to write its size. */
+const openLog = (path: string): number => {
+  fs.writeFileSync(path, Buffer.alloc(fileBytes), { flush: true })
+  return fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC)
+}
+const fd = values.data === undefined ? undefined : openLog(join(values.data, "log"))
+
+/** Returns a function that stores entries with group commit. A full file is overwritten from its start. */
+const makeLog = (onStored: (count: number) => void) => {
+  const queued: Array<string> = []
+  let stored = 0
+  let offset = 0
+  const writeQueued = () => {
+    const { length } = queued
+    const finish = () => {
+      queued.splice(0, length)
+      onStored((stored += length))
+      if (queued.length > 0) writeQueued()
+    }
+    if (fd === undefined) return finish()
+    fs.write(fd, queued.join("\n"), offset, (error, bytes) => {
+      if (error !== null) throw error
+      offset = (offset + Math.ceil(bytes / pageBytes) * pageBytes) % fileBytes
+      finish()
+    })
+  }
+  return (entries: ReadonlyArray<string>) => {
+    if (queued.push(...entries) === entries.length) writeQueued()
+  }
+}
+
+const documents = new Map<string, unknown>()
+const apply = (entry: string) => {
+  for (const document of JSON.parse(entry)) documents.set(document._id, document)
+}
+
+const follow = (leader: Socket) => {
+  const store = makeLog((count) => leader.write(`${count}\n`))
+  onLines(leader, (entries) => {
+    store(entries)
+    entries.forEach(apply)
+  })
+}
+
+const lead = (client: Socket) => {
+  const uncommitted: Array<string> = []
+  const storedByNode = [0, 0, 0]
+  let committed = 0
+  const onStored = (node: number, count: number) => {
+    storedByNode[node] = count
+    const storedByMajority = storedByNode.toSorted((a, b) => a - b)[1]!
+    for (; committed < storedByMajority; committed += 1) {
+      apply(uncommitted.shift()!)
+      client.write(`${documents.size}\n`)
+    }
+  }
+  const store = makeLog((count) => onStored(0, count))
+  for (const [at, follower] of followers.entries())
+    onLines(follower, (counts) => onStored(at + 1, Number(counts.at(-1))))
+  onLines(client, (entries) => {
+    uncommitted.push(...entries)
+    for (const follower of followers) follower.write(`${entries.join("\n")}\n`)
+    store(entries)
+  })
+}
+
+const followers = await Promise.all(values.follower.map((port) => dial(Number(port))))
+process.once("disconnect", () => process.exit())
+process.send!(await listen(followers.length > 0 ? lead : follow))
