@@ -72,7 +72,7 @@ export interface Benchmark {
   readonly rounds?: number
   /** Unmeasured rounds before the measured ones, for each load. Default 1. */
   readonly warmUpRounds?: number
-  /** Operations that each contender does before the first round, so that V8 has compiled its code. Default 0. */
+  /** Operations that each contender first does under each load, so that V8 has compiled its code. Default 0. */
   readonly warmUpOperations?: number
   /** Contenders by name, with the module that implements `Contender`. Distri first. */
   readonly contenders: ReadonlyArray<readonly [name: string, module: URL]>

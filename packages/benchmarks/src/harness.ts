@@ -15,7 +15,7 @@ export interface Options {
   readonly rounds: number
   /** Length of one run. */
   readonly durationMs: number
-  /** The time limit for the warm-up of one contender. */
+  /** The time limit for the warm-up of one contender under one load. */
   readonly warmUpMaxMs: number
   /** The folder for the CPU profiles of Distri's client and server. Default: no profiles. */
   readonly profileFolder?: string | undefined
@@ -60,13 +60,14 @@ export const measure = async (
         )
       )
     }
-    const heaviestLoad = { inFlight: Math.max(...benchmark.inFlight), durationMs }
-    for (const runner of runners) {
-      // A failure repeats in the first round, which reports it.
-      await warmUp(runner, heaviestLoad, warmUpOperations, options.warmUpMaxMs).catch(() => {})
-    }
     for (const inFlight of benchmark.inFlight) {
-      results.push(...(await runRounds(runners, { inFlight, durationMs }, rounds, warmUpRounds)))
+      const load = { inFlight, durationMs }
+      // Each load needs its own warm-up: under a heavy one, code that runs once per batch stays cold.
+      for (const runner of runners) {
+        // A failure repeats in the first round, which reports it.
+        await warmUp(runner, load, warmUpOperations, options.warmUpMaxMs).catch(() => {})
+      }
+      results.push(...(await runRounds(runners, load, rounds, warmUpRounds)))
     }
   } finally {
     await Promise.all(runners.map(({ stop }) => stop()))

@@ -20,10 +20,10 @@ const help = `Compares Distri with similar systems and with raw baselines.
 
   pnpm bench [options]
 
-  --only NAME     benchmarks whose name starts with NAME; default: all, about 40 minutes
+  --only NAME     benchmarks whose name starts with NAME; default: all, about 50 minutes
   --rounds N      measured rounds (3)
   --ms N          length of one run (1500)
-  --warm-up N     seconds that one contender may take to warm up (20)
+  --warm-up N     seconds that one contender may take to warm up for one load (20)
   --clients N     clients of the benchmark idle (2500)
   --window N      seconds over which idle and idle-cloud count the processor time (20)
   --profile DIR   writes processor profiles of both processes of Distri to DIR
@@ -34,8 +34,8 @@ Benchmarks:
 
 NAMES
 
-Client and server of each contender are separate processes. Before the first round, each contender of
-request and checked answers 100,000 requests, each of log-disk, log-memory and log-read 20,000, and more
+Client and server of each contender are separate processes. Under each load, each contender of
+request and checked first answers 100,000 requests, each of log-disk, log-memory and log-read 20,000, and more
 until its rate is steady. Then every round runs each contender once, in a changing order. On a busy
 machine, many short rounds give better ratios than a few long ones: --rounds 15 --ms 300.
 
