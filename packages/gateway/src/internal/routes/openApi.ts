@@ -56,6 +56,7 @@ const scalar = {
   showDeveloperTools: "never",
   hideClientButton: true,
   telemetry: false,
+  favicon: "data:,",
   defaultOpenAllTags: true
 }
 
@@ -158,7 +159,9 @@ class SchemaTable {
 
   /** Returns the named definitions. */
   compile(): JsonSchema.Definitions {
-    const { schema, ...document } = Schema.toJsonSchemaDocument(Schema.Tuple(this.#schemas))
+    const { schema, ...document } = Schema.toJsonSchemaDocument(Schema.Tuple(this.#schemas), {
+      onExcessProperty: "error"
+    })
     const { definitions, schemas } = JsonSchema.toMultiDocumentOpenApi3_1({
       ...document,
       schemas: schema["prefixItems"] as [JsonSchema.JsonSchema]
