@@ -63,13 +63,13 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     const outcome = yield* Effect.result(client.call(Preview, { write, isReserved: true }))
     const { hash = 0, written = [] } = outcome._tag === "Success" ? outcome.success : {}
     const unfit = written.find(
-      ({ after, collection }) =>
-        Schema.decodeUnknownExit(exposed.get(collection)!.schema)(after)._tag === "Failure"
+      ({ collection, document }) =>
+        Schema.decodeUnknownExit(exposed.get(collection)!.schema)(document)._tag === "Failure"
     )
     // No outcome has the hash 0. Such a write cannot take effect, but a retry gets its stored result.
     const committed = client.documents.execute({ ...write, previewed: unfit ? 0 : hash }, options)
     if (unfit === undefined) return yield* committed
-    const issue = `"${String(unfit.after["_id"])}" would not fit the schema of "${unfit.collection}"`
+    const issue = `"${String(unfit.document["_id"])}" would not fit the schema of "${unfit.collection}"`
     return yield* Effect.catchTag(committed, "InvalidCommand", () =>
       Effect.fail(new InvalidDocument({ path: "", issue }))
     )

@@ -98,7 +98,11 @@ const transactionForwarders = (
       const allowed = keys.filter((key) => denial(user, "write", key.split("/")[0]!) === undefined)
       return call(
         Reserve,
-        { transaction: scopedKey(user, transaction), keys: allowed, leaseMs },
+        {
+          keys: allowed,
+          leaseMs,
+          ...(transaction && { transaction: scopedKey(user, transaction) })
+        },
         options
       )
     }
