@@ -8,12 +8,13 @@ import { makeRunCall } from "../../src/client/internal/call.ts"
 import { ConnectionPool, type Unreachable } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Placement } from "../../src/nodes/Placement.ts"
+import { Overloaded } from "../../src/rpc/RpcError.ts"
 import type { UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import { DialFailed, FrameTooLarge } from "../../src/transport/Transport.ts"
 import { address } from "../cloud/cloud.ts"
 import { nodeId, reportOf, service } from "../cloud/support.ts"
-import { rawCall, connectionTo } from "./connections.ts"
+import { answer as success, connectionTo, rawCall, refusing } from "./connections.ts"
 
 const gone = new DialFailed({ address: address(7403), reason: "nothing listens there" })
 const webServer = new FrameTooLarge({ remote: address(7403), bytes: 0x48545450, maxBytes: 1 })
@@ -55,6 +56,17 @@ describe("NodeSelector", () => {
       // The call waits once instead of polling.
       assert.deepStrictEqual(dialled, [address(7403)])
     }).pipe(Effect.provide(connectedTo(["full"], dialled)))
+  })
+
+  it.effect("[QA10] waits for the only node that offers the service if that node is busy", () => {
+    const replies = [refusing(new Overloaded({ retryAfterMs: 50, reason: "eventLoop" }))]
+    const busyOnce = Effect.suspend(() => replies.shift() ?? Effect.succeed(success))
+    return Effect.gen(function* () {
+      yield* reported(at("old", 7401, { services: [service("Stats")] }), at("new", 7402))
+      const answer = yield* Effect.forkChild(call({ timeoutMs: 10_000 }))
+      yield* Effect.replicateEffect(TestClock.adjust("100 millis"), 20)
+      assert.strictEqual((yield* Fiber.join(answer)).head.outcome, "success")
+    }).pipe(Effect.provide(connectedTo(["old", "new"], [], gone, busyOnce)))
   })
 
   it.effect.each([gone, webServer])("gives up early if no node runs at the address: %s", (why) =>
@@ -108,9 +120,10 @@ const call = Effect.fnUntraced(function* ({ timeoutMs }: { readonly timeoutMs: n
 const connectedTo = (
   names: ReadonlyArray<string>,
   dialled: Array<string> = [],
-  why: Unreachable["error"] = gone
+  why: Unreachable["error"] = gone,
+  reply = Effect.succeed(success)
 ) => {
-  const connections = new Map(names.map((name) => [nodeId(name), connectionTo(name)]))
+  const connections = new Map(names.map((name) => [nodeId(name), connectionTo(name, reply)]))
   return Placement.layer.pipe(
     Layer.merge(SecureRandom.layerWebCrypto),
     Layer.provideMerge(NodeTable.layer),

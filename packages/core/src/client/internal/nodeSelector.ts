@@ -96,7 +96,8 @@ export const makeNodeSelector = Effect.gen(function* () {
           if (filteringNode !== undefined) return { connection: filteringNode, ticket: undefined }
           yield* Effect.mapError(restore(pool.connectToAnother(exclude)), (failedDials) => {
             hasReachedCloud ||= failedDials.some(({ error }) => !notANodeErrors.has(error._tag))
-            for (const node of exclude) candidates.delete(node)
+            // A node that offers the service may accept it in the next round.
+            for (const node of exclude) if (!offers(table, node, service)) candidates.delete(node)
             return noNodeFailure(selection, candidates, failedDials, table)
           })
         }
@@ -143,6 +144,11 @@ const notANodeErrors: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarg
 /** If one node rejects this client and all other dials fail with these errors, retrying cannot help. */
 const rejectedOrDownErrors: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
 
+const offers = ({ nodes }: NodeTable["Service"], node: NodeId, service: string) =>
+  SubscriptionRef.getUnsafe(nodes)
+    .get(node)
+    ?.info.services.some(({ name }) => name === service) === true
+
 const noNodes: ReadonlySet<NodeId> = new Set()
 
 const hasSeveralReadyNodes = (table: NodeTable["Service"]): boolean => {
@@ -159,17 +165,11 @@ const hasSeveralReadyNodes = (table: NodeTable["Service"]): boolean => {
 const findFilteringNode = (
   service: string,
   pool: ConnectionPool["Service"],
-  { nodes }: NodeTable["Service"],
+  table: NodeTable["Service"],
   exclude: ReadonlySet<NodeId>
 ) => {
-  const views = SubscriptionRef.getUnsafe(nodes)
   for (const [node, connection] of pool.connected()) {
-    const services = views.get(node)?.info.services
-    if (
-      connection.filtersServices &&
-      !exclude.has(node) &&
-      !services?.some(({ name }) => name === service)
-    )
+    if (connection.filtersServices && !exclude.has(node) && !offers(table, node, service))
       return connection
   }
   return undefined
