@@ -1,4 +1,5 @@
 import { Preview } from "@distri/core/database/DatabaseServicesV2"
+import { Watch, WatchText } from "@distri/core/database/WatchService"
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Option, Queue, Stream } from "effect"
 import { once } from "node:events"
@@ -35,6 +36,20 @@ test("the ordinary Client calls services and streams through the WebSocket", fun
   assert.deepStrictEqual(yield* Stream.runCollect(stream(Count, 2)), [1, 2])
   assert.instanceOf(yield* Effect.flip(Stream.runDrain(stream(Count, 1))), SoldOut)
   assert.strictEqual(yield* upload(Sum, Stream.range(1, 100)), 5050)
+})
+
+test("a text search is paged and followed through the WebSocket", function* () {
+  const client = yield* (yield* start()).connect()
+  const notes = client.collection(Notes)
+  yield* notes.addAll([{ text: "Café" }, { text: "CAFE" }, { text: "tea" }])
+  const filter = { text: { $contains: "cafe" } }
+  assert.strictEqual(yield* Stream.runCount(notes.stream({ filter }, { limit: 1 })), 2)
+  const polled = yield* client.call(WatchText, { collection: "notes", filter })
+  assert.strictEqual(polled.node, (yield* client.call(Watch, { collection: "notes" })).node)
+  const results = yield* Stream.toQueue(notes.live({ filter }), { capacity: 1 })
+  assert.lengthOf((yield* Queue.take(results)).found, 2)
+  yield* notes.deleteAll(filter)
+  assert.isEmpty((yield* Queue.take(results)).found)
 })
 
 test("the ordinary Client writes, reads and watches a collection through the WebSocket", function* () {

@@ -1,6 +1,7 @@
 /** Defines the long-polling RPC service for remote watches. Its handler is in `DatabaseServices.ts`. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { searchesText } from "@distri/store/filter/Filter"
 import * as Json from "@distri/store/value/Json"
 import { WatchError } from "./DatabaseError.ts"
 import { packed } from "./Packed.ts"
@@ -59,3 +60,7 @@ export class Watch extends Service.make("Watch", options) {}
 
 /** `Watch` under a name that only nodes with text search offer (QA10). @category protocols */
 export class WatchText extends Service.make("distri/Watch", options) {}
+
+/** The service whose nodes all understand the filter of a poll. @category getters */
+export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) =>
+  searchesText(filter) ? WatchText : Watch

@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { searchesText } from "@distri/store/filter/Filter"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
 import type { ChangeEvent, Documents, WatchSpec } from "../../database/Documents.ts"
@@ -14,7 +13,7 @@ import type { OpenChanges } from "../../database/internal/liveQuery.ts"
 import { fromStart } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { Watch, WatchText } from "../../database/WatchService.ts"
+import { serviceFor } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
@@ -157,8 +156,6 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
     }
   })
 }
-
-const serviceFor = ({ filter }: WatchPoll) => (searchesText(filter) ? WatchText : Watch)
 
 /** The longest time that a node holds a poll, plus a margin for the call itself. */
 const longPollOptions: CallOptions = { timeout: waitMaxMs + 10_000 }

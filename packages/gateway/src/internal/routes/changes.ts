@@ -6,7 +6,7 @@ import type { Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/Collection"
 import { type ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
 import { WatchedChange } from "@distri/core/database/WatchPoll"
-import { Watch } from "@distri/core/database/WatchService"
+import { serviceFor } from "@distri/core/database/WatchService"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -45,7 +45,7 @@ export const changesRoute = (
 
   /** A resumed watch is silent until the next change. One poll validates its token, so the status need not wait. */
   const confirm = (filter: Fields, after: ResumeToken) =>
-    client.call(Watch, { collection: name, filter, after, limit: 1 }).pipe(
+    client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
       Effect.as([": resumed\n\n"]),
       // Another node may still have the changes. The watch asks each.
       Effect.catchTag("ResumeExpired", () => Effect.succeed([])),

@@ -15,6 +15,7 @@ import {
   Preview,
   Reserve
 } from "@distri/core/database/DatabaseServicesV2"
+import { Watch, WatchText } from "@distri/core/database/WatchService"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
 import * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -73,7 +74,9 @@ const readForwarder = (
       return client.documents.read(query!, { ...payload, ...options })
     // A watch sends its next poll to the `node` of the reply.
     return Effect.map(client.call(service, payload, options), (reply) =>
-      service._tag === "Watch" ? { ...(reply as object), node: address } : reply
+      service._tag === Watch._tag || service._tag === WatchText._tag
+        ? { ...(reply as object), node: address }
+        : reply
     )
   }
 })
