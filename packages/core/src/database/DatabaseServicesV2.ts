@@ -73,7 +73,7 @@ export const makeHandlersV2 = (database: Database["Service"]) => {
         ? serveRead(({ timeout }) => database.preview(request, timeout))
         : Effect.fromResult(reject(refused))
     },
-    "distri/Reserve": database.reserve
+    "distri/Reserve": (reservation) => database.reserve(reservation)
   })
 }
 
