@@ -19,9 +19,9 @@ it.live(
         Stream.splitLines,
         Stream.toQueue({ capacity: "unbounded" })
       )
+      const { page, problems } = yield* Chromium.openPage
       const printed = yield* Queue.takeN(lines, 4)
       const url = printed[3]!.replace("open ", "")
-      const { page, problems } = yield* Chromium.openPage
       const markup = "<img src=x onerror=fail()>"
 
       yield* Effect.promise(async () => {

@@ -16,7 +16,7 @@ simulated("[GW8] when writes stand still, every node says so within 2 s, and sta
     const disksWork = Latch.makeUnsafe(true)
     const delay = (operation: string) => (operation === "sync" ? disksWork.await : Effect.void)
     const nodes = seeds.map((listen) =>
-      CloudNode.layer(RpcGroup.make(), { listen, seeds, data: "data" }).pipe(
+      CloudNode.layer(RpcGroup.make(), { listen, seeds, data: "data", drainTimeout: 0 }).pipe(
         Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage(), { delay })))
       )
     )
