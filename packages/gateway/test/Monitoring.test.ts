@@ -16,9 +16,12 @@ simulated("[GW8] when writes stand still, every node says so within 2 s, and sta
     const disksWork = Latch.makeUnsafe(true)
     const delay = (operation: string) => (operation === "sync" ? disksWork.await : Effect.void)
     const nodes = seeds.map((listen) =>
-      CloudNode.layer(RpcGroup.make(), { listen, seeds, data: "data", drainTimeout: 0 }).pipe(
-        Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage(), { delay })))
-      )
+      CloudNode.layer(RpcGroup.make(), {
+        listen,
+        seeds,
+        data: "data",
+        log: { segmentBytes: 16_384 }
+      }).pipe(Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage(), { delay }))))
     )
     // The last gateway has no node of its own.
     const gateways = yield* Effect.forEach(
