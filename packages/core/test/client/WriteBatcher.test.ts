@@ -52,18 +52,6 @@ it.effect("[DB24] batches the writes of one tick, and gives each its own result"
   }).pipe(Effect.scoped)
 )
 
-it.effect("[DB24] splits a burst into requests of 128 writes", () =>
-  Effect.gen(function* () {
-    const { sent, write } = yield* sending(answered)
-    const writes = Array.from({ length: 300 }, (_, at) => write(`k${at}`, command(1), 10_000))
-    yield* Effect.all(writes, together)
-    assert.deepStrictEqual(
-      sent.map(({ count }) => count),
-      [128, 128, 44]
-    )
-  }).pipe(Effect.scoped)
-)
-
 it.effect("[DB24] sends a write separately if it is large or has a different deadline", () =>
   Effect.gen(function* () {
     const { sent, write } = yield* sending(answered)

@@ -22,9 +22,9 @@ import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchSchedu
 
 /**
  * The most writes per request. A larger burst is split into several requests, which the node can process as a
- * pipeline.
+ * pipeline. `ExecuteAllV2` accepts no more.
  */
-const batchMax = 128
+const batchMax = 32
 /**
  * The most bytes per batch, since a body over 64 KiB may have to wait for `Proceed`. A larger write is sent
  * alone.
