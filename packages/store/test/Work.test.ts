@@ -78,6 +78,16 @@ it("[LI11] the digest pauses between sessions with many results", () => {
   assert.strictEqual(result, digest(whole!))
 })
 
+it("[LI11] applying pauses after a write that acknowledges many results", () => {
+  const node = new Node()
+  node.run({ _tag: "OpenSession", session: "s", owner: "o" })
+  const sender = { _tag: "Session", session: "s", seq: 101, ack: 0 } as const
+  for (let seq = 1; seq <= 100; seq += 1) node.run(add("1"), { ...sender, seq })
+  const pausesWith = (ack: number) =>
+    inSteps(() => applyInSteps(node.state, [node.entry(add("1"), { ...sender, ack })]), 5000).pauses
+  assert.isAbove(pausesWith(100), pausesWith(0))
+})
+
 it("[LI10] a NaN cost, as from a malformed command, causes no pause", () => {
   assert.strictEqual(
     Work.step(() => Work.andThen(Work.spend(NaN), () => 1)),

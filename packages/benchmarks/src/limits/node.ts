@@ -51,5 +51,7 @@ process.on("message", () => {
     withGcMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
   }
   gcEntries.length = 0
+  // This evaluation is not a step of the node.
+  last = readClocks()
   process.send?.(longest)
 })

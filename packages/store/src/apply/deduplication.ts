@@ -15,6 +15,7 @@ import { keyName, ofKey } from "../state/resultFingerprints.ts"
 import type { Remembered, Session, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
+import * as Work from "../Work.ts"
 import type { Transaction } from "./Transaction.ts"
 
 type KeySender = Extract<Sender, { readonly _tag: "Key" }>
@@ -127,7 +128,9 @@ const rememberInSession = (
   let bytes = before.resultBytes + bytesOfResult(remembered)
   let first = Tree.first(results)
   while (first !== undefined && first[0] <= ack) {
-    bytes -= bytesOfResult(first[1])
+    const freedBytes = bytesOfResult(first[1])
+    Work.spend(freedBytes)
+    bytes -= freedBytes
     results = Tree.remove(results, first[0], edit)
     first = Tree.first(results)
   }

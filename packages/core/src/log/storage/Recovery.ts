@@ -265,7 +265,12 @@ const readSegment = Effect.fnUntraced(function* (
     return corruption(name, bytes.length, "the file size differs from the segment header")
   const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
   replay.highestIndex = 0
+  let pausedAt = 0
   for (const record of records) {
+    if (record.position - pausedAt >= replayStepBytes) {
+      pausedAt = record.position
+      yield* Effect.yieldNow
+    }
     if (record.header.format > formatVersion)
       return yield* failNewerFormat(folder, name, record.header.format)
     const matchesFileName =
@@ -285,6 +290,9 @@ const readSegment = Effect.fnUntraced(function* (
   }
   return { _tag: "Loaded", loaded, isLastReadable: !isEnd } as const
 })
+
+/** Replay yields after this many bytes: a segment can hold hundreds of thousands of entries. */
+const replayStepBytes = 1024 * 1024
 
 const failNewerFormat = (folder: Folder, name: string, found: number) =>
   Effect.fail(new NewerFormat({ file: pathOf(folder, name), found, known: formatVersion }))
