@@ -15,6 +15,7 @@ import { ClusterId } from "@distri/core/log/ReplicatedLog"
 import * as RaftLog from "@distri/core/log/RaftLog"
 import { RaftTransport } from "@distri/core/log/RaftTransport"
 import * as MemoryStorage from "@distri/core/log/storage/MemoryStorage"
+import * as Sha256 from "@distri/core/sha256"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -111,8 +112,8 @@ const tasks: Tasks = {
     const state = makeFilledState(documentCount)
     const header = { cluster: "benchmark", term: 0, members: [] }
     return loopSync(() => {
-      const decoder = Snapshot.makeDecoder()
-      for (const chunk of Snapshot.encode(state, header)) decoder.push(chunk)
+      const decoder = Snapshot.makeDecoder(Sha256.make)
+      for (const chunk of Snapshot.encode(state, header, Sha256.make)) decoder.push(chunk)
       const decoded = decoder.finish()
       if (decoded._tag !== "State" || digest(decoded.state) !== digest(state))
         throw new Error("the snapshot differs")

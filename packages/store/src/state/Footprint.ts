@@ -40,11 +40,10 @@ const ofValue = (value: Value): number => {
 }
 
 /** If one character is outside Latin-1, all take two bytes. */
-const ofText = (text: string) => {
-  let bits = 0
-  for (let at = 0; at < text.length; at += 1) bits |= text.charCodeAt(at)
-  return 20 + (bits > 0xff ? 2 : 1) * text.length
-}
+const ofText = (text: string) => 20 + (outsideLatin1.test(text) ? 2 : 1) * text.length
+
+/** V8 answers this without reading a string that it stores with one byte per character. */
+const outsideLatin1 = /[\u0100-\uffff]/
 
 /** V8 stores the elements of an all-number array unboxed. */
 const ofList = (items: ReadonlyArray<Value>) => {

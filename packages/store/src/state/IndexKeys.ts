@@ -86,7 +86,7 @@ export const keysOf = (
   if (arrayAt < 0)
     return prefix.length + suffix.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, "")
-      : { _tag: "Keys", keys: [prefix + suffix], multi: false }
+      : { _tag: "Keys", keys: [joinFlat(prefix, suffix)], multi: false }
   const indexed = indexedValuesAt(document, paths[arrayAt]!)
   if (indexed === undefined) return refuseLongText(definition.name, paths[arrayAt]!)
   const all = encodeElements(indexed)
@@ -99,6 +99,9 @@ export const keysOf = (
     return refuseTotalBytes(definition.name, paths[arrayAt]!, bytes)
   return { _tag: "Keys", keys: all.map((each) => prefix + each + suffix), multi: true }
 }
+
+/** Unlike `+`, `join` creates a contiguous string, which comparisons read without following a pointer. */
+const joinFlat = (prefix: string, suffix: string) => [prefix, suffix].join("")
 
 /** Returns the value at `path`, or `multiValued` if the path ends at an array or fans out through one. */
 export const singleValueAt = (
