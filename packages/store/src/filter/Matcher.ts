@@ -28,6 +28,8 @@ export interface Matcher {
   readonly walks: number
   /** Returns the same result as `matches`, but can pause between clauses. */
   readonly inSteps: (stored: Sized) => Work.Work<boolean>
+  /** The filter's paths, if it consists of one `$eq` or `$in` for each. An index on them can decide it. */
+  readonly equalityPaths?: ReadonlyArray<string> | undefined
 }
 
 /** @category constructors */
@@ -36,6 +38,7 @@ export const make = (node: Node): Matcher => {
   return {
     matches: compile(node),
     walks: walksOf(node),
+    equalityPaths: equalityPathsOf(node),
     inSteps: ({ bytes, document }) =>
       Work.andThen((select ??= ofNode(node))([document], bytes), isNonEmpty)
   }
@@ -57,6 +60,16 @@ export const test = (matcher: Matcher, stored: Sized): Work.Work<boolean> => {
   if (cost > stepCost) return matcher.inSteps(stored)
   spend(entryCost + cost)
   return matcher.matches(stored.document)
+}
+
+const equalityPathsOf = (node: Node): ReadonlyArray<string> | undefined => {
+  const paths: Array<string> = []
+  for (const clause of node._tag === "And" ? node.nodes : [node]) {
+    if (clause._tag !== "Field" || paths.includes(clause.path.text)) return undefined
+    if (clause.test._tag !== "Eq" && clause.test._tag !== "In") return undefined
+    paths.push(clause.path.text)
+  }
+  return paths
 }
 
 // `And`, `Or` and `Nor` nodes count too: the clause limit does not prevent thousands of empty ones.

@@ -38,6 +38,20 @@ export interface PathIssue {
 
 /** @category constructors */
 export const parsePath = (text: string): Path | PathIssue => {
+  const cached = cache.get(text)
+  if (cached !== undefined) return cached
+  const path = parse(text)
+  if (cache.size >= cacheSizeMax) cache.clear()
+  if (text.length <= cachedLengthMax) cache.set(text, path)
+  return path
+}
+
+/** Recently parsed paths. Queries differ in their values, but repeat the same few paths. */
+const cache = new Map<string, Path | PathIssue>()
+const cacheSizeMax = 1024
+const cachedLengthMax = 128
+
+const parse = (text: string): Path | PathIssue => {
   const names = text.split(".", pathMax + 1)
   if (names.length > pathMax) return pathIssue(`a path has at most ${pathMax} segments`)
   for (const name of names) {

@@ -42,12 +42,18 @@ const ofConjunction = (nodes: ReadonlyArray<Node>): Check.Predicate => {
     if (same === undefined) byPath.set(path.text, { segments: path.segments, tests: [test] })
     else same.tests.push(test)
   }
-  // Shorter paths are cheaper, so test them first.
   const fields = Array.from(byPath.values())
-    .toSorted((a, b) => a.segments.length - b.segments.length)
+    .toSorted((a, b) => costOf(a.segments, a.tests) - costOf(b.segments, b.tests))
     .map(({ segments, tests }) => ofTests(segments, tests))
   return all([...fields, ...predicates])
 }
+
+/**
+ * Estimates the memory reads of the tests on one path, so that cheap ones run first: one for each segment,
+ * and more for an operator that searches a set, a list or a text.
+ */
+const costOf = (segments: ReadonlyArray<Segment>, tests: ReadonlyArray<Test>): number =>
+  segments.length + (tests.every(({ _tag }) => _tag === "Eq" || _tag === "Range") ? 0 : 2)
 
 /**
  * Compiles the tests on one path. With no segments, they apply to the value itself.
@@ -177,6 +183,7 @@ const checkPath = (
 
 /** Merges all range checks into one interval. Valid only for a single non-array value. */
 const mergeRanges = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> => {
+  if (checks.length === 1) return checks
   const ranges = checks.filter(({ interval }) => interval !== undefined)
   const interval = ranges
     .map((range) => range.interval)

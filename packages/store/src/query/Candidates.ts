@@ -15,8 +15,8 @@ import { rangePrefix, rangeCount, type Access } from "./plan.ts"
 import type { Position } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
-/** The next document; undefined at the end. @category models */
-export type Candidates = () => Stored | undefined
+/** The next few documents, at least one; undefined at the end. @category models */
+export type Candidates = () => ReadonlyArray<Stored> | undefined
 
 /**
  * Opens the iterator. `after` resumes past a cursor position, and requires an ordered access path.
@@ -37,7 +37,7 @@ export const open = (
   const ids = points[0] as ReadonlyArray<string> | undefined
   if (ids !== undefined) return lookUpIds(documents, ids, reverse, after?.id)
   const scan = Tree.scan(documents, { within: withinIds(access, after?.id), reverse })
-  return () => (scan.next() ? scan.value : undefined)
+  return () => scan.nextValues()
 }
 
 const lookUpIds = (
@@ -53,7 +53,7 @@ const lookUpIds = (
       at += 1
       if (after !== undefined && (reverse ? id >= after : id <= after)) continue
       const stored = Tree.get(documents, id)
-      if (stored !== undefined) return stored
+      if (stored !== undefined) return [stored]
     }
     return undefined
   }
@@ -70,7 +70,8 @@ const scanIndex = (
   let scan: Tree.Scan<IndexKey, Stored> | undefined
   return () => {
     for (;;) {
-      if (scan !== undefined && scan.next()) return scan.value
+      const batch = scan?.nextValues()
+      if (batch !== undefined) return batch
       if (at === count) return undefined
       const values = rangePrefix(access, reverse ? count - 1 - at : at)
       scan = Tree.scan(entries, { within: withinKeys(values, access, isPassed), reverse })

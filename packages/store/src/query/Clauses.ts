@@ -4,8 +4,8 @@
  *
  * Only conditions that every match must meet are used, and only those that an index key can decide; a
  * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
- * `$type`, `$size`) and `$elemMatch` are ignored. Every document that the index yields is checked against the
- * whole filter afterwards, so ignoring a condition costs only time.
+ * `$type`, `$size`) and `$elemMatch` are ignored. Unless the index decides the whole filter, every document
+ * that it yields is checked afterwards, so ignoring a condition costs only time.
  *
  * A text search becomes a bound on the paths that `text/TextIndex.ts` defines.
  */

@@ -14,8 +14,8 @@ import type { Candidates } from "./Candidates.ts"
 /** @category models */
 export interface Options {
   readonly matcher: Matcher
-  /** The timestamp of the last applied entry. Documents that have expired by then are skipped. */
-  readonly time: LogTime
+  /** Documents that have expired by this log time are skipped. Undefined if the collection has no expiry. */
+  readonly time: LogTime | undefined
   /** Whether the candidates can contain a document more than once. */
   readonly multi: boolean
 }
@@ -31,9 +31,12 @@ export class Matches {
 
   private readonly candidates: Candidates
   private readonly matcher: Matcher
-  private readonly time: LogTime
+  private readonly time: LogTime | undefined
   private readonly seen: Set<string> | undefined
   private budget = 0
+  /** The candidates from `position` on have not been examined. */
+  private batch: ReadonlyArray<Stored> = []
+  private position = 0
   /** Set while the filter is paused in the middle of a document. */
   private pending: { readonly stored: Stored; readonly verdict: Paused<boolean> } | undefined
 
@@ -57,9 +60,8 @@ export class Matches {
       if (this.tryAccept(pending.stored, pending.verdict.resume())) return true
     }
     while (this.budget > 0 && !isDue()) {
-      const stored = this.candidates()
-      this.ended = stored === undefined
-      if (stored === undefined) return false
+      if (this.position === this.batch.length && !this.nextBatch()) return false
+      const stored = this.batch[this.position++]!
       this.budget -= 1
       this.scanned += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
@@ -69,9 +71,20 @@ export class Matches {
     return false
   }
 
+  private nextBatch(): boolean {
+    const batch = this.candidates()
+    this.ended = batch === undefined
+    if (batch === undefined) return false
+    this.batch = batch
+    this.position = 0
+    return true
+  }
+
   private tryAccept(stored: Stored, verdict: Work<boolean>): boolean {
     if (typeof verdict !== "boolean") this.pending = { stored, verdict }
-    if (verdict !== true || stored.expiresMs <= this.time || !this.markSeen(stored)) return false
+    if (verdict !== true) return false
+    if (this.time !== undefined && stored.expiresMs <= this.time) return false
+    if (!this.markSeen(stored)) return false
     this.value = stored
     return true
   }

@@ -1,6 +1,6 @@
 /** Locates a query's collection in a state and starts the search in it. Also gets a document by id. */
 import type { ReadRefused } from "../command/Refusal.ts"
-import type { Matcher } from "../filter/Matcher.ts"
+import { always, type Matcher } from "../filter/Matcher.ts"
 import type { Collection, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogTime } from "../value/LogIndex.ts"
@@ -52,10 +52,16 @@ export const openMatches = (
   after?: Position
 ): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
-    matcher: search.matcher,
-    time: search.time,
+    matcher: isCovered(search.matcher, access) ? always : search.matcher,
+    time: search.collection.options.expires === undefined ? undefined : search.time,
     multi: access.index?.multi === true
   })
+
+/** Whether all documents in the scanned key ranges match, so that the filter need not read them. */
+const isCovered = ({ equalityPaths }: Matcher, { index, points }: Access): boolean =>
+  index?.multi === false &&
+  equalityPaths?.length === points.length &&
+  points.every((_, at) => equalityPaths.includes(index.keys[at]!))
 
 /**
  * Gets a document by id. `stored` is undefined if the document is missing or has expired.

@@ -182,10 +182,14 @@ export const collectHolders = (
 }
 
 /** The range of keys that start with the encoded `values`. @category getters */
-export const beginsWith =
-  (values: string): Tree.Within<IndexKey> =>
-  (key) =>
-    key.startsWith(values) ? 0 : key < values ? -1 : 1
+export const beginsWith = (values: string): Tree.Within<IndexKey> => {
+  if (values === "") return () => 0
+  // The first string after the range: two comparisons are faster than `startsWith`. An encoded value ends
+  // with a character below U+0100, so the increment cannot overflow.
+  const last = values.length - 1
+  const end = values.slice(0, last) + String.fromCharCode(values.charCodeAt(last) + 1)
+  return (key) => (key < values ? -1 : key < end ? 0 : 1)
+}
 
 const buildLimitReached = (what: string, max: number): OperationRefused => ({
   _tag: "LimitReached",

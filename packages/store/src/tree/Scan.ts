@@ -58,6 +58,16 @@ export class Scan<K, V> {
     return true
   }
 
+  /** Takes the values of the next entries, up to the end of their leaf. Leaves `key` and `value` unchanged. */
+  nextValues(): ReadonlyArray<V> | undefined {
+    if (this.at === this.end && !this.nextLeaf()) return undefined
+    const { at, end } = this
+    const { values } = this.leaf!
+    this.at = end
+    if (this.reverse) return values.slice(end, at).toReversed()
+    return end - at === values.length ? values : values.slice(at, end)
+  }
+
   /** Moves to the next leaf. Returns false if the range has no more entries. */
   private nextLeaf(): boolean {
     if (this.isLastLeaf) return false
@@ -65,7 +75,8 @@ export class Scan<K, V> {
       const { children } = this.path[level]!
       const childIndex = this.childIndexes[level]! + (this.reverse ? -1 : 1)
       if (childIndex >= 0 && childIndex < children.length) {
-        this.path.length = level + 1
+        // `pop` is much faster than assigning to `length`.
+        while (this.path.length > level + 1) this.path.pop()
         this.childIndexes[level] = childIndex
         this.descend(children[childIndex]!, false)
         return this.at !== this.end
