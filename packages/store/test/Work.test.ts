@@ -88,6 +88,15 @@ it("[LI11] applying pauses after a write that acknowledges many results", () => 
   assert.isAbove(pausesWith(100), pausesWith(0))
 })
 
+it("[LI11] the documents of a page count as work, even without a filter", () => {
+  const reader = Reader.open(counted().node.state, { collection: "a" })
+  assert(reader._tag === "Reader")
+  assert.strictEqual(
+    Work.step(() => reader.next(Infinity), 5000),
+    Reader.more
+  )
+})
+
 it("[LI10] a NaN cost, as from a malformed command, causes no pause", () => {
   assert.strictEqual(
     Work.step(() => Work.andThen(Work.spend(NaN), () => 1)),

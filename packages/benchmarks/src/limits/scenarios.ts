@@ -221,7 +221,7 @@ const million: Scenario = (client) => {
 
 /** Fills the database to its limit on bytes. The node needs a heap of 4 GiB. */
 const gibibyte: Scenario = (client) => {
-  const { count, create, deleteAll, execute, fill, read } = makeOperations(client)
+  const { count, create, deleteAll, execute, fill } = makeOperations(client)
   const add = fill(10_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
     Effect.mapError((error) =>
       error instanceof DatabaseFull && error.bytes < 2 ** 30
@@ -235,9 +235,20 @@ const gibibyte: Scenario = (client) => {
       rejected("DatabaseFull", add)
     ),
     "count without an index": count({ text: { $gt: "x".repeat(1050) } }),
-    "200 pages of 768 KiB at once": runTimes(200, 200, () => read({})),
     "deleteAll, no match": deleteAll({ text: "y" }),
     "delete the index": execute({ _tag: "DeleteIndex", collection, index: "n" })
+  }
+}
+
+const pages: Scenario = (client) => {
+  const { create, fill, read } = makeOperations(client)
+  const add = fill(10, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") }))
+  return {
+    "add 1,000 documents of 1 KiB": Effect.andThen(create(), add),
+    "200 pages of 768 KiB at once": runTimes(200, 200, () => read({})),
+    "200 pages of 200 KiB at once": runTimes(200, 200, () =>
+      read({ filter: { _id: { $lt: "27" } } })
+    )
   }
 }
 
@@ -416,6 +427,7 @@ export const scenarios: Record<string, Scenario> = {
   indexes,
   million,
   gibibyte,
+  pages,
   history,
   queries,
   expiry,

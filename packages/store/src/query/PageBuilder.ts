@@ -41,7 +41,8 @@ export class PageBuilder {
     }
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
-    if (project !== undefined) Work.spend(stored.bytes)
+    // Projecting the document traverses it, and so does encoding the reply.
+    Work.spend(stored.bytes)
     const document = project === undefined ? stored.document : project(stored.document)
     const bytes = project === undefined ? stored.bytes : jsonBytes(document)
     if (this.bytes + bytes > Limits.pageMaxBytes) return false
