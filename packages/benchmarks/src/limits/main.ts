@@ -12,7 +12,8 @@ import { freePort } from "../freePorts.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
 import type { LongestStep } from "./node.ts"
-import { scenarios, type Scenario } from "./scenarios.ts"
+import type { Scenario } from "./operations.ts"
+import { scenarios } from "./scenarios.ts"
 
 const stepMaxMs = 200
 const timeoutMs = 900_000

@@ -1,96 +1,24 @@
 /** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
-import type { Client } from "@distri/core/client/Client"
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
 import type { ResumeToken, WriteOptions } from "@distri/core/database/Documents"
-import type { SingleOperation, UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Limits from "@distri/store/command/Limits"
-import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
-import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
-
-type Operation = Effect.Effect<unknown, unknown>
-/** `watchers`: additional clients, because one connection allows at most 4,096 watches. */
-export type Scenario = (
-  client: Client["Service"],
-  watchers: ReadonlyArray<Client["Service"]>
-) => Record<string, Operation>
-
-const collection = "c"
-const longTimeout = { timeout: "5 minutes" } as const
-
-const times = <A>(length: number, make: (n: number) => A) =>
-  Array.from({ length }, (_, n) => make(n))
-const runTimes = (
-  count: number,
-  concurrency: number | "unbounded",
-  run: (n: number) => Operation
-) => Effect.forEach(times(count, Number), run, { concurrency, discard: true })
-const makeFields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
-  Object.fromEntries(times(count, (n) => [name(n), 1]))
-const largestOrFilter = (clause: (n: number) => Fields) => ({
-  $or: times(Limits.filterClausesMax - 2, clause)
-})
-const indexOn = (...keys: ReadonlyArray<string>) => ({
-  name: keys.join("-").replace(".$", "-"),
-  keys
-})
-
-/** Succeeds only if the node rejects `operation` with `tag`, which shows that the limit was reached. */
-const rejected = (tag: string, operation: Operation) =>
-  Effect.matchEffect(operation, {
-    onSuccess: () => Effect.fail(`the limit was not reached: expected ${tag}`),
-    onFailure: (error) => (Predicate.isTagged(error, tag) ? Effect.void : Effect.fail(error))
-  })
-
-const makeOperations = (
-  client: Client["Service"],
-  watchers: Parameters<Scenario>[1] = [client]
-) => {
-  const { documents } = client
-  const execute = (operation: UserOperation) => documents.execute(operation, longTimeout)
-  const batch = (count: number, make: (n: number) => SingleOperation) =>
-    Effect.suspend(() => execute({ _tag: "Batch", operations: times(count, make) }))
-  return {
-    execute,
-    batch,
-    create: (options = {}) => execute({ _tag: "CreateCollection", collection, ...options }),
-    fill: (batches: number, size: number, make: (n: number) => Fields) =>
-      runTimes(batches, 4, (batchIndex) =>
-        batch(size, (n) => {
-          const document = { _id: `${batchIndex * size + n}`, ...make(batchIndex * size + n) }
-          return { _tag: "AddDocument", collection, document }
-        })
-      ),
-    update: (count: number, change: object) =>
-      batch(count, () => ({ _tag: "UpdateDocument", collection, id: "0", ...change })),
-    index: (path: string, unique = false) =>
-      execute({ _tag: "CreateIndex", collection, index: { ...indexOn(path), unique } }),
-    deleteAll: (filter: Fields) =>
-      execute({ _tag: "DeleteDocuments", collection, filter, limit: Limits.matchesMax }),
-    count: (filter: Fields) => documents.count(collection, filter, longTimeout),
-    read: (query: Omit<Query, "collection">) =>
-      documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
-    /** Opens all watches at once, runs `write`, and waits until each watch has seen a change. */
-    watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
-      const allOpen = Latch.makeUnsafe()
-      let events = 0
-      const runWatch = (n: number) =>
-        watchers[n % watchers.length]!.documents.watch({ collection, filter: filter(n) }).pipe(
-          Stream.take(2),
-          Stream.runForEach(() => (++events === count ? allOpen.open : Effect.void))
-        )
-      const writeWhenOpen = Effect.andThen(allOpen.await, Effect.delay(write, "1 second"))
-      // Unbounded, because with a numeric concurrency Effect 4.2 interrupts fibers recursively, and one
-      // failed watch would overflow the stack.
-      return Effect.all([runTimes(count, "unbounded", runWatch), writeWhenOpen], { concurrency: 2 })
-    }
-  }
-}
+import {
+  collection,
+  indexOn,
+  largestOrFilter,
+  longTimeout,
+  makeFields,
+  makeOperations,
+  rejected,
+  runTimes,
+  times,
+  type Scenario
+} from "./operations.ts"
 
 const lists: Scenario = (client) => {
   const { count, create, deleteAll, fill, read, update, watch } = makeOperations(client)
