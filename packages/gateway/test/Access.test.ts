@@ -1,7 +1,18 @@
 import { Execute } from "@distri/core"
+import { Reserve } from "@distri/core/database/DatabaseServicesV2"
 import { assert } from "@effect/vitest"
-import { Cause, Effect } from "effect"
-import { bearer, byToken, Inspect, start, startGateway, test } from "./support.ts"
+import { Cause, Effect, Stream } from "effect"
+import {
+  bearer,
+  byToken,
+  Flood,
+  Inspect,
+  start,
+  startGateway,
+  startNode,
+  Sum,
+  test
+} from "./support.ts"
 
 const notes = "/collections/notes"
 const upgrade = { connection: "upgrade", upgrade: "websocket" }
@@ -55,6 +66,40 @@ test("[GW1] an open stream and a WebSocket end when their user is logged out", f
   yield* Effect.repeat(Effect.flip(Effect.forever(call)), {
     until: ({ _tag }) => _tag === "NotAuthorized"
   })
+})
+
+test("[GW1] the streams of a WebSocket end when their user loses the permission", function* () {
+  let id = "caller"
+  const { connect } = yield* start({
+    authenticate: () => Effect.succeed({ id }),
+    authorize: (user) => user.id === "caller",
+    shorten: "1 minute"
+  })
+  const { stream, upload } = yield* connect()
+  const numbers = Stream.concat(Stream.make(1), Stream.never)
+  const demote = Effect.sync(() => (id = "guest"))
+  const errors = yield* Effect.all(
+    [
+      Effect.flip(upload(Sum, numbers)),
+      Effect.flip(Stream.runForEach(stream(Flood, undefined), () => demote))
+    ],
+    { concurrency: 2 }
+  )
+  for (const { message } of errors) assert.include(message, "may not call")
+})
+
+test("[GW1] a user that can only add documents cannot reserve them against other writers", function* () {
+  const { client } = yield* startNode
+  const reserved: Array<unknown> = []
+  const call = (_: unknown, { keys }: { readonly keys: unknown }) =>
+    Effect.sync(() => void reserved.push(keys))
+  const { connect } = yield* startGateway(
+    { ...client, call: call as never },
+    { ...byToken, authorize: ({ id }, { action }) => id.includes(action) }
+  )
+  for (const user of ["write", "read+write"])
+    yield* (yield* connect(user)).call(Reserve, { keys: ["notes/", "secrets/"], leaseMs: 0 })
+  assert.deepStrictEqual(reserved, [[], ["notes/"]])
 })
 
 test("[GW4] other hosts and origins are refused unless they are listed", function* () {

@@ -15,6 +15,10 @@ export interface Auth {
 
 export const anonymous: User = { id: "anonymous" }
 
+/** Repeats the access check of an open stream or WebSocket, until the check fails. */
+export const untilRevoked = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<never, E> =>
+  check.pipe(Effect.delay("1 minute"), Effect.forever)
+
 const unauthorized = new Problem(
   401,
   "log in: send a valid token (Authorization: Bearer) or cookie",

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { anonymous } from "../auth.ts"
+import { anonymous, untilRevoked } from "../auth.ts"
 import { type Headers, Problem, problemType } from "./problem.ts"
 import type { Resources } from "./resources.ts"
 
@@ -23,7 +23,6 @@ const sliceBytes = 256 * 1024
 const stallTimeout = "30 seconds"
 /** Shorter than the idle timeouts of common proxies. */
 const heartbeatInterval = "15 seconds"
-const recheckInterval = "1 minute"
 
 const shuttingDown = new Problem(503, "the gateway is shutting down; connect again")
 
@@ -156,7 +155,7 @@ export class Exchange {
 
   /** Runs a long-lived response within `streamsMax`, for as long as its user keeps the permission. */
   holdOpen<E>(serve: Effect.Effect<void, E>): Effect.Effect<void, E | Problem> {
-    const revoked = this.recheck.pipe(Effect.delay(recheckInterval), Effect.forever)
+    const revoked = untilRevoked(this.recheck)
     return Effect.flatMap(
       this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, revoked)),
       (served) => (served._tag === "Some" ? Effect.void : atLimit("streamsMax"))

@@ -35,7 +35,9 @@ export interface Forwarder {
   readonly forward: (
     payload: never,
     user: User,
-    options: CallOptions
+    options: CallOptions,
+    /** Returns the user as of the connection's latest authentication. */
+    latestUser: () => User
   ) => Effect.Effect<unknown, unknown>
 }
 
@@ -96,9 +98,12 @@ const transactionForwarders = (
   },
   {
     service: Reserve,
-    // A reservation delays other writers, so it covers only what the user may write.
+    // A reservation delays other writers, so it covers only what the user may update.
     forward: ({ keys, leaseMs, transaction }: Service.Payload<typeof Reserve>, user, options) => {
-      const allowed = keys.filter((key) => denial(user, "write", key.split("/")[0]!) === undefined)
+      const allowed = keys.filter((key) => {
+        const name = key.split("/")[0]!
+        return (denial(user, "write", name) ?? denial(user, "read", name)) === undefined
+      })
       return call(
         Reserve,
         {

@@ -11,7 +11,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
 import type { User } from "../../GatewayOptions.ts"
-import { scopedKey } from "../auth.ts"
+import { scopedKey, untilRevoked } from "../auth.ts"
 import { isCallError } from "../callErrors.ts"
 import type { Settings } from "../settings.ts"
 import { databaseForwarders, type Forwarder } from "./databaseProxy.ts"
@@ -34,7 +34,7 @@ export const make = Effect.fnUntraced(function* (
         timeout: yield* timeLeft,
         ...(key && { idempotencyKey: scopedKey(user, key) })
       }
-      return yield* forward(payload, user, options)
+      return yield* forward(payload, user, options, () => users.get(name) ?? user)
     }, Effect.catch(passOn))
     return [service._tag, handler]
   }
@@ -58,18 +58,26 @@ const serviceForwarder = (
   service: Service.Any
 ): Forwarder => ({
   service,
-  forward: (payload, user, options) => {
-    const reason = auth.denial(user, { action: "call", name: service._tag, payload })
-    if (reason !== undefined)
-      return Effect.fail(new NotAuthorized({ service: service._tag, reason }))
+  forward: Effect.fnUntraced(function* (payload, _, options, latestUser) {
+    const authorize = Effect.suspend(() => {
+      const reason = auth.denial(latestUser(), { action: "call", name: service._tag, payload })
+      return reason === undefined
+        ? Effect.void
+        : Effect.fail(new NotAuthorized({ service: service._tag, reason }))
+    })
+    yield* authorize
     const { streamKind, output } = Parts.of(service)
-    if (streamKind === undefined) return client.call(service, payload, options)
+    if (streamKind === undefined) return yield* client.call(service, payload, options)
     // The caller enforces the idle timeout of its stream.
     const unlimited = { ...options, timeout: Infinity }
-    if (output === undefined) return client.call(service, payload, unlimited)
-    const items = client.stream(service as Service.AnyStreaming, payload, unlimited)
-    return Effect.succeed(items.pipe(Stream.catch((error) => Stream.fromEffect(passOn(error)))))
-  }
+    const revoked = untilRevoked(authorize)
+    if (output === undefined)
+      return yield* Effect.raceFirst(client.call(service, payload, unlimited), revoked)
+    return client.stream(service as Service.AnyStreaming, payload, unlimited).pipe(
+      Stream.interruptWhen(revoked),
+      Stream.catch((error) => Stream.fromEffect(passOn(error)))
+    )
+  })
 })
 
 /** Fails the request as the forwarded call failed, and keeps whether its handler may have run. */
