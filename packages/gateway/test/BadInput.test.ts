@@ -1,6 +1,8 @@
+import { Overloaded } from "@distri/core/rpc/RpcError"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { once } from "node:events"
+import { toProblem } from "../src/internal/http/problem.ts"
 import { UnsentResponses } from "../src/internal/http/resources.ts"
 import { eventually, Notes, poll, start, test } from "./support.ts"
 
@@ -36,7 +38,9 @@ test("[GW2] a bad request gets a status, and problem JSON that names the cause",
       "[]",
       '{"$where":"1"}',
       '{"stars":{"$in":1}}',
-      '{"due":"soon"}'
+      '{"due":"soon"}',
+      '{"$or":[{"strs":1}]}',
+      '{"stars":{"gt":1}}'
     ])
       yield* refuses(400, "FilterError", `${line}?filter=${filter}`)
     yield* refuses(400, "takes filter", `${line}?fliter={}`)
@@ -58,12 +62,40 @@ test("[GW2] a bad request gets a status, and problem JSON that names the cause",
   yield* refuses(400, "Request-Timeout", `GET ${notes}`, "", { "request-timeout": "soon" })
   yield* refuses(400, "ResumeInvalid", changes, "", { "last-event-id": "7" })
   yield* refuses(426, "GatewayClient", "GET /distri")
+  yield* refuses(400, "Sec-WebSocket-Key", "GET /distri", "", {
+    connection: "upgrade",
+    upgrade: "websocket"
+  })
+  yield* refuses(417, "100-continue", `GET ${notes}`, "", { expect: "other" })
   yield* refuses(431, "bytes together", `GET /${"x".repeat(17_000)}`)
   const socket = yield* raw("GET /a b HTTP/1.1\r\n\r\n")
   assert.match(
     String(yield* Effect.promise(() => once(socket, "data"))),
     /^HTTP\/1.1 400 [^]*problem\+json/
   )
+})
+
+test("[GW2] input that would have no effect is refused, and changes nothing", function* () {
+  const { refuses, send } = yield* start()
+  const note = { _id: "a", text: "", stars: 0 }
+  yield* send(`POST ${notes}`, note)
+  const guard = '{"if":{"stars":1}}'
+  for (const line of [`DELETE ${notes}/a`, `GET ${notes}`, changes])
+    yield* refuses(400, "takes no body", line, guard, { "content-length": guard.length })
+  yield* refuses(400, "strs", `PATCH ${notes}/a`, { if: { strs: { $ne: 0 } }, inc: { stars: 1 } })
+  yield* refuses(400, "no operator", `PATCH ${notes}/a`, {})
+  yield* refuses(400, "If-Match", `POST ${notes}`, { text: "" }, { "if-match": '"1"' })
+  assert.deepStrictEqual((yield* send(`GET ${notes}`)).json.documents, [note])
+
+  const bytes = { "content-type": "Application/Octet-Stream; charset=binary" }
+  yield* refuses(400, "query parameter", "POST /call/Echo?timeout=1", "", bytes)
+  yield* refuses(400, "Content-Type", "POST /call/Echo?param=a")
+  assert.strictEqual((yield* send("POST /call/Echo?param=a", "", bytes)).status, 200)
+})
+
+it("Retry-After has the wait that an overloaded node asks for", () => {
+  const { headers, status } = toProblem(new Overloaded({ reason: "queue", retryAfterMs: 4200 }))
+  assert.deepStrictEqual([status, headers["retry-after"]], [503, "5"])
 })
 
 test("[GW7] streams over the limit are refused, the others get each change, and closed ones make room", function* () {
@@ -82,7 +114,9 @@ test("[GW7] streams over the limit are refused, the others get each change, and 
 })
 
 test("[GW7] requests and their bodies are limited in total, also on one pipelined connection", function* () {
+  const origin = "https://app.example"
   const { handlers, raw, refuses, send } = yield* start({
+    origins: [origin],
     limits: { requestsMax: 3, bodyBytesMax: 10, bufferBytesMax: 15 }
   })
   const held = yield* Effect.forkChild(send("POST /call/Hold", "0123456789"))
@@ -93,6 +127,9 @@ test("[GW7] requests and their bodies are limited in total, also on one pipeline
   )
   yield* eventually(() => handlers.running === 3)
   yield* refuses(503, "requestsMax", "POST /call/Echo")
+  const { headers } = yield* send("POST /call/Echo", "", { origin })
+  assert.include(headers, { "access-control-allow-origin": origin, "retry-after": "1" })
+  assert.strictEqual((yield* send("GET /health/live")).status, 200)
   socket.destroy()
   yield* Fiber.interrupt(held)
   yield* eventually(() => handlers.running === 0)

@@ -27,10 +27,16 @@ test("a document is added, read, updated, replaced and deleted, guarded by its E
   yield* send(`PUT ${location}`, { text: "b" }, { "if-match": `W/${updated.headers.etag}` })
   assert.deepStrictEqual((yield* send(`GET ${location}`)).json, { _id, text: "b", stars: 0 })
 
-  yield* send(`DELETE ${location}`)
+  assert.strictEqual((yield* send(`DELETE ${location}`)).status, 200)
   yield* refuses(404, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
   yield* refuses(404, "DocumentNotFound", `GET ${location}`)
-  assert.strictEqual((yield* send(`PUT ${location}`, { text: "c" })).json.modified, 1)
+  for (const expected of [
+    [201, 1],
+    [200, 0]
+  ]) {
+    const { json, status } = yield* send(`PUT ${location}`, { text: "c" })
+    assert.deepStrictEqual([status, json.modified], expected)
+  }
 })
 
 test("an update takes the database's operators, a guard and `returning`", function* () {
@@ -84,6 +90,7 @@ test("dates and bytes have the same JSON in documents, updates and filters", fun
     { due: { $date: Date.UTC(2030, 0) } },
     { $or: [{ due: { $gt: "2029-12-31" } }] },
     { text: note.text },
+    { files: { $elemMatch: { data: "AQI=" } } },
     { "files.data": "AQI=" }
   ])
     assert.deepStrictEqual(
@@ -149,6 +156,20 @@ test("[GW6] Last-Event-ID resumes the changes without a gap, on another gateway"
   )
   yield* client.collection(Notes).drop
   assert.strictEqual((yield* resumed).data.code, "CollectionDropped")
+})
+
+test("[GW6] a change that does not fit the schema is reported in its place", function* () {
+  const { client, events } = yield* start()
+  yield* client.collection(Notes).add({ _id: "a", text: "" })
+  const next = yield* events(`GET ${notes}/changes`)
+  yield* next
+  const update = { _tag: "UpdateDocument", collection: "notes", id: "a" } as const
+  const operations = ["b", 1, "c"].map((text) => ({ ...update, set: { text } }))
+  yield* client.documents.execute({ _tag: "Batch", operations })
+  assert.deepStrictEqual(
+    (yield* Effect.replicateEffect(next, 3)).map(({ data }) => `${data.kind} ${data.id}`),
+    ["changed a", "undecodable a", "changed a"]
+  )
 })
 
 test("a quiet stream sends comments, so that proxies keep it open", function* () {

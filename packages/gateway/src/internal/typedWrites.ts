@@ -57,7 +57,8 @@ export const fieldChecker = ({ document }: Collection.Any) => {
   }
 }
 
-const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<string> => {
+/** The paths in a filter, or in the operand of an update, that the schema does not declare. */
+export const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<string> => {
   if (Array.isArray(value)) return value.flatMap((item: Value) => undeclaredPaths(item, types))
   if (!isFields(value)) return []
   return Object.entries(value).flatMap(([name, member]) => {

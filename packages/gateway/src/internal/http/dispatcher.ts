@@ -5,16 +5,13 @@ import * as Effect from "effect/Effect"
 import type { Auth } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeObserve } from "../telemetry.ts"
-import type { Exchange } from "./exchange.ts"
+import { atLimit, type Exchange } from "./exchange.ts"
 import { checkHost, checkOrigin, preflight } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import type { Route } from "./route.ts"
 
-/** Answers a request, whatever goes wrong. If there is a `rejection`, it replaces the handler. */
-export type Dispatch = (
-  exchange: Exchange,
-  rejection?: Effect.Effect<never, Problem>
-) => Effect.Effect<void>
+/** Answers a request, whatever goes wrong. `isOverLimit`: the request exceeds `limits.requestsMax`. */
+export type Dispatch = (exchange: Exchange, isOverLimit: boolean) => Effect.Effect<void>
 
 export const make = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
@@ -32,14 +29,20 @@ export const make = Effect.fnUntraced(function* (
       path.endsWith("/") ? path.slice(0, -1) : `${path.slice(0, path.lastIndexOf("/"))}/{id}`
     )
 
-  const serve = (exchange: Exchange, route: Route | undefined): Effect.Effect<void, Failure> => {
+  const serve = (
+    exchange: Exchange,
+    route: Route | undefined,
+    isOverLimit: boolean
+  ): Effect.Effect<void, Failure> => {
     const problem =
       (route?.allowsAnyHost ? undefined : checkHost(settings, exchange)) ??
       checkOrigin(settings, exchange)
     if (problem !== undefined) return Effect.fail(problem)
-    if (route !== undefined) return run(settings.auth, route, exchange)
     const allowed = preflight(exchange)
     if (allowed !== undefined) return exchange.sendEmpty(allowed)
+    // After the CORS steps, so that a page of another origin can read the status.
+    if (isOverLimit && !route?.isUnlimited) return atLimit("requestsMax")
+    if (route !== undefined) return run(settings.auth, route, exchange)
     const { path, request } = exchange
     const allow = routesAt(path)
       ?.map(({ method }) => method)
@@ -58,12 +61,12 @@ export const make = Effect.fnUntraced(function* (
     return new Problem(500, `the gateway failed; its log has the cause under ${reference}`)
   })
 
-  const dispatch: Dispatch = (exchange, rejection) => {
+  const dispatch: Dispatch = (exchange, isOverLimit) => {
     const { method } = exchange.request
     const wanted = method === "HEAD" ? "GET" : method
     const route = routesAt(exchange.path)?.find((route) => route.method === wanted)
     const answered = Effect.catchCause(
-      rejection ?? Effect.suspend(() => serve(exchange, route)),
+      Effect.suspend(() => serve(exchange, route, isOverLimit)),
       (cause) => Effect.flatMap(problemOf(cause), (problem) => exchange.sendProblem(problem))
     )
     return observe(exchange, route, answered)
@@ -71,7 +74,7 @@ export const make = Effect.fnUntraced(function* (
   return dispatch
 })
 
-/** The body is read only after the login, and the permission is checked after it, since it has the payload. */
+/** Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload. */
 const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
   if (permissions === undefined) return handle(exchange, undefined)
   const login = Effect.suspend(() => auth.authenticate(exchange.request.headers))
@@ -100,5 +103,5 @@ const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Excha
 export const notFound = (path: string) =>
   new Problem(
     404,
-    `${path} is no route of this gateway, which serves /call/NAME and /collections/NAME for the services and collections in its options`
+    `${path} is no route of this gateway, which serves /health/live, /health/ready, /health/writes, and /call/NAME and /collections/NAME for the services and collections in its options`
   )

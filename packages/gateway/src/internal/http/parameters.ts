@@ -11,6 +11,16 @@ export const text = (description: string) => Schema.String.annotate({ descriptio
 export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2s` or `500ms`.") }
 export const keyHeader = { "Idempotency-Key": text("Requests with the same key take effect once.") }
 
+/** The `decode` of a route without a body. Ignoring a filter or a guard there would affect other documents. */
+export const noBody = (body: Uint8Array, { request }: Exchange): Effect.Effect<void, Problem> =>
+  body.length === 0
+    ? Effect.void
+    : Effect.fail(
+        badRequest(
+          `${request.method} takes no body; send a query in the URL (curl -G), and a condition as If-Match`
+        )
+      )
+
 interface CallOptions {
   timeout?: number
   idempotencyKey?: string
@@ -50,7 +60,7 @@ export const queryDecoder = <P extends Parameters>(parameters: P) => {
       if (!names.includes(name))
         return Effect.fail(
           badRequest(
-            `"${name}" is no parameter of this route, which takes ${names.join(", ") || "none"}`
+            `"${name}" is not a parameter of this route, which takes ${names.join(", ") || "none"}`
           )
         )
       if (name in given) return Effect.fail(badRequest(`the parameter ${name} is given twice`))

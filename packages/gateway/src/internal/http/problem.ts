@@ -38,6 +38,7 @@ export const badRequest = (detail: string) => new Problem(400, detail)
 export interface CloudError {
   readonly _tag: string
   readonly message: string
+  readonly retryAfterMs?: number
 }
 
 export type Failure = Problem | CloudError
@@ -80,17 +81,21 @@ const statusByTag = new Map(
   )
 )
 
-/** Replaces the messages that name the gateway's own keys, or services that are not exposed. */
+/** Replaces the messages that do not fit HTTP, or name the gateway's own keys or unexposed services. */
 const details: Readonly<Record<string, string>> = {
   Ambiguous:
     "the write may have taken effect; retry with the same Idempotency-Key, or read before you write again",
-  IdempotencyKeyReused: "this Idempotency-Key was used for another write; use a new key for each",
+  IdempotencyKeyReused:
+    "an earlier write with this Idempotency-Key had other values; use a new key for each write, and send the fields whose default varies",
+  ResumeInvalid:
+    "Last-Event-ID or from is not the id of an event of this collection in this cloud; begin with from=start or from=now",
   ServiceNotFound: "the gateway exposes this service, but no node offers it"
 }
 
 /** Every other error is the database's refusal of a write that conflicts with its state: status 409. */
 export const toProblem = (failure: Failure): Problem => {
   if (failure instanceof Problem) return failure
-  const { _tag: code, message } = failure
-  return new Problem(statusByTag.get(code) ?? 409, details[code] ?? message, { code })
+  const { _tag: code, message, retryAfterMs } = failure
+  const headers = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {}
+  return new Problem(statusByTag.get(code) ?? 409, details[code] ?? message, { code, headers })
 }

@@ -13,6 +13,8 @@ export interface Route {
   readonly permissions?: ReadonlyArray<Permission>
   /** Probes reach the route under any host name. */
   readonly allowsAnyHost?: boolean
+  /** Exempts the route from `limits.requestsMax`. Its handler must not wait. */
+  readonly isUnlimited?: boolean
   /** Decodes the body for `handle`. If absent, the body is not read. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
   readonly handle: (exchange: Exchange, body: unknown) => Effect.Effect<void, Failure>

@@ -10,7 +10,7 @@ import type { AddressInfo, Socket } from "node:net"
 import type { Settings } from "../settings.ts"
 import { path as webSocketPath } from "../websocket/wire.ts"
 import type { Dispatch } from "./dispatcher.ts"
-import { atLimit, Exchange } from "./exchange.ts"
+import { Exchange } from "./exchange.ts"
 import { badRequest, Problem, problemType } from "./problem.ts"
 import type { Resources } from "./resources.ts"
 
@@ -49,9 +49,7 @@ export const listen = Effect.fnUntraced(function* (
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
     const fibers = connections.get(request.socket) ?? track(request.socket)
     const exchange = new Exchange(request, response, resources)
-    const fiber = fork(
-      dispatch(exchange, ++running > limits.requestsMax ? atLimit("requestsMax") : undefined)
-    )
+    const fiber = fork(dispatch(exchange, ++running > limits.requestsMax))
     fibers.push(fiber)
     fiber.addObserver(() => {
       running--
@@ -65,6 +63,7 @@ export const listen = Effect.fnUntraced(function* (
     : http.createServer(serverOptions)
   server.maxConnections = 2 * limits.requestsMax
   server.on("request", serve).on("checkContinue", serve)
+  server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
   server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
   server.on("upgrade", (request, _, head) => {
     const { socket } = request
@@ -128,16 +127,18 @@ const responseToUpgrade = (request: http.IncomingMessage) => {
   return response.once("finish", () => request.socket.destroySoon())
 }
 
+const unknownExpectation = new Problem(417, "the header Expect takes only 100-continue")
+
 const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
   if (code === "HPE_HEADER_OVERFLOW")
     return new Problem(431, `the URL and the headers may have ${http.maxHeaderSize} bytes together`)
   return code === "ERR_HTTP_REQUEST_TIMEOUT"
     ? new Problem(408, "the request did not arrive in time")
-    : badRequest(`this is no valid HTTP request (${message}); percent-encode the URL`)
+    : badRequest(`this is not a valid HTTP request (${message}); percent-encode the URL`)
 }
 
-/** Answers a request for which Node.js has made no response, and closes its connection. */
-const reject = (socket: Socket, { json, status }: Problem) => {
+/** Answers a request that does not reach the dispatcher, and closes its connection. */
+export const reject = (socket: Socket, { json, status }: Problem) => {
   const head = [
     `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}`,
     `content-type: ${problemType}`,

@@ -10,10 +10,12 @@ import { serviceFor } from "@distri/core/database/WatchService"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { event, eventsType } from "../http/exchange.ts"
 import { queryDecoder, text } from "../http/parameters.ts"
+import type { Failure } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
 import { toJson } from "../storedTypes.ts"
 import type { DocumentJson } from "./documentJson.ts"
@@ -43,6 +45,19 @@ export const changesRoute = (
     return event(toJson({ ...change, before, after }), { id: change.token })
   })
 
+  /** A typed watch skips a document that does not fit the schema. Without an event, a client would keep its old copy. */
+  const watch = (filter: Fields, from: ResumeToken) =>
+    Stream.callback<string, Failure>(
+      (queue) => {
+        const onUndecodable = ({ id }: { readonly id: string }) =>
+          Effect.asVoid(Queue.offer(queue, event(toJson({ kind: "undecodable", id }))))
+        return collection
+          .watch({ filter: filter as never, from, onUndecodable })
+          .pipe(Stream.mapEffect(toEvent), Stream.runIntoQueue(queue))
+      },
+      { bufferSize: 1 }
+    )
+
   /** A resumed watch is silent until the next change. One poll validates its token, so the status need not wait. */
   const confirm = (filter: Fields, after: ResumeToken) =>
     client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
@@ -60,10 +75,7 @@ export const changesRoute = (
       const query = yield* decodeQuery(exchange)
       const filter = yield* json.filter(query.filter)
       const from = ResumeToken.make(exchange.header("last-event-id") || (query.from ?? "now"))
-      const events = Stream.mapArrayEffect(
-        collection.watch({ filter: filter as never, from }),
-        (changes) => Effect.forEach(changes, toEvent)
-      )
+      const events = watch(filter, from)
       const isResumed = from !== "now" && from !== "start"
       yield* exchange.sendStream(
         eventsType,
@@ -90,5 +102,6 @@ const eventOf = (document: Schema.Top) =>
       after: Schema.optionalKey(document)
     }),
     Schema.Struct({ kind: Schema.Literal("initial"), id: Schema.String, document, rev: LogIndex }),
+    Schema.Struct({ kind: Schema.Literal("undecodable"), id: Schema.String }),
     Schema.Struct({ kind: Schema.Literal("ready"), token: ResumeToken })
   ])

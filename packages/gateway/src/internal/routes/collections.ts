@@ -11,7 +11,14 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { type Exchange, jsonType } from "../http/exchange.ts"
-import { callOptions, keyHeader, queryDecoder, text, timeoutHeader } from "../http/parameters.ts"
+import {
+  callOptions,
+  keyHeader,
+  noBody,
+  queryDecoder,
+  text,
+  timeoutHeader
+} from "../http/parameters.ts"
 import { badRequest, type Failure, type Problem } from "../http/problem.ts"
 import type { ApiRoute, Operation } from "../http/route.ts"
 import { toJson } from "../storedTypes.ts"
@@ -39,7 +46,7 @@ export const collectionRoutes = (
   return [
     ...[find, add, get, replace, update, remove].map((route) => route(exposed)),
     changesRoute(client, definition, exposed.json)
-  ]
+  ].map((route) => ({ decode: noBody, ...route }))
 }
 
 const readParameters = {
@@ -137,6 +144,8 @@ const add = ({ collection, json, name }: Exposed): ApiRoute => ({
   decode: (body) => json.document(body),
   handle: Effect.fnUntraced(function* (exchange, document) {
     yield* decodeNone(exchange)
+    if (exchange.header("if-match") !== undefined)
+      return yield* Effect.fail(badRequest("POST takes no If-Match; replace a document with PUT"))
     const { id, modified, version } = yield* collection.add(
       document as never,
       yield* callOptions(exchange)
@@ -165,13 +174,19 @@ const replace = (exposed: Exposed): ApiRoute => ({
     {
       id: "replace",
       summary: "Replace or add a document",
-      body: { type: jsonType, schema: exposed.json.NewDocument }
+      body: { type: jsonType, schema: exposed.json.NewDocument },
+      responses: { 200: writeResult, 201: writeResult }
     },
     (_, document, options) =>
       exposed.collection.replace(document as never, { upsert: true, ...options })
   ),
   decode: (body, exchange) =>
     Effect.flatMap(idOf(exchange), (id) => exposed.json.document(body, id))
+})
+
+const updateResult = ({ schema }: Exposed) => ({
+  type: jsonType,
+  schema: Schema.Struct({ ...writeResult.schema.fields, document: Schema.optionalKey(schema) })
 })
 
 const update = (exposed: Exposed): ApiRoute => ({
@@ -182,15 +197,7 @@ const update = (exposed: Exposed): ApiRoute => ({
       id: "update",
       summary: "Update fields of a document",
       body: { type: jsonType, schema: DocumentJson.Update },
-      responses: {
-        200: {
-          type: jsonType,
-          schema: Schema.Struct({
-            ...writeResult.schema.fields,
-            document: Schema.optionalKey(exposed.schema)
-          })
-        }
-      }
+      responses: { 200: updateResult(exposed), 201: updateResult(exposed) }
     },
     // The body holds both the operators and options such as `if`.
     (id, body, options) => exposed.collection.update(id, body, { ...body, ...options })
@@ -204,7 +211,7 @@ const remove = (exposed: Exposed): ApiRoute =>
   )
 
 /** `document` is present if the write asked for it with `returning`. */
-type Result = Pick<Written, "modified" | "version"> & {
+type Result = Pick<Written, "matched" | "modified" | "version"> & {
   readonly document?: { readonly _id: string } | undefined
 }
 
@@ -230,9 +237,11 @@ const writeById = (
     yield* decodeNone(exchange)
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
-    const { document, modified, version } = yield* write(id, body as object, options)
+    const { document, matched, modified, version } = yield* write(id, body as object, options)
     const hasNewRevision = modified > 0 && method !== "DELETE"
-    yield* exchange.sendJson(
+    yield* exchange.send(
+      matched === 0 ? 201 : 200,
+      jsonType,
       toJson({ id, version, modified, document: document && (yield* json.encode(document)) }),
       hasNewRevision ? { etag: `"${version}"` } : {}
     )

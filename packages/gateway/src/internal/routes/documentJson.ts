@@ -1,7 +1,7 @@
 /** Decodes the bodies and filters of a collection's routes, and encodes its documents. */
 import type * as Collection from "@distri/core/database/Collection"
 import { jsonOf, decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
-import { UpdateDocument } from "@distri/store/command/Command"
+import { operatorNames, UpdateDocument } from "@distri/store/command/Command"
 import { isFields } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields } from "@distri/store/value/Value"
@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { badRequest, Problem } from "../http/problem.ts"
 import { revive, typesAt, typesOf } from "../storedTypes.ts"
-import { newDocumentSchema, fieldChecker, strictDecoder } from "../typedWrites.ts"
+import { newDocumentSchema, fieldChecker, strictDecoder, undeclaredPaths } from "../typedWrites.ts"
 
 /** The body of a PATCH: an update without the members that the URL, the headers or the schema supply. */
 export const Update = Schema.Struct(
@@ -54,6 +54,11 @@ export const make = (definition: Collection.Any) => {
     const fields = revive(json, types, (found) => (issue ??= found)) as Fields
     return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
   }
+  /** A misspelled field would match no document, or with `$ne` all of them. */
+  const decodeFilter = (json: Fields) => {
+    const [path] = undeclaredPaths(json, types)
+    return path === undefined ? reviveAll(json) : Effect.fail(`the schema has no field "${path}"`)
+  }
   return {
     NewDocument,
     /** Returns the stored form, for `toJson`. */
@@ -71,8 +76,10 @@ export const make = (definition: Collection.Any) => {
       const update = yield* Effect.mapError(decodeUpdate(revived), ({ issue }) =>
         badRequest(`${updateHint}: ${issue}`)
       )
+      if (!operatorNames.some((name) => name in update))
+        return yield* Effect.fail(badRequest(`the body has no operator; ${updateHint}`))
       yield* checkFields(update)
-      yield* Effect.mapError(reviveAll(update.if ?? {}), badRequest)
+      yield* Effect.mapError(decodeFilter(update.if ?? {}), badRequest)
       return update
     }),
     sortKeys: (text: string) =>
@@ -86,7 +93,7 @@ export const make = (definition: Collection.Any) => {
       }),
     filter: (text = "{}") =>
       Effect.mapError(
-        Effect.flatMap(parseObject(text), reviveAll),
+        Effect.flatMap(parseObject(text), decodeFilter),
         (issue) =>
           new Problem(400, `a filter looks like {"done":false}: ${issue}`, { code: "FilterError" })
       )

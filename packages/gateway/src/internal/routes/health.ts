@@ -60,7 +60,8 @@ const writeCommits = (documents: Documents<CloudError>): Check =>
   )
 
 export const healthRoutes = Effect.map(healthChecks, ({ ready, writes }) => [
-  route("live", "Whether the process runs", Effect.void),
+  // A failed liveness probe would restart a gateway that is only busy.
+  { ...route("live", "Whether the process runs", Effect.void), isUnlimited: true },
   route("ready", "Whether requests are served", ready),
   route("writes", "Whether writes are committed", writes)
 ])

@@ -10,7 +10,7 @@ import * as Stream from "effect/Stream"
 import { isCallError } from "../callErrors.ts"
 import { bytesType, event, eventsType, type Exchange, jsonType } from "../http/exchange.ts"
 import { callOptions, keyHeader, timeoutHeader } from "../http/parameters.ts"
-import { type CloudError, type Failure, Problem, problemType } from "../http/problem.ts"
+import { badRequest, type CloudError, type Failure, Problem, problemType } from "../http/problem.ts"
 import type { ApiRoute, Content } from "../http/route.ts"
 
 export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
@@ -33,9 +33,12 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
     permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
       if (input) return Effect.fail(new Problem(501, needsWebSocket))
-      const decoded = sendsBytes(exchange)
-        ? bytes.decode(body, new URLSearchParams(exchange.search).getAll("param"))
-        : decode(body, [])
+      // The service's `bytes` option decodes such a body, as for `Client.sendDataWithParams`.
+      const isBytes = namesBytes(exchange.header("content-type"))
+      const query = new URLSearchParams(exchange.search)
+      const params = isBytes ? query.getAll("param") : []
+      if (query.size > params.length) return Effect.fail(unusedQuery)
+      const decoded = isBytes ? bytes.decode(body, params) : decode(body, params)
       return Effect.mapErrorEager(decoded, invalid)
     },
     handle: respond,
@@ -55,8 +58,12 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
   }
 }
 
-/** Such a request is decoded by the service's `bytes` option, as for `Client.sendDataWithParams`. */
-const sendsBytes = (exchange: Exchange) => exchange.header("content-type") === bytesType
+/** Whether the first media type of a header is `bytesType`. */
+const namesBytes = (header = "") => /^application\/octet-stream *(?:[;,]|$)/i.test(header)
+
+const unusedQuery = badRequest(
+  `a call takes its payload in the body; the only query parameter is param, with Content-Type: ${bytesType}`
+)
 
 const contentOf = (schema: Schema.Top, type = jsonType): Content | undefined => {
   if (JsonCodec.isBytes(schema)) return { type: bytesType }
@@ -84,7 +91,7 @@ const resultResponder: Responder = (client, service, onFailure) => {
   const toBytes = Service.optionsOf(service).bytes.encode
   const send = (exchange: Exchange, value: unknown) => {
     if (type === undefined) return exchange.sendEmpty()
-    return type === bytesType || exchange.header("accept") === bytesType
+    return type === bytesType || namesBytes(exchange.header("accept"))
       ? Effect.flatMap(Effect.orDie(toBytes(value)), (body) => exchange.send(200, bytesType, body))
       : Effect.flatMapEager(toJson(value), (json) => exchange.sendJson(JSON.stringify(json)))
   }

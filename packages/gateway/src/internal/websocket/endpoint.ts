@@ -24,9 +24,10 @@ import type { Socket } from "node:net"
 import { type WebSocket, WebSocketServer } from "ws"
 import type { User } from "../../GatewayOptions.ts"
 import type { Exchange } from "../http/exchange.ts"
-import { Problem } from "../http/problem.ts"
+import { badRequest, Problem } from "../http/problem.ts"
 import type { Resources } from "../http/resources.ts"
 import type { Route } from "../http/route.ts"
+import { reject } from "../http/server.ts"
 import type { Settings } from "../settings.ts"
 import * as Proxy from "./proxy.ts"
 import { address, messageBytesMax, path, subprotocol, toByteSocket } from "./wire.ts"
@@ -146,9 +147,9 @@ const upgrader = new WebSocketServer({
   maxPayload: messageBytesMax,
   autoPong: false,
   handleProtocols: () => subprotocol
-})
+}).on("wsClientError", ({ message }, _, { socket }) => reject(socket, badRequest(message)))
 
-/** Completes the upgrade. `ws` answers an invalid one and closes the socket, which interrupts the request. */
+/** Completes the upgrade. An invalid one closes the socket, which interrupts the request. */
 const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, name: string) {
   const { socket } = request
   const open = Effect.callback<ByteSocket>((resume) =>
