@@ -1,12 +1,11 @@
 /** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
-import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
-import type { ResumeToken, WriteOptions } from "@distri/core/database/Documents"
-import * as CommandCodec from "@distri/store/command/CommandCodec"
+import type { ResumeToken } from "@distri/core/database/Documents"
 import * as Limits from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { keys, results, sessions } from "./deduplication.ts"
 import {
   collection,
   indexOn,
@@ -269,65 +268,51 @@ const expiry: Scenario = (client) => {
   }
 }
 
-const increment = {
-  _tag: "UpdateDocument",
-  collection,
-  id: "0",
-  inc: { n: 1 },
-  upsert: true
-} as const
-
-const keys: Scenario = (client) => {
-  const write = (n: number, options: WriteOptions = longTimeout) =>
-    client.documents.execute(increment, { ...options, idempotencyKey: `${n}`.padStart(128, "k") })
+const updates: Scenario = (client) => {
+  const { create, execute, fill, update } = makeOperations(client)
+  const updateAll = (changes: object) =>
+    execute({
+      _tag: "UpdateDocuments",
+      collection,
+      filter: {},
+      limit: Limits.matchesMax,
+      ...changes
+    })
+  const numbers = times(90_000, (n) => (n * 7919) % 10_000)
+  const $sort = times(8, (n) => [`f${n}`, 1])
   return {
-    "1,000,000 idempotency keys": Effect.andThen(
-      makeOperations(client).create(),
-      runTimes(1_000_000, 200, (n) => write(n))
+    "add 100,000 documents": Effect.andThen(
+      create(),
+      fill(1000, 100, (n) => ({ n: n % 9973 }))
     ),
-    "one more is rejected": rejected("Overloaded", write(-1, { timeout: "3 seconds" }))
-  }
-}
-
-const command = (session: string, seq: number, ack = 0) =>
-  CommandCodec.encode({
-    language: 1,
-    sender: { _tag: "Session", session, seq, ack },
-    operation: { ...increment, upsert: false }
-  })
-
-/** Sessions that do not acknowledge their results. Refusals cost the most to measure and hash. */
-const results: Scenario = (client) => {
-  const perSession = Limits.unacknowledgedMax - 1
-  const ids: Array<string> = []
-  const send = (commands: () => ReadonlyArray<Uint8Array>) =>
-    Effect.suspend(() => client.call(ExecuteAll, { commands: commands() }, longTimeout))
-  const fillSession = client.call(OpenSession, undefined, { timeout: "3 seconds" }).pipe(
-    Effect.tap((id) => Effect.sync(() => ids.push(id))),
-    Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
-  )
-  const writeInAll = (seq: number, ack: number) =>
-    Effect.andThen(
-      send(() => ids.map((id) => command(id, seq, ack))),
-      client.collectStats
-    )
-  return {
-    "64 MiB of unacknowledged results": Effect.andThen(
-      makeOperations(client).create(),
-      rejected(
-        "Overloaded",
-        runTimes(1000, 1, () => fillSession)
+    "update and return 10,000, sorted without an index": updateAll({
+      inc: { seen: 1 },
+      sort: [["n", -1]],
+      returning: "after"
+    }),
+    "a transaction reads 10,000 ten times, and writes 100": client.transaction(function* (tx) {
+      yield* Effect.replicateEffect(
+        tx.find({ collection, filter: {}, limit: Limits.matchesMax }),
+        10
       )
-    ),
-    "1,000 more writes": send(() => times(1000, (n) => command(ids[n % ids.length]!, 2000 + n))),
-    "each session acknowledges one": writeInAll(3000, 1),
-    "half of the results are acknowledged": writeInAll(3001, 512)
+      yield* Effect.replicateEffect(
+        tx.execute({ _tag: "UpdateDocument", collection, id: "0", inc: { n: 1 } }),
+        Limits.batchMax
+      )
+    }, longTimeout),
+    "change expires and an index": execute({
+      _tag: "AlterCollection",
+      collection,
+      expires: "until",
+      indexes: [indexOn("n")]
+    }),
+    "addToSet of 90,000 values, by filter": updateAll({ addToSet: { set: { $each: numbers } } }),
+    "push 10,000 objects, sorted by 8 paths": update(1, {
+      push: { sorted: { $each: times(Limits.sortMax, (n) => ({ f0: numbers[n] })), $sort } }
+    }),
+    "pull by 198 clauses": update(1, { pull: { sorted: largestOrFilter((n) => ({ f0: -n })) } })
   }
 }
-
-const sessions: Scenario = (client) => ({
-  "100,000 sessions": runTimes(100_000, 100, () => client.call(OpenSession, undefined, longTimeout))
-})
 
 const watches: Scenario = (client, watchers) => {
   const { create, fill, update, watch } = makeOperations(client, watchers)
@@ -358,6 +343,7 @@ export const scenarios: Record<string, Scenario> = {
   pages,
   history,
   queries,
+  updates,
   expiry,
   keys,
   results,

@@ -1,0 +1,75 @@
+/** The scenarios at the limits of idempotency keys, sessions and their stored results. */
+import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import type { WriteOptions } from "@distri/core/database/Documents"
+import * as Limits from "@distri/store/command/Limits"
+import * as Effect from "effect/Effect"
+import {
+  collection,
+  longTimeout,
+  makeOperations,
+  rejected,
+  runTimes,
+  type Scenario,
+  times
+} from "./operations.ts"
+
+const increment = {
+  _tag: "UpdateDocument",
+  collection,
+  id: "0",
+  inc: { n: 1 },
+  upsert: true
+} as const
+
+export const keys: Scenario = (client) => {
+  const write = (n: number, options: WriteOptions = longTimeout) =>
+    client.documents.execute(increment, { ...options, idempotencyKey: `${n}`.padStart(128, "k") })
+  return {
+    "1,000,000 idempotency keys": Effect.andThen(
+      makeOperations(client).create(),
+      runTimes(1_000_000, 200, (n) => write(n))
+    ),
+    "one more is rejected": rejected("Overloaded", write(-1, { timeout: "3 seconds" }))
+  }
+}
+
+const command = (session: string, seq: number, ack = 0) =>
+  CommandCodec.encode({
+    language: 1,
+    sender: { _tag: "Session", session, seq, ack },
+    operation: { ...increment, upsert: false }
+  })
+
+/** Sessions that do not acknowledge their results. Refusals cost the most to measure and hash. */
+export const results: Scenario = (client) => {
+  const perSession = Limits.unacknowledgedMax - 1
+  const ids: Array<string> = []
+  const send = (commands: () => ReadonlyArray<Uint8Array>) =>
+    Effect.suspend(() => client.call(ExecuteAll, { commands: commands() }, longTimeout))
+  const fillSession = client.call(OpenSession, undefined, { timeout: "3 seconds" }).pipe(
+    Effect.tap((id) => Effect.sync(() => ids.push(id))),
+    Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
+  )
+  const writeInAll = (seq: number, ack: number) =>
+    Effect.andThen(
+      send(() => ids.map((id) => command(id, seq, ack))),
+      client.collectStats
+    )
+  return {
+    "64 MiB of unacknowledged results": Effect.andThen(
+      makeOperations(client).create(),
+      rejected(
+        "Overloaded",
+        runTimes(1000, 1, () => fillSession)
+      )
+    ),
+    "1,000 more writes": send(() => times(1000, (n) => command(ids[n % ids.length]!, 2000 + n))),
+    "each session acknowledges one": writeInAll(3000, 1),
+    "half of the results are acknowledged": writeInAll(3001, 512)
+  }
+}
+
+export const sessions: Scenario = (client) => ({
+  "100,000 sessions": runTimes(100_000, 100, () => client.call(OpenSession, undefined, longTimeout))
+})
