@@ -42,13 +42,13 @@ export const spend = (cost: number): void => {
 }
 
 /** Whether the current step has used up its budget and should pause. @category predicates */
-export const isDue = (): boolean => budget.left <= 0
+export const shouldYield = (): boolean => budget.left <= 0
 
 /** @category guards */
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
 
 /** Whether `work` has its result and no pause is due: a hot loop need not `wait`. @category guards */
-export const isReady = <A>(work: Work<A>): work is A => !isDue() && !isPaused(work)
+export const isReady = <A>(work: Work<A>): work is A => !shouldYield() && !isPaused(work)
 
 /** Runs work until it ends or has spent `cost`. @category running */
 export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {
@@ -77,9 +77,9 @@ const pauseThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B>
  *
  * @category constructors
  */
-export const costing = <A>(cost: number, run: () => A): Work<A> => {
+export const atomic = <A>(cost: number, run: () => A): Work<A> => {
   spend(cost)
-  if (!isDue()) return run()
+  if (!shouldYield()) return run()
   return new Paused(() => {
     spend(cost)
     return run()
@@ -105,9 +105,9 @@ export const reduce = <A, B>(
 ): Work<B> => {
   let accumulator = initial
   for (let at = from; at < items.length; at += 1) {
-    const added = add(accumulator, items[at] as A, at)
-    if (!isReady(added)) return pauseThen(added, reduceFrom(items, add, at + 1))
-    accumulator = added
+    const next = add(accumulator, items[at] as A, at)
+    if (!isReady(next)) return pauseThen(next, reduceFrom(items, add, at + 1))
+    accumulator = next
   }
   return accumulator
 }
@@ -128,9 +128,9 @@ export const map = <A, B>(
   make: (item: A, at: number) => B
 ): Work<Array<B>> =>
   // Start from a copy of the exact length: an array grown by `push` keeps spare capacity.
-  reduce(items, items.slice() as unknown as Array<B>, (made, item, at) => {
-    made[at] = make(item, at)
-    return made
+  reduce(items, items.slice() as unknown as Array<B>, (results, item, at) => {
+    results[at] = make(item, at)
+    return results
   })
 
 /** Turns a generator function into a function that returns `Work`. @category constructors */
@@ -151,6 +151,6 @@ export function* wait<A>(work: Work<A>): Steps<A> {
     yield
     rest = rest.resume()
   }
-  if (isDue()) yield
+  if (shouldYield()) yield
   return rest
 }

@@ -1,6 +1,6 @@
 /** The document database as a pure state machine: commands, queries, snapshots and watches, without I/O. */
 export { type Applied, apply, applyBatch, type Effects, type Entry } from "./apply/apply.ts"
-export { recall } from "./apply/deduplication.ts"
+export { findStoredResult } from "./apply/deduplication.ts"
 export { dueMs } from "./apply/expiry.ts"
 export * as Validate from "./command/validate.ts"
 export * as Command from "./command/Command.ts"
@@ -42,3 +42,5 @@ export * as Place from "./watch/WatchPosition.ts"
 
 /** @deprecated Use `WatchFilter`. */
 export * as Watched from "./watch/WatchFilter.ts"
+/** @deprecated Use `findStoredResult`. */
+export { findStoredResult as recall } from "./apply/deduplication.ts"

@@ -140,7 +140,7 @@ it("[LI12][ST10] a long $all agrees with the interpreter", () => {
     }
 })
 
-const failing = () => Work.costing<string>(2, () => assert.fail())
+const failing = () => Work.atomic<string>(2, () => assert.fail())
 
 const compiled = (filter: Fields) => compile((Filter.parse(filter) as Filter.Filter).node)
 

@@ -62,7 +62,7 @@ export const connect = selectSizedTask(import.meta.url, {
     let state = makeFilledState(size, ["age"])
     const query = prepare({ collection, sort: [["age", -1]] }) as Prepared
     const view = new LiveView(query, 60)
-    for (const found of read(state, query, { limit: view.room + 1 }).found) view.put(found)
+    for (const found of read(state, query, { limit: view.freeSlots + 1 }).found) view.put(found)
     let age = 100
     return () => {
       const id = idOf(randomBelow(size))

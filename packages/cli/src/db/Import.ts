@@ -7,7 +7,7 @@
 import { bulkLoad, Client, type LoadOptions } from "@distri/core"
 import { Refusal } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import { isName } from "@distri/store/value/Text"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -144,7 +144,7 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
 const rejectWrapper = (records: Records) =>
   Stream.runForEach(documentsOf(records), (document) => {
     const [list] =
-      Object.entries(document).find(([, value]) => Array.isArray(value) && isFields(value[0])) ?? []
+      Object.entries(document).find(([, value]) => Array.isArray(value) && isObject(value[0])) ?? []
     return list === undefined || "_id" in document
       ? Effect.void
       : unusable(

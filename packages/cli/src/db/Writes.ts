@@ -7,7 +7,7 @@ import {
   type UserOperation
 } from "@distri/store/command/Command"
 import { matchesMax } from "@distri/store/command/Limits"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -77,7 +77,7 @@ const changesOf = Effect.fnUntraced(function* (given: Fields) {
   return Object.fromEntries(
     Object.entries(given).map(([name, operand]) => [
       name.slice(1),
-      name === "$unset" && isFields(operand) ? Object.keys(operand) : operand
+      name === "$unset" && isObject(operand) ? Object.keys(operand) : operand
     ])
   )
 })

@@ -1,5 +1,5 @@
 /** Reads the rows of a CSV file as documents. One pass infers the types of the columns, and the next converts. */
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -175,7 +175,7 @@ const toDocument = (
       const isLast = depth === path.length - 1
       if (!Object.hasOwn(parent, name) && name !== "__proto__")
         parent[name] = isLast ? parser.parse(text)! : {}
-      else if (isLast || name === "__proto__" || !isFields(parent[name]))
+      else if (isLast || name === "__proto__" || !isObject(parent[name]))
         return unusable(
           `line ${line}: the field "${path.join(".")}" is reserved, or overlaps another column; rename its column`
         )

@@ -3,7 +3,7 @@
  *
  * The header depends on all documents, so they are written to a temporary file first.
  */
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
@@ -79,7 +79,7 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
 /** The values of a document by dotted path. Arrays and empty objects stay whole. */
 const flatten = (fields: Fields, prefix = ""): Array<readonly [string, Value]> =>
   Object.entries(fields).flatMap(([name, value]) =>
-    isFields(value) && Object.keys(value).length > 0
+    isObject(value) && Object.keys(value).length > 0
       ? flatten(value, `${prefix}${name}.`)
       : [[prefix + name, value] as const]
   )

@@ -6,7 +6,7 @@
  */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import * as Base64 from "@distri/store/value/Base64"
-import { isFields, sortedNames } from "@distri/store/value/Compare"
+import { isObject, sortedNames } from "@distri/store/value/Compare"
 import { nestingMax } from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -54,7 +54,7 @@ export const parseValue = (text: string): Effect.Effect<Value, string> =>
 export const parse = (text: string): Effect.Effect<Fields, string> =>
   Effect.filterOrFail(
     parseValue(text),
-    isFields,
+    isObject,
     () => `expected a JSON object, found ${text.trim().slice(0, 40)}`
   )
 
@@ -115,7 +115,7 @@ const date = (operand: Value) => {
 
 /** A UUID (subtype 4) becomes its usual text, so that it can be an id. */
 const binary = (operand: Value) => {
-  const { base64, subType } = isFields(operand) ? operand : { base64: operand, subType: "00" }
+  const { base64, subType } = isObject(operand) ? operand : { base64: operand, subType: "00" }
   const bytes = typeof base64 === "string" ? Base64.decode(base64) : undefined
   return Number(subType) === 4 && bytes?.length === 16
     ? Buffer.from(bytes)

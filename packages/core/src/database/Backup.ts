@@ -11,7 +11,7 @@ import { applyBatch } from "@distri/store/apply/apply"
 import type { CreateCollection } from "@distri/store/command/Command"
 import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
-import { ownIndexes } from "@distri/store/state/Collections"
+import { userIndexes } from "@distri/store/state/Collections"
 import { digest } from "@distri/store/state/Digest"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -99,7 +99,7 @@ const fromState = (state: State, cluster: string): Backup => ({
     name,
     definition: {
       ...collection.options,
-      indexes: ownIndexes(collection).map(({ keys, name, unique }) => ({ name, keys, unique }))
+      indexes: userIndexes(collection).map(({ keys, name, unique }) => ({ name, keys, unique }))
     },
     count: collection.documents.size,
     documents: Stream.suspend(() => Stream.fromIterable(Tree.entries(collection.documents))).pipe(
@@ -177,15 +177,15 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
   target: Documents<E>,
   collections: ReadonlyArray<Collection>
 ) {
-  const used = yield* Effect.filter(collections, ({ name }) =>
+  const nonEmpty = yield* Effect.filter(collections, ({ name }) =>
     target.count(name).pipe(
       Effect.map((count) => count > 0),
       Effect.catchIf(Schema.is(CollectionNotFound), () => Effect.succeed(false))
     )
   )
-  if (used.length > 0)
+  if (nonEmpty.length > 0)
     return yield* new BackupError({
-      issue: `the cloud already has documents in ${used.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
+      issue: `the cloud already has documents in ${nonEmpty.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
     })
 })
 

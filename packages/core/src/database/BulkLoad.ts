@@ -94,17 +94,17 @@ const isBatchRefused = Schema.is(BatchRefused)
 /** Splits documents into batches that each fit into one log entry. */
 const splitBySize = (documents: ReadonlyArray<Fields>) => {
   const batches: Array<Array<Fields>> = []
-  let room = -1
+  let freeBytes = -1
   for (const document of documents) {
     const measured = Canonical.measure(document)
     // The write reports an invalid document.
     const bytes = measured._tag === "Issue" ? 0 : measured.bytes
-    if (bytes > room) {
+    if (bytes > freeBytes) {
       batches.push([])
-      room = documentMaxBytes
+      freeBytes = documentMaxBytes
     }
     batches.at(-1)!.push(document)
-    room -= bytes
+    freeBytes -= bytes
   }
   return batches
 }

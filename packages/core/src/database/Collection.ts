@@ -28,7 +28,7 @@ import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
-import type { CollectionClient, Decoding } from "./CollectionClient.ts"
+import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
 import type { Documents } from "./Documents.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
 import { declaredFieldsOf } from "./internal/schemaFields.ts"
@@ -189,7 +189,7 @@ export const upgrade = <From extends DocumentSchema>(
 export const over = <S extends DocumentSchema, E>(
   documents: Documents<E>,
   collection: Collection<string, S>,
-  defaults?: Decoding
+  defaults?: DecodeOptions
 ): CollectionClient<S, E> => {
   const { collection: name, document } = collection
   if (name === undefined || !Schema.isSchema(document))

@@ -35,7 +35,7 @@ export type NewDocument<S extends DocumentSchema> = WithoutId<S["~type.make.in"]
 }
 
 /** The input of the schema's constructor, with a required `_id`. @category models @since 0.1.0 */
-export type MadeDocument<S extends DocumentSchema> = S["~type.make.in"] & {
+export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
   readonly _id: S["Type"]["_id"]
 }
 
@@ -75,13 +75,13 @@ export interface DecodedPage<D> extends Page<D> {
 }
 
 /** @category models */
-export interface Decoding {
+export interface DecodeOptions {
   /** Default: what `Collection.over` was given, else `skip`. */
   readonly onUndecodable?: OnUndecodable | undefined
 }
 
 /** @category models @since 0.1.0 */
-export interface WatchOptions<Encoded> extends Decoding {
+export interface WatchOptions<Encoded> extends DecodeOptions {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
   /**
@@ -168,7 +168,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   /** Reads one page. Pass `next` as `cursor` for the next page. `undecodable` lists skipped documents. */
   readonly read: (
     query?: QueryOf<S["Encoded"]>,
-    options?: PageOptions & Decoding
+    options?: PageOptions & DecodeOptions
   ) => Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
 
   /**
@@ -177,7 +177,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
    */
   readonly stream: (
     query?: QueryOf<S["Encoded"]>,
-    options?: PageOptions & Decoding
+    options?: PageOptions & DecodeOptions
   ) => Stream.Stream<Found<S["Type"]>, ReadError | DocumentDecodeError | E>
 
   /** Counts the matching documents, or all documents if there is no filter. */

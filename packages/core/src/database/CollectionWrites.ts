@@ -12,16 +12,16 @@ import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { FilterOf } from "@distri/store/filter/TypedFilter"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { DocumentSchema } from "./Collection.ts"
-import type { MadeDocument, NewDocument } from "./CollectionClient.ts"
+import type { DocumentInput, NewDocument } from "./CollectionClient.ts"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { WriteError } from "./DatabaseError.ts"
 import type { Found, WriteOptions } from "./Documents.ts"
 import type {
   Changes,
   Guard,
-  Moment,
+  ReturnDocument,
   Returning,
-  Selecting,
+  SelectOptions,
   UpdateAllOptions,
   Upsert,
   Write
@@ -53,21 +53,21 @@ export interface DeleteAllOptions {
  */
 export interface CollectionWrites<S extends DocumentSchema, E> {
   /** Changes some fields. Without `upsert`, fails with `DocumentNotFound` if there is no such document. */
-  readonly update: <When extends Moment | undefined = undefined>(
+  readonly update: <When extends ReturnDocument | undefined = undefined>(
     id: S["Type"]["_id"],
     changes: Changes<S["Encoded"]>,
     options?: UpdateOptions & Guard<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
   /** Changes the first match. If there is none, `matched` is 0. */
-  readonly updateOne: <When extends Moment | undefined = undefined>(
+  readonly updateOne: <When extends ReturnDocument | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & Upsert & Returning<When> & WriteOptions
+    options?: SelectOptions<S["Encoded"]> & Upsert & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
   /** Changes all matches. Fails with `TooManyMatches` if there are more than 10,000; see `limit`. */
-  readonly updateAll: <When extends Moment | undefined = undefined>(
+  readonly updateAll: <When extends ReturnDocument | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
     options?: UpdateAllOptions<S["Encoded"]> & Returning<When> & WriteOptions
@@ -77,7 +77,7 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
   readonly findOneAndUpdate: (
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & Upsert & Returning & WriteOptions
+    options?: SelectOptions<S["Encoded"]> & Upsert & Returning & WriteOptions
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, WriteError | DocumentDecodeError | E>
 
   /**
@@ -92,8 +92,8 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
    *
    * For read-modify-write, use `ifRev`, or a concurrent change may be lost.
    */
-  readonly replace: <When extends Moment | undefined = undefined>(
-    document: MadeDocument<S>,
+  readonly replace: <When extends ReturnDocument | undefined = undefined>(
+    document: DocumentInput<S>,
     options?: UpdateOptions & Guard<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
@@ -106,19 +106,19 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
   /** Deletes the first match. If there is none, `matched` is 0. */
   readonly deleteOne: <When extends "before" | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & Returning<When> & WriteOptions
+    options?: SelectOptions<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
   /** Deletes all matches. Fails with `TooManyMatches` if there are more than 10,000; see `limit`. */
   readonly deleteAll: <When extends "before" | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
-    options?: DeleteAllOptions & Selecting<S["Encoded"]> & Returning<When> & WriteOptions
+    options?: DeleteAllOptions & SelectOptions<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
   /** Like `deleteOne`, but returns the document. */
   readonly findOneAndDelete: (
     filter: FilterOf<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & WriteOptions
+    options?: SelectOptions<S["Encoded"]> & WriteOptions
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, WriteError | DocumentDecodeError | E>
 
   readonly operations: Operations<S>
@@ -150,17 +150,17 @@ export interface Operations<S extends DocumentSchema> {
   readonly update: (
     id: S["Type"]["_id"],
     changes: Changes<S["Encoded"]>,
-    options?: UpdateOptions & Guard<S["Encoded"]> & Returning<Moment | undefined>
+    options?: UpdateOptions & Guard<S["Encoded"]> & Returning<ReturnDocument | undefined>
   ) => Effect.Effect<typeof UpdateDocument.Type, InvalidDocument>
   readonly updateOne: (
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & Upsert & Returning<Moment | undefined>
+    options?: SelectOptions<S["Encoded"]> & Upsert & Returning<ReturnDocument | undefined>
   ) => Effect.Effect<typeof UpdateDocuments.Type, InvalidDocument>
   readonly updateAll: (
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
-    options?: UpdateAllOptions<S["Encoded"]> & Returning<Moment | undefined>
+    options?: UpdateAllOptions<S["Encoded"]> & Returning<ReturnDocument | undefined>
   ) => Effect.Effect<typeof UpdateDocuments.Type, InvalidDocument>
   /**
    * Like `CollectionClient.replace`, but as a single update that does not read the stored document. So a
@@ -169,8 +169,8 @@ export interface Operations<S extends DocumentSchema> {
    * earlier in the batch (`UpdateDocument` with `unset`).
    */
   readonly replace: (
-    document: MadeDocument<S>,
-    options?: UpdateOptions & Guard<S["Encoded"]> & Returning<Moment | undefined>
+    document: DocumentInput<S>,
+    options?: UpdateOptions & Guard<S["Encoded"]> & Returning<ReturnDocument | undefined>
   ) => Effect.Effect<typeof UpdateDocument.Type, InvalidDocument>
   readonly delete: (
     id: S["Type"]["_id"],
@@ -178,10 +178,10 @@ export interface Operations<S extends DocumentSchema> {
   ) => Effect.Effect<typeof DeleteDocument.Type>
   readonly deleteOne: (
     filter: FilterOf<S["Encoded"]>,
-    options?: Selecting<S["Encoded"]> & Returning<"before" | undefined>
+    options?: SelectOptions<S["Encoded"]> & Returning<"before" | undefined>
   ) => Effect.Effect<typeof DeleteDocuments.Type>
   readonly deleteAll: (
     filter: FilterOf<S["Encoded"]>,
-    options?: DeleteAllOptions & Selecting<S["Encoded"]> & Returning<"before" | undefined>
+    options?: DeleteAllOptions & SelectOptions<S["Encoded"]> & Returning<"before" | undefined>
   ) => Effect.Effect<typeof DeleteDocuments.Type>
 }

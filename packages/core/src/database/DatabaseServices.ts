@@ -1,9 +1,9 @@
 /**
  * Defines the RPC services of the document database and their handlers.
  *
- * "Byte level" below describes an untyped call by name. Its data is JSON and its first parameter is the
- * collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. CreateCollection and DeleteCollection
- * take the name as their data. Replies are JSON; a date is `{"$date": ms}` and bytes are
+ * "By name" below describes an untyped call of a service by its name. Its data is JSON and its first
+ * parameter is the collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. CreateCollection and
+ * DeleteCollection take the name as their data. Replies are JSON; a date is `{"$date": ms}` and bytes are
  * `{"$bytes": base64}`.
  *
  * Typed callers use `Client.collection` and `Client.documents`, which call these services.
@@ -20,7 +20,7 @@ import {
   UserOperation,
   type UserOperation as Operation
 } from "@distri/store/command/Command"
-import { Written } from "@distri/store/command/Result"
+import { Found, Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
@@ -38,13 +38,7 @@ import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
-import {
-  consistencyFields,
-  Found,
-  pageFields,
-  PageReply,
-  readOptions
-} from "./internal/readSchemas.ts"
+import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
@@ -70,7 +64,7 @@ const ChangedOne = Schema.Struct({ _id: Schema.String, version: LogIndex })
 const ChangedMany = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
 
 /**
- * Byte level: data is the name, as JSON text or bare, or JSON as in
+ * By name: data is the name, as JSON text or bare, or JSON as in
  * `{"name": "users", "indexes": [{"name": "age", "keys": ["age"]}], "expires": "until"}`.
  *
  * @category protocols
@@ -83,7 +77,7 @@ export class CreateCollection extends Service.make("CreateCollection", {
   bytes: { decode: JsonApi.decodeCreate }
 }) {}
 
-/** Byte level: data is the name, bare or as JSON. @category protocols @since 0.1.0 */
+/** By name: data is the name, bare or as JSON. @category protocols @since 0.1.0 */
 export class DeleteCollection extends Service.make("DeleteCollection", {
   ...writeOptions,
   payload: Schema.Struct({ collection: Schema.String }),
@@ -92,7 +86,7 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
 }) {}
 
 /**
- * Adds a document, under a new ULID when it has no `_id`. Byte level: data is the document.
+ * Adds a document, under a new ULID when it has no `_id`. By name: data is the document.
  *
  * @category protocols
  * @since 0.1.0
@@ -105,7 +99,7 @@ export class AddDocument extends Service.make("AddDocument", {
 }) {}
 
 /**
- * Replaces the document of the same `_id`, or adds it. Byte level: data is the document.
+ * Replaces the document of the same `_id`, or adds it. By name: data is the document.
  *
  * @category protocols
  * @since 0.1.0
@@ -118,7 +112,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
 }) {}
 
 /**
- * Deletes every match; `{}` matches all. Byte level: data is the filter.
+ * Deletes every match; `{}` matches all. By name: data is the filter.
  *
  * @category protocols
  * @since 0.1.0
@@ -136,13 +130,13 @@ export class OpenSession extends Service.make("OpenSession", {
   success: Schema.String
 }) {}
 
-/** A node of an earlier release would drop the fields that it does not know. At byte level it refuses them. */
+/** Rejects operations of language 2: a node of an earlier release would silently drop their new fields. */
 const OperationV1 = UserOperation.check(
   Schema.makeFilter((operation) => !requiresLatest(operation) || "send this with documents.execute")
 )
 
 /**
- * Executes any write, including a `Batch`. Byte level: data is the operation.
+ * Executes any write, including a `Batch`. By name: data is the operation.
  *
  * @category protocols
  * @since 0.1.0
@@ -171,7 +165,7 @@ export class ExecuteAll extends Service.make("ExecuteAll", {
 }) {}
 
 /**
- * Reads one page of a query. Byte level: data is a filter or empty; parameters are the collection, a limit,
+ * Reads one page of a query. By name: data is a filter or empty; parameters are the collection, a limit,
  * a cursor and a consistency (`""` selects the default). The reply has `documents`, `version`, and `next`
  * when there is more.
  *
@@ -196,7 +190,7 @@ export const knowsCollections = (
 ): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
 
 /**
- * Reads a document by id. Byte level: parameters are the collection, the id and a consistency (`""` selects
+ * Reads a document by id. By name: parameters are the collection, the id and a consistency (`""` selects
  * the default); the id may be the data instead. The reply has `document` and `rev`, or is `{}`.
  *
  * @category protocols
@@ -248,7 +242,7 @@ export class ExplainQuery extends Service.make("ExplainQuery", {
 }) {}
 
 /**
- * The indexes, expiry and limits of a collection. Byte level: data is the name, bare or as JSON.
+ * The indexes, expiry and limits of a collection. By name: data is the name, bare or as JSON.
  *
  * @category protocols
  */
@@ -307,24 +301,28 @@ export class DatabaseServices extends RpcGroup.make(
         ExecuteAll: executeAll,
         Execute: ({ operation }) => execute(operation),
         ReadCollection: ({ query, ...options }) =>
-          serveRead((wait) => documents.read(query, { ...options, ...wait })),
+          serveRead((timeoutOption) => documents.read(query, { ...options, ...timeoutOption })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
           const immediate = request && getNow?.(collection, id, options, request)
           if (immediate !== undefined) return Effect.mapEager(immediate, toFound)
           return Effect.map(
-            serveRead((wait) => documents.get(collection, id, { ...options, ...wait })),
+            serveRead((timeoutOption) =>
+              documents.get(collection, id, { ...options, ...timeoutOption })
+            ),
             toFound
           )
         },
         "distri/GetDocuments": ({ collection, ids, ...options }) =>
-          serveRead((wait) => getAll(collection, ids, { ...options, ...wait })),
+          serveRead((timeoutOption) => getAll(collection, ids, { ...options, ...timeoutOption })),
         CountDocuments: ({ collection, filter, ...options }) =>
-          serveRead((wait) => documents.count(collection, filter, { ...options, ...wait })),
+          serveRead((timeoutOption) =>
+            documents.count(collection, filter, { ...options, ...timeoutOption })
+          ),
         ExplainQuery: ({ query, ...options }) =>
-          serveRead((wait) => documents.explain(query, { ...options, ...wait })),
+          serveRead((timeoutOption) => documents.explain(query, { ...options, ...timeoutOption })),
         "distri/DescribeCollection": ({ collection }) =>
-          serveRead((wait) => documents.describe!(collection, wait)),
+          serveRead((timeoutOption) => documents.describe!(collection, timeoutOption)),
         Watch: (request) => Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable)
       })
     })

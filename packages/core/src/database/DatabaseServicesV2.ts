@@ -3,7 +3,7 @@
  * of `DatabaseServices`.
  *
  * They have names of their own because a node of an earlier release would drop the fields that it does not
- * know, and run a guarded write without its guard. That a node offers them also tells the cloud that it
+ * know, and run a guarded write without its guard. By offering them, a node also announces that it
  * supports the language.
  */
 import * as Effect from "effect/Effect"
@@ -52,7 +52,7 @@ export class Preview extends Service.make("distri/Preview", {
   bytes: { decode: JsonApi.decodeAs(PreviewRequest), encode: JsonApi.encodeReply }
 }) {}
 
-/** Replies when it is the turn of a transaction that had a conflict. @category protocols */
+/** Queues a transaction that had a conflict, and replies when it may retry. @category protocols */
 export class Reserve extends Service.make("distri/Reserve", {
   ...transactionOptions,
   payload: Reservation

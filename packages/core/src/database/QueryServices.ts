@@ -84,7 +84,7 @@ const LiveRequest = Schema.Struct({
 })
 
 /**
- * A live query for callers by name. Replies with one page and its `etag`. Given that `etag`, replies when the
+ * A live query for untyped callers. Replies with one page and its `etag`. Given that `etag`, replies when the
  * documents of the page have changed, or after `waitMs` (default and at most 20 s). `more` tells whether
  * further documents match.
  *
@@ -124,21 +124,23 @@ export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
     const source = { read: documents.read, openChanges: localChanges(poll), pacer }
     return QueryServices.of({
       "distri/Find": (request) =>
-        serveRead((wait) => documents.read(request, { ...request, ...wait })),
+        serveRead((timeoutOption) => documents.read(request, { ...request, ...timeoutOption })),
       "distri/Explain": (request) =>
-        serveRead((wait) => documents.explain(request, { ...request, ...wait })),
+        serveRead((timeoutOption) => documents.explain(request, { ...request, ...timeoutOption })),
       "distri/Watch": (request) =>
         Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable),
       "distri/Aggregate": (request) =>
-        serveRead((wait) => documents.aggregate(request, { ...request, ...wait })),
+        serveRead((timeoutOption) =>
+          documents.aggregate(request, { ...request, ...timeoutOption })
+        ),
       "distri/Distinct": ({ collection, filter, path, ...options }) =>
         Effect.map(
-          serveRead((wait) =>
-            documents.distinct(collection, path, filter, { ...options, ...wait })
+          serveRead((timeoutOption) =>
+            documents.distinct(collection, path, filter, { ...options, ...timeoutOption })
           ),
           (values) => ({ values })
         ),
       "distri/LiveQuery": (request) =>
-        serveRead((wait) => livePoll(source, request, { ...request, ...wait }))
+        serveRead((timeoutOption) => livePoll(source, request, { ...request, ...timeoutOption }))
     })
   })

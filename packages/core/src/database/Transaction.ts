@@ -32,7 +32,7 @@ import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { FilterOf } from "@distri/store/filter/TypedFilter"
 import type { Fields } from "@distri/store/value/Value"
 import type { Collection, DocumentSchema } from "./Collection.ts"
-import type { MadeDocument, NewDocument, QueryOf } from "./CollectionClient.ts"
+import type { DocumentInput, NewDocument, QueryOf } from "./CollectionClient.ts"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { WriteError } from "./DatabaseError.ts"
 import type { Changes, Guard, Upsert } from "./TypedUpdate.ts"
@@ -111,7 +111,7 @@ export interface TransactionCollection<S extends DocumentSchema> {
     options?: Guard<S["Encoded"]> & Upsert
   ) => Effect.Effect<void, InvalidDocument>
   readonly replace: (
-    document: MadeDocument<S>,
+    document: DocumentInput<S>,
     options?: Guard<S["Encoded"]> & Upsert
   ) => Effect.Effect<void, InvalidDocument>
   readonly delete: (

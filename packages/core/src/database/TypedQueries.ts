@@ -8,7 +8,7 @@ import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
 import type { FilterOf, PathOf, ValueAt } from "@distri/store/filter/TypedFilter"
 import type { DocumentSchema } from "./Collection.ts"
-import type { DecodedPage, Decoding, QueryOf } from "./CollectionClient.ts"
+import type { DecodedPage, DecodeOptions, QueryOf } from "./CollectionClient.ts"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { ReadError } from "./DatabaseError.ts"
 import type { ReadOptions } from "./Documents.ts"
@@ -45,7 +45,7 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
    */
   readonly live: (
     query?: QueryOf<S["Encoded"]>,
-    options?: WindowOptions & Decoding
+    options?: WindowOptions & DecodeOptions
   ) => Stream.Stream<Omit<DecodedPage<S["Type"]>, "next">, LiveError | DocumentDecodeError | E>
 }
 
@@ -99,11 +99,11 @@ type ResultOf<Encoded, Accumulator> = Accumulator extends { readonly $avg: infer
 /** The type at a path, with null if a document can lack the field. */
 type ValueOrNull<Encoded, Path> = Path extends string
   ? | Exclude<FieldValue<Encoded, Path>, undefined>
-    | ([Encoded] extends [Having<Path>] ? never : null)
+    | ([Encoded] extends [WithRequiredPath<Path>] ? never : null)
   : null
 
-type Having<Path extends string> = Path extends `${infer Name}.${infer Rest}`
-  ? Readonly<Record<Name, Having<Rest>>>
+type WithRequiredPath<Path extends string> = Path extends `${infer Name}.${infer Rest}`
+  ? Readonly<Record<Name, WithRequiredPath<Rest>>>
   : Readonly<Record<Path, {}>>
 
 type Unwound<V> = V extends ReadonlyArray<infer Item> ? Item : V

@@ -98,15 +98,15 @@ export interface Upsert {
 }
 
 /** Which of the matches a write by filter takes first. @category models */
-export interface Selecting<Encoded> {
+export interface SelectOptions<Encoded> {
   /** Default: by `_id`. */
   readonly sort?: SortOf<Encoded> | undefined
-  /** Takes only documents whose date at this path the log's time has reached. */
+  /** The path of a date. Selects only documents in which that date is at or before the log's time. */
   readonly due?: PathTo<Encoded, Date | null> | undefined
 }
 
 /** @category models */
-export interface UpdateAllOptions<Encoded> extends Selecting<Encoded>, Upsert {
+export interface UpdateAllOptions<Encoded> extends SelectOptions<Encoded>, Upsert {
   /**
    * Stops after this many documents (at most 10,000) or 4 MiB, with `next` in the result. Without it, a larger
    * update is refused as a whole.
@@ -117,10 +117,10 @@ export interface UpdateAllOptions<Encoded> extends Selecting<Encoded>, Upsert {
 }
 
 /** A document as it was before the write, or as it is after. @category models */
-export type Moment = "before" | "after"
+export type ReturnDocument = "before" | "after"
 
 /** @category models */
-export interface Returning<When = Moment> {
+export interface Returning<When = ReturnDocument> {
   /** Puts the documents into the result, at most 768 KiB of them. */
   readonly returning?: When
 }

@@ -90,24 +90,32 @@ it("an emptied object is set as a whole, unless it has undeclared stored fields"
   const gone = ["inner", "constructor"]
   for (const stored of [undefined, {}, { loose: "text" }, { loose: { c: 1 } }]) {
     const found = difference(names, fields, { stored })
-    assert.deepStrictEqual(found, { set: fields, unset: gone, inside: [], empties: true })
+    assert.deepStrictEqual(found, {
+      set: fields,
+      unset: gone,
+      mergedPaths: [],
+      hasEmptiedObject: true
+    })
   }
   assert.deepStrictEqual(difference(names, fields, { stored: { loose: { later: 1 } } }), {
     set: { maybe: null },
     unset: ["inner", "loose.c", "constructor"],
-    inside: ["loose"],
-    empties: false
+    mergedPaths: ["loose"],
+    hasEmptiedObject: false
   })
 })
 
 it("an object that is replaced as a whole is set at its own path", () => {
   const fields = { inner: { a: 1 }, loose: { c: 2 }, maybe: null }
-  assert.deepStrictEqual(difference(declaredFieldsOf(Nested.ast)!, fields, { whole: ["inner"] }), {
-    set: { inner: { a: 1 }, "loose.c": 2, maybe: null },
-    unset: ["constructor"],
-    inside: ["loose"],
-    empties: false
-  })
+  assert.deepStrictEqual(
+    difference(declaredFieldsOf(Nested.ast)!, fields, { replacedPaths: ["inner"] }),
+    {
+      set: { inner: { a: 1 }, "loose.c": 2, maybe: null },
+      unset: ["constructor"],
+      mergedPaths: ["loose"],
+      hasEmptiedObject: false
+    }
+  )
 })
 
 it("a schema that allows any field has no undeclared fields to keep", () => {

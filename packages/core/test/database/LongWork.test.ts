@@ -4,7 +4,7 @@ import * as Filter from "@distri/store/filter/Filter"
 import * as Matcher from "@distri/store/filter/Matcher"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Document, Fields } from "@distri/store/value/Value"
-import { keysOf } from "@distri/store/watch/Waiting"
+import { keysOf } from "@distri/store/watch/WatcherIndex"
 import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -124,8 +124,8 @@ it.effect("[LI14] a change wakes matching watches without evaluating filters on 
       const matcher = Matcher.make(parsed)
       const matches = (document: Document) => ++asked > 0 && matcher.matches(document)
       const watcher = { ...matcher, matches, uid: LogIndex.make(1) }
-      const watch = { watcher, keys: keysOf(parsed), place: changes.ring.end }
-      yield* start(Effect.map(changes.changed(watch), () => woken.push(at)))
+      const watch = { watcher, keys: keysOf(parsed), position: changes.ring.end }
+      yield* start(Effect.map(changes.awaitChange(watch), () => woken.push(at)))
     }
     const wokenBy = (index: number) => {
       changes.push(LogIndex.make(index), log.moments[index]!.changes)

@@ -68,10 +68,14 @@ describe("a long poll of a watch", () => {
 
   it.effect("a push wakes only the watches of its collection, once each", () =>
     Effect.gen(function* () {
-      const { changed, push, ring } = yield* Changes.make()
+      const { awaitChange, push, ring } = yield* Changes.make()
       const wait = (uid: number) =>
         Effect.forkScoped(
-          changed({ watcher: { ...always, uid: LogIndex.make(uid) }, keys: [], place: ring.end }),
+          awaitChange({
+            watcher: { ...always, uid: LogIndex.make(uid) },
+            keys: [],
+            position: ring.end
+          }),
           { startImmediately: true }
         )
       const pushed = (index: number, uid: number) =>

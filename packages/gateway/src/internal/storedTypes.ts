@@ -4,7 +4,7 @@
  */
 import { isUntyped } from "@distri/core/rpc/codec/Parts"
 import * as Base64 from "@distri/store/value/Base64"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import * as DateTime from "effect/DateTime"
 import * as Option from "effect/Option"
@@ -61,7 +61,7 @@ const is = (type: SchemaAST.AST, { ast }: Schema.Top) =>
 export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value => {
   if (typeof json === "string") return reviveText(json, types, onInvalid)
   if (Array.isArray(json)) return json.map((item: Value) => revive(item, types, onInvalid))
-  if (!isFields(json)) return json
+  if (!isObject(json)) return json
   return Record.map(json, (member, name) => {
     const inner = name.startsWith("$") ? [] : typesAt(types, name)
     return name === "$type" ? member : revive(member, inner.length > 0 ? inner : types, onInvalid)

@@ -5,7 +5,7 @@
 import type * as Collection from "@distri/core/database/Collection"
 import { operatorNames, type Operators } from "@distri/store/command/Command"
 import { InvalidDocument } from "@distri/store/command/Refusal"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
@@ -60,7 +60,7 @@ export const fieldChecker = ({ document }: Collection.Any) => {
 /** The paths in a filter, or in the operand of an update, that the schema does not declare. */
 export const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<string> => {
   if (Array.isArray(value)) return value.flatMap((item: Value) => undeclaredPaths(item, types))
-  if (!isFields(value)) return []
+  if (!isObject(value)) return []
   return Object.entries(value).flatMap(([name, member]) => {
     const inner = name.startsWith("$") ? types : typesAt(types, name)
     return inner.length === 0

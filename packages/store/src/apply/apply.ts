@@ -5,7 +5,7 @@
  * An invalid command never makes `apply` throw. The refusal is returned as a result, and changes only the
  * database version and the result stored for the sender.
  */
-import { checkOutside, checkSender } from "../command/validate.ts"
+import { checkMetadata, checkSender } from "../command/validate.ts"
 import type { Batch, Command, Sender, SingleOperation, UserOperation } from "../command/Command.ts"
 import { pageMaxBytes } from "../command/Limits.ts"
 import type { Refused } from "../command/Refusal.ts"
@@ -16,12 +16,12 @@ import * as Tree from "../tree/Tree.ts"
 import type { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 import * as byFilter from "./byFilter.ts"
 import * as collections from "./collections.ts"
 import { conflict, hashOfWrites, runRead } from "./conflicts.ts"
 import * as documents from "./documents.ts"
-import { earlyResult, remember } from "./deduplication.ts"
+import { resultWithoutApplying, storeResult } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"
 import * as sessions from "./sessions.ts"
 
@@ -123,22 +123,22 @@ const applyAll = (
 }
 
 const applyEntry = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<Applied> => {
-  const tx = Transaction.make(before, entry, edit)
+  const draft = Draft.make(before, entry, edit)
   const { command } = entry
-  if (command === undefined) return { state: tx.state, changes: [] }
+  if (command === undefined) return { state: draft.state, changes: [] }
   const { sender } = command
   const invalidSender = checkSender(sender)
-  if (invalidSender !== undefined) return { state: tx.state, result: invalidSender, changes: [] }
-  const early = earlyResult(tx.state, sender)
-  if (early !== undefined) return { state: tx.state, result: early, changes: [] }
-  return Work.andThen(applyCommand(tx, command), (result): Applied => {
+  if (invalidSender !== undefined) return { state: draft.state, result: invalidSender, changes: [] }
+  const knownResult = resultWithoutApplying(draft.state, sender)
+  if (knownResult !== undefined) return { state: draft.state, result: knownResult, changes: [] }
+  return Work.andThen(applyCommand(draft, command), (result): Applied => {
     if (result._tag !== "Written") return recordRefusal(before, entry, sender, result, edit)
-    remember(tx, sender, result)
-    return { state: tx.state, result, changes: tx.changes }
+    storeResult(draft, sender, result)
+    return { state: draft.state, result, changes: draft.changes }
   })
 }
 
-/** Stores the refusal in a fresh transaction, because the command's transaction may hold partial writes. */
+/** Stores the refusal in a fresh draft, because the command's draft may hold partial writes. */
 const recordRefusal = (
   before: State,
   entry: Entry,
@@ -146,10 +146,10 @@ const recordRefusal = (
   result: Result,
   edit: Tree.Edit
 ): Applied => {
-  const tx = Transaction.make(before, entry, edit)
+  const draft = Draft.make(before, entry, edit)
   // After a conflict the caller retries under the same idempotency key.
-  if (result !== conflict || sender._tag !== "Key") remember(tx, sender, result)
-  return { state: tx.state, result, changes: [] }
+  if (result !== conflict || sender._tag !== "Key") storeResult(draft, sender, result)
+  return { state: draft.state, result, changes: [] }
 }
 
 const recordDefect = (before: State, entry: Entry, defect: unknown): Applied => {
@@ -168,47 +168,46 @@ const rethrowFatal = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
-const applyCommand = (
-  tx: Transaction.Transaction,
-  { language, operation }: Command
-): Work.Work<Result> => {
-  if (language > tx.state.language)
+const applyCommand = (draft: Draft.Draft, { language, operation }: Command): Work.Work<Result> => {
+  if (language > draft.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
-  const refused = checkOutside(operation, language)
+  const refused = checkMetadata(operation, language)
   if (refused !== undefined) return refused
   switch (operation._tag) {
     case "OpenSession":
-      return sessions.open(tx, operation)
+      return sessions.open(draft, operation)
     case "ExpireSessions":
-      return sessions.expire(tx, operation)
+      return sessions.expire(draft, operation)
     case "ExpireDocuments":
-      return expireDocuments(tx)
+      return expireDocuments(draft)
     case "SetLanguage":
-      tx.state.language = Math.max(tx.state.language, operation.language)
-      return Transaction.writtenResult(tx, 0, 0)
+      draft.state.language = Math.max(draft.state.language, operation.language)
+      return Draft.writtenResult(draft, 0, 0)
     default:
       return "previewed" in operation
-        ? applyAsPreviewed(tx, operation, operation.previewed)
-        : applyOperation(tx, operation)
+        ? applyIfUnchanged(draft, operation, operation.previewed)
+        : applyOperation(draft, operation)
   }
 }
 
-const applyAsPreviewed = Work.fn(function* (
-  tx: Transaction.Transaction,
+/** Applies the operation, unless its outcome differs from the dry run that gave `hash` (`conflicts.ts`). */
+const applyIfUnchanged = Work.fn(function* (
+  draft: Draft.Draft,
   operation: UserOperation,
   hash: number
 ): Work.Steps<Result> {
-  Transaction.savepoint(tx)
-  const result = yield* Work.wait(applyOperation(tx, operation))
-  return result._tag !== "Written" || hash === (yield* Work.wait(hashOfWrites(tx)))
+  Draft.savepoint(draft)
+  const result = yield* Work.wait(applyOperation(draft, operation))
+  return result._tag !== "Written" || hash === (yield* Work.wait(hashOfWrites(draft)))
     ? result
     : conflict
 })
 
-/** Applies a validated operation. If it is refused, `tx` must be discarded. @category combinators */
-export const applyOperation = (tx: Transaction.Transaction, op: UserOperation): Work.Work<Result> =>
-  Work.andThen(op._tag === "Batch" ? applyBatchOperation(tx, op) : applySingle(tx, op), (result) =>
-    tx.returnedBytes > pageMaxBytes ? resultTooLarge : result
+/** Applies a validated operation. If it is refused, `draft` must be discarded. @category combinators */
+export const applyOperation = (draft: Draft.Draft, op: UserOperation): Work.Work<Result> =>
+  Work.andThen(
+    op._tag === "Batch" ? applyBatchOperation(draft, op) : applySingle(draft, op),
+    (result) => (draft.returnedBytes > pageMaxBytes ? resultTooLarge : result)
   )
 
 const resultTooLarge: Refused = {
@@ -219,56 +218,56 @@ const resultTooLarge: Refused = {
 
 /** @category combinators */
 const applySingle = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: SingleOperation,
   isInBatch = false
-): Work.Work<Transaction.Outcome> => {
+): Work.Work<Draft.Outcome> => {
   switch (op._tag) {
     case "AddDocument":
-      return documents.add(tx, op)
+      return documents.add(draft, op)
     case "UpdateDocument":
-      return documents.update(tx, op)
+      return documents.update(draft, op)
     case "DeleteDocument":
-      return documents.remove(tx, op)
+      return documents.remove(draft, op)
     case "DeleteDocuments":
-      return byFilter.remove(tx, op)
+      return byFilter.remove(draft, op)
     case "UpdateDocuments":
-      return byFilter.update(tx, op, isInBatch)
+      return byFilter.update(draft, op, isInBatch)
     case "AlterCollection":
-      return collections.alter(tx, op)
+      return collections.alter(draft, op)
     case "CreateCollection":
-      return collections.create(tx, op)
+      return collections.create(draft, op)
     case "DeleteCollection":
-      return collections.remove(tx, op)
+      return collections.remove(draft, op)
     case "CreateIndex":
-      return collections.createIndex(tx, op)
+      return collections.createIndex(draft, op)
     case "DeleteIndex":
-      return collections.removeIndex(tx, op)
+      return collections.removeIndex(draft, op)
   }
 }
 
 /** Applies a batch atomically. Each operation sees the writes of the earlier ones. @category combinators */
 const applyBatchOperation = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   { operations, reads = [] }: typeof Batch.Type
 ): Work.Steps<Written | Refused> {
   let matched = 0
   let modified = 0
   let found: ReadonlyArray<Found> | undefined
-  Transaction.savepoint(tx)
+  Draft.savepoint(draft)
   for (let position = 0; position <= operations.length; position += 1) {
     for (const read of reads) {
       if (read.position !== position) continue
-      const result = yield* Work.wait(runRead(tx, read))
+      const result = yield* Work.wait(runRead(draft, read))
       if (result._tag !== "ReadResult" || result.hash !== read.hash) return conflict
     }
     if (position === operations.length) break
-    const work = applySingle(tx, operations[position]!, true)
+    const work = applySingle(draft, operations[position]!, true)
     const outcome = Work.isReady(work) ? work : yield* Work.wait(work)
     if (outcome._tag !== "Written") return { _tag: "BatchRefused", position, reason: outcome }
     matched += outcome.matched
     modified += outcome.modified
     if (outcome.found !== undefined) found = (found ?? []).concat(outcome.found)
   }
-  return { ...Transaction.writtenResult(tx, matched, modified), ...(found && { found }) }
+  return { ...Draft.writtenResult(draft, matched, modified), ...(found && { found }) }
 })

@@ -10,51 +10,56 @@ import { isId, ofFilter } from "../value/Canonical.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { removeStored, toFound, updateStored } from "./documents.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 
 /** @category combinators */
 export const remove = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof DeleteDocuments.Type
-): Work.Steps<Transaction.Outcome> {
-  const selected = yield* select(tx, op)
+): Work.Steps<Draft.Outcome> {
+  const selected = yield* select(draft, op)
   if ("_tag" in selected) return selected
   const { collection, matches } = selected
   const removal = Work.reduce(matches, collection, (remaining, stored) =>
-    removeStored(tx, remaining, stored)
+    removeStored(draft, remaining, stored)
   )
-  if (matches.length > 0) Transaction.putCollection(tx, collection, yield* Work.wait(removal))
-  const written = Transaction.writtenResult(tx, matches.length, matches.length)
+  if (matches.length > 0) Draft.putCollection(draft, collection, yield* Work.wait(removal))
+  const written = Draft.writtenResult(draft, matches.length, matches.length)
   if (op.returning === undefined) return written
-  return { ...written, found: matches.map((stored) => toFound(tx, stored)) }
+  return { ...written, found: matches.map((stored) => toFound(draft, stored)) }
 })
 
-/** The result of a batch has no cursor, so an update in a batch may not stop early. @category combinators */
+/**
+ * Updates the matches. In a batch it cannot stop early, because a batch returns no cursor.
+ *
+ * @category combinators
+ */
 export const update = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof UpdateDocuments.Type,
   isInBatch: boolean
-): Work.Steps<Transaction.Outcome> {
+): Work.Steps<Draft.Outcome> {
   const changes = yield* Work.wait(Changes.of(op))
   if (changes._tag !== "Branch") return changes
-  const selected = yield* select(tx, op)
+  const selected = yield* select(draft, op)
   if ("_tag" in selected) return selected
   const { matches, selection } = selected
-  if (matches.length === 0 && op.upsert === true) return yield* upsert(tx, op, selection, changes)
+  if (matches.length === 0 && op.upsert === true)
+    return yield* upsert(draft, op, selection, changes)
   const operandBytes = op.limit === 1 ? 0 : bytesOfOperands(op)
   const found: Array<Found> = []
   let matched = 0
   let modified = 0
   for (const stored of matches) {
-    if (tx.updatedBytes >= selectionMaxBytes) {
+    if (draft.updatedBytes >= selectionMaxBytes) {
       if (op.limit === undefined || isInBatch) return tooManyBytes
       break
     }
-    const countedBytes = tx.updatedBytes
-    const outcome = yield* Work.wait(updateStored(tx, op, changes, stored.document, stored))
+    const countedBytes = draft.updatedBytes
+    const outcome = yield* Work.wait(updateStored(draft, op, changes, stored.document, stored))
     if (outcome._tag !== "Written") return inDocument(stored.document["_id"], outcome)
     // Each document costs at least as much as the operands, however small it is.
-    tx.updatedBytes = Math.max(tx.updatedBytes, countedBytes + operandBytes)
+    draft.updatedBytes = Math.max(draft.updatedBytes, countedBytes + operandBytes)
     Work.spend(operandBytes)
     matched += 1
     modified += outcome.modified
@@ -63,10 +68,10 @@ export const update = Work.fn(function* (
   const last = matches[matched - 1]
   const mayHaveMore = last !== undefined && (matched === op.limit || matched < matches.length)
   const next = mayHaveMore ? yield* Work.wait(Selection.cursorAfter(selection, last)) : undefined
-  tx.returnedBytes += next?.length ?? 0
+  draft.returnedBytes += next?.length ?? 0
   const id = op.limit === 1 ? last?.document["_id"] : undefined
   return {
-    ...Transaction.writtenResult(tx, matched, modified, id),
+    ...Draft.writtenResult(draft, matched, modified, id),
     ...(op.returning !== undefined && { found }),
     ...(next !== undefined && { next })
   }
@@ -92,25 +97,25 @@ const inDocument = (id: string, refused: OperationRefused): OperationRefused =>
     ? { ...refused, issue: `${refused.issue} (in "${id}")` }
     : refused
 
-function* select(tx: Transaction.Transaction, op: Selection.Input & { collection: string }) {
-  const collection = Transaction.getCollection(tx, op.collection)
-  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
-  const selection = Selection.parse(op, tx.language)
+function* select(draft: Draft.Draft, op: Selection.Input & { collection: string }) {
+  const collection = Draft.getCollection(draft, op.collection)
+  if (collection === undefined) return Draft.collectionNotFound(op.collection)
+  const selection = Selection.parse(op, draft.language)
   if (selection._tag !== "Selection") return selection
-  const matches = yield* Work.wait(Selection.select(selection, collection, tx.state.time))
+  const matches = yield* Work.wait(Selection.select(selection, collection, draft.state.time))
   if ("_tag" in matches) return matches
   // The command may be refused after some of the documents were written.
-  Transaction.savepoint(tx)
+  Draft.savepoint(draft)
   return { collection, selection, matches }
 }
 
 /** Adds a document. As in MongoDB, it starts with the fields that the filter requires to equal a value. */
 function* upsert(
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof UpdateDocuments.Type,
   { filter }: Selection.Selection,
   changes: Changes.Root
-): Work.Steps<Transaction.Outcome> {
+): Work.Steps<Draft.Outcome> {
   const equalities: Record<string, Value> = {}
   for (const node of Selection.conjunctsOf(filter))
     if (node._tag === "Field" && node.test._tag === "Eq")
@@ -120,5 +125,5 @@ function* upsert(
     return { _tag: "InvalidDocument", path: "_id", issue: "expected a string of 1 to 128 bytes" }
   const initial = yield* Work.wait(updateInSteps({ _id }, { set }))
   if (initial._tag !== "Updated") return initial
-  return yield* Work.wait(updateStored(tx, op, changes, initial.document, undefined))
+  return yield* Work.wait(updateStored(draft, op, changes, initial.document, undefined))
 }

@@ -11,36 +11,33 @@ import * as Collections from "../state/Collections.ts"
 import type { IndexDefinition } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 import { countUnexpired, expireUntil } from "./expiry.ts"
 
 /** @category combinators */
-export const create = (
-  tx: Transaction.Transaction,
-  op: typeof CreateCollection.Type
-): Transaction.Outcome => {
-  const { collections, index: uid } = tx.state
+export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Draft.Outcome => {
+  const { collections, index: uid } = draft.state
   const { collection: name, indexes = [] } = op
-  if (Transaction.getCollection(tx, name) !== undefined)
+  if (Draft.getCollection(draft, name) !== undefined)
     return { _tag: "CollectionExists", collection: name }
   if (collections.size >= collectionsMax)
     return { _tag: "LimitReached", what: "collections", max: collectionsMax }
-  const shape = { uid, name, options: optionsOf(op), indexes: indexes.map(toIndexDefinition) }
-  Transaction.putCollection(tx, undefined, Collections.make(shape))
-  return Transaction.writtenResult(tx, 0, 0)
+  const definition = { uid, name, options: optionsOf(op), indexes: indexes.map(toIndexDefinition) }
+  Draft.putCollection(draft, undefined, Collections.make(definition))
+  return Draft.writtenResult(draft, 0, 0)
 }
 
 /** @category combinators */
 export const alter = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof AlterCollection.Type
-): Work.Steps<Transaction.Outcome> {
-  const before = Transaction.getCollection(tx, op.collection)
-  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+): Work.Steps<Draft.Outcome> {
+  const before = Draft.getCollection(draft, op.collection)
+  if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = (op.indexes ?? []).map(toIndexDefinition)
-  // Expired documents must not come back under another `expires`.
-  let remaining = yield* Work.wait(expireUntil(tx, before, () => false))
-  for (const index of Collections.ownIndexes(before))
+  // Expired documents must not reappear when the expiry field changes.
+  let remaining = yield* Work.wait(expireUntil(draft, before, () => false))
+  for (const index of Collections.userIndexes(before))
     if (!requested.some(isSameAs(index)))
       remaining = Collections.withoutIndex(remaining, index.name)
   let altered = yield* Work.wait(Collections.withOptions(remaining, optionsOf(op)))
@@ -48,56 +45,53 @@ export const alter = Work.fn(function* (
     if (altered._tag === "Put" && !remaining.indexes.some(isSameAs(index)))
       altered = yield* Work.wait(Collections.withIndex(altered.collection, index))
   if (altered._tag !== "Put") return altered
-  Transaction.putCollection(tx, before, altered.collection)
-  return Transaction.writtenResult(tx, 0, 0)
+  Draft.putCollection(draft, before, altered.collection)
+  return Draft.writtenResult(draft, 0, 0)
 })
 
 /** @category combinators */
 export const remove = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof DeleteCollection.Type
-): Work.Steps<Transaction.Outcome> {
-  const before = Transaction.getCollection(tx, op.collection)
-  if (before === undefined) return Transaction.collectionNotFound(op.collection)
-  const present = yield* Work.wait(countUnexpired(before, tx.state))
-  Transaction.drop(tx, before)
-  return Transaction.writtenResult(tx, present, present)
+): Work.Steps<Draft.Outcome> {
+  const before = Draft.getCollection(draft, op.collection)
+  if (before === undefined) return Draft.collectionNotFound(op.collection)
+  const unexpired = yield* Work.wait(countUnexpired(before, draft.state))
+  Draft.drop(draft, before)
+  return Draft.writtenResult(draft, unexpired, unexpired)
 })
 
 /** @category combinators */
 export const createIndex = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof CreateIndex.Type
-): Work.Steps<Transaction.Outcome> {
-  const before = Transaction.getCollection(tx, op.collection)
-  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+): Work.Steps<Draft.Outcome> {
+  const before = Draft.getCollection(draft, op.collection)
+  if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (before.indexes.some(isSameAs(requested))) return Transaction.writtenResult(tx, 0, 0)
+  if (before.indexes.some(isSameAs(requested))) return Draft.writtenResult(draft, 0, 0)
   const refused =
-    Collections.indexRefusal(before, requested) ??
-    Collections.buildRefusal(yield* Work.wait(countUnexpired(before, tx.state)))
+    Collections.checkNewIndex(before, requested) ??
+    Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
-  const present = yield* Work.wait(expireUntil(tx, before, () => false))
-  const built = yield* Work.wait(Collections.withIndex(present, requested))
+  const unexpired = yield* Work.wait(expireUntil(draft, before, () => false))
+  const built = yield* Work.wait(Collections.withIndex(unexpired, requested))
   if (built._tag !== "Put") return built
-  Transaction.putCollection(tx, before, built.collection)
-  return Transaction.writtenResult(tx, 0, 0)
+  Draft.putCollection(draft, before, built.collection)
+  return Draft.writtenResult(draft, 0, 0)
 })
 
 /** @category combinators */
-export const removeIndex = (
-  tx: Transaction.Transaction,
-  op: typeof DeleteIndex.Type
-): Transaction.Outcome => {
-  const before = Transaction.getCollection(tx, op.collection)
-  if (before === undefined) return Transaction.collectionNotFound(op.collection)
+export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Draft.Outcome => {
+  const before = Draft.getCollection(draft, op.collection)
+  if (before === undefined) return Draft.collectionNotFound(op.collection)
   const { collection, index } = op
-  if (!Collections.ownIndexes(before).some(({ name }) => name === index))
+  if (!Collections.userIndexes(before).some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
-  Transaction.putCollection(tx, before, Collections.withoutIndex(before, index))
-  return Transaction.writtenResult(tx, 0, 0)
+  Draft.putCollection(draft, before, Collections.withoutIndex(before, index))
+  return Draft.writtenResult(draft, 0, 0)
 }
 
 const isSameAs = (one: IndexDefinition) => (other: IndexDefinition) =>

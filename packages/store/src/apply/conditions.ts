@@ -8,7 +8,7 @@ import { start } from "../value/LogIndex.ts"
 import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 
-type Verdict = Work.Work<OperationRefused | undefined>
+type CheckResult = Work.Work<OperationRefused | undefined>
 
 /**
  * `before` is undefined if an upsert adds the document. Its revision then counts as 0, and `if` is ignored.
@@ -18,7 +18,7 @@ type Verdict = Work.Work<OperationRefused | undefined>
 export const checkBefore = (
   op: Pick<typeof DeleteDocument.Type, "collection" | "id" | "ifRev" | "if">,
   before: Stored | undefined
-): Verdict => {
+): CheckResult => {
   const { collection, id, ifRev: expected } = op
   const actual = before?.rev ?? start
   if (expected !== undefined && expected !== actual)
@@ -29,7 +29,7 @@ export const checkBefore = (
 }
 
 /** @category predicates */
-export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored): Verdict =>
+export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored): CheckResult =>
   Work.reduce<Constraint, OperationRefused | undefined>(
     constraints,
     undefined,
@@ -37,10 +37,10 @@ export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored
       refused ?? requireMatch(filter, after, { _tag: "InvalidDocument", path, issue })
   )
 
-const requireMatch = (filter: Fields, stored: Stored, otherwise: OperationRefused): Verdict => {
+const requireMatch = (filter: Fields, stored: Stored, refusal: OperationRefused): CheckResult => {
   const parsed = parseFilter(filter)
   if (parsed._tag !== "Filter") return parsed
   return Work.andThen(Matcher.test(Matcher.make(parsed.node), stored), (isMatch) =>
-    isMatch ? undefined : otherwise
+    isMatch ? undefined : refusal
   )
 }

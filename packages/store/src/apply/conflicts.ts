@@ -14,7 +14,7 @@ import type { State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 
 /** The result of a read. A count has no `matches`, and its `hash` is the count. @category models */
 export interface ReadResult {
@@ -23,21 +23,21 @@ export interface ReadResult {
   readonly hash: number
 }
 
-/** Runs a read, which sees the writes that `tx` has made so far. @category getters */
+/** Runs a read, which sees the writes that `draft` has made so far. @category getters */
 export const runRead = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   read: Read
 ): Work.Steps<ReadResult | OperationRefused> {
-  const collection = Transaction.getCollection(tx, read.collection)
-  if (collection === undefined) return Transaction.collectionNotFound(read.collection)
+  const collection = Draft.getCollection(draft, read.collection)
+  if (collection === undefined) return Draft.collectionNotFound(read.collection)
   const selection = Selection.parse(read)
   if (selection._tag !== "Selection") return selection
   if (read.count === true)
-    return { _tag: "ReadResult", matches: [], hash: yield* countMatches(tx.state, read) }
-  const matches = yield* Work.wait(Selection.select(selection, collection, tx.state.time))
+    return { _tag: "ReadResult", matches: [], hash: yield* countMatches(draft.state, read) }
+  const matches = yield* Work.wait(Selection.select(selection, collection, draft.state.time))
   if ("_tag" in matches) return matches
   const hash = Work.reduce(matches, emptyHash, (sum, stored) =>
-    extend(sum, tx, read.collection, stored)
+    addToHash(sum, draft, read.collection, stored)
   )
   return { _tag: "ReadResult", matches, hash: yield* Work.wait(hash) }
 })
@@ -52,28 +52,29 @@ function* countMatches(state: State, { collection, filter }: Read): Work.Steps<n
   }
 }
 
-/** Hashes which documents `tx` has updated or added, and the revisions that they had. @category getters */
-export const hashOfWrites = (tx: Transaction.Transaction): Work.Work<number> =>
-  Work.reduce(tx.changes, emptyHash, (sum, change) =>
+/** Hashes which documents `draft` has updated or added, and the revisions that they had. @category getters */
+export const hashOfWrites = (draft: Draft.Draft): Work.Work<number> =>
+  Work.reduce(draft.changes, emptyHash, (sum, change) =>
     change.kind === "added" || change.kind === "updated"
-      ? extend(sum, tx, change.collection, change.after!)
+      ? addToHash(sum, draft, change.collection, change.after!)
       : sum
   )
 
 const emptyHash = Fingerprint.of("")
 
 /**
- * Adds a document's id and revision to a hash. A document that `tx` itself wrote counts with its previous
+ * Adds a document's id and revision to a hash. A document that `draft` itself wrote counts with its previous
  * revision, because the new one is not known before the commit.
  */
-const extend = (hash: number, tx: Transaction.Transaction, collection: string, stored: Stored) => {
+const addToHash = (hash: number, draft: Draft.Draft, collection: string, stored: Stored) => {
   Work.spend(4 * Work.entryCost)
   const { _id: id } = stored.document
-  const rev = stored.rev === tx.state.index ? previousRevision(tx, collection, id) : stored.rev
+  const rev =
+    stored.rev === draft.state.index ? previousRevision(draft, collection, id) : stored.rev
   return Fingerprint.of(`${hash} ${rev} ${id}`)
 }
 
-const previousRevision = ({ before, state }: Transaction.Transaction, name: string, id: string) => {
+const previousRevision = ({ before, state }: Draft.Draft, name: string, id: string) => {
   const collection = Tree.get(before.collections, name)
   const stored = collection && Tree.get(collection.documents, id)
   return stored === undefined || stored.expiresMs <= state.time ? 0 : stored.rev

@@ -12,11 +12,11 @@ import { unacknowledgedMax } from "../command/Limits.ts"
 import type { Result } from "../command/Result.ts"
 import * as Footprint from "../state/Footprint.ts"
 import { keyName, ofKey } from "../state/resultFingerprints.ts"
-import type { Remembered, Session, State } from "../state/State.ts"
+import type { StoredResult, Session, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
-import type { Transaction } from "./Transaction.ts"
+import type { Draft } from "./Draft.ts"
 
 type KeySender = Extract<Sender, { readonly _tag: "Key" }>
 type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
@@ -27,23 +27,23 @@ type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
  *
  * @category getters
  */
-export const recall = (state: State, sender: Sender): Result | undefined => {
+export const findStoredResult = (state: State, sender: Sender): Result | undefined => {
   switch (sender._tag) {
     case "System":
       return undefined
     case "Key": {
-      const known = Tree.get(state.keys, keyName(sender))
-      if (known === undefined || known.fingerprint === sender.fingerprint) return known?.result
+      const stored = Tree.get(state.keys, keyName(sender))
+      if (stored === undefined || stored.fingerprint === sender.fingerprint) return stored?.result
       return { _tag: "IdempotencyKeyReused", key: sender.key }
     }
     case "Session": {
       const session = Tree.get(state.sessions, sender.session)
-      return session === undefined ? undefined : recallIn(session, sender)
+      return session === undefined ? undefined : findInSession(session, sender)
     }
   }
 }
 
-const recallIn = (
+const findInSession = (
   { lowest, results }: Session,
   { seq, session }: SessionSender
 ): Result | undefined =>
@@ -55,77 +55,78 @@ const recallIn = (
  *
  * @category configuration
  */
-export const unremembered: ReadonlyArray<Result["_tag"]> = [
+export const transientRefusals: ReadonlyArray<Result["_tag"]> = [
   "SessionExpired",
   "TooManyUnacknowledged"
 ]
 
 /** If the command must not run, returns its stored result or its refusal. @category getters */
-export const earlyResult = (state: State, sender: Sender): Result | undefined => {
-  if (sender._tag !== "Session") return recall(state, sender)
+export const resultWithoutApplying = (state: State, sender: Sender): Result | undefined => {
+  if (sender._tag !== "Session") return findStoredResult(state, sender)
   const { ack, session: id } = sender
   const session = Tree.get(state.sessions, id)
   if (session === undefined) return { _tag: "SessionExpired", session: id }
-  const known = recallIn(session, sender)
+  const stored = findInSession(session, sender)
   const { results } = session
   // Results that this command acknowledges do not count towards the limit.
   if (
-    known !== undefined ||
+    stored !== undefined ||
     results.size < unacknowledgedMax ||
     countAfter(results, ack) < unacknowledgedMax
   )
-    return known
+    return stored
   return { _tag: "TooManyUnacknowledged", session: id, max: unacknowledgedMax }
 }
 
 /**
  * Whether the command acknowledges at least one stored result, or its session's results take at most
- * `shareBytes`. While stored results are at their memory limit, a node appends a session's command to the log
+ * `quotaBytes`. While stored results are at their memory limit, a node appends a session's command to the log
  * only if this is true.
  *
  * @category predicates
  */
-export const makesRoom = (
+export const mayStoreResult = (
   { sessions }: State,
   { ack, session: id }: SessionSender,
-  shareBytes: number
+  quotaBytes: number
 ): boolean => {
   const session = Tree.get(sessions, id)
   const first = session === undefined ? undefined : Tree.first(session.results)
   return session === undefined || first === undefined || first[0] <= ack
     ? true
-    : session.resultBytes <= shareBytes
+    : session.resultBytes <= quotaBytes
 }
 
 /** Stores the result, and deletes the results that the sender has acknowledged. @category combinators */
-export const remember = (tx: Transaction, sender: Sender, result: Result): void => {
-  if (sender._tag === "Key") rememberKey(tx, sender, result)
-  if (sender._tag === "Session") rememberInSession(tx, sender, result)
+export const storeResult = (draft: Draft, sender: Sender, result: Result): void => {
+  if (sender._tag === "Key") storeUnderKey(draft, sender, result)
+  if (sender._tag === "Session") storeInSession(draft, sender, result)
 }
 
-const rememberKey = (tx: Transaction, sender: KeySender, result: Result) => {
-  const { edit, state } = tx
+const storeUnderKey = (draft: Draft, sender: KeySender, result: Result) => {
+  const { edit, state } = draft
   const { index, time } = state
   const name = keyName(sender)
-  const remembered: Remembered = { index, time, fingerprint: sender.fingerprint, result }
-  state.keys = Tree.set(state.keys, name, remembered, edit)
+  const storedResult: StoredResult = { index, time, fingerprint: sender.fingerprint, result }
+  state.keys = Tree.set(state.keys, name, storedResult, edit)
   state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
-  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, remembered))
+  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, storedResult))
   state.keysFootprint += Footprint.ofReturned(result)
 }
 
-const rememberInSession = (
-  tx: Transaction,
-  { ack, seq, session: id }: SessionSender,
-  result: Result
-) => {
-  const { edit, state } = tx
+const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, result: Result) => {
+  const { edit, state } = draft
   const before = Tree.get(state.sessions, id)
   // The command may have ended its own session.
   if (before === undefined) return
-  const remembered: Remembered = { index: state.index, time: state.time, fingerprint: 0, result }
-  let results = Tree.set(before.results, seq, remembered, edit)
-  let bytes = before.resultBytes + bytesOfResult(remembered)
+  const storedResult: StoredResult = {
+    index: state.index,
+    time: state.time,
+    fingerprint: 0,
+    result
+  }
+  let results = Tree.set(before.results, seq, storedResult, edit)
+  let bytes = before.resultBytes + bytesOfResult(storedResult)
   let first = Tree.first(results)
   while (first !== undefined && first[0] <= ack) {
     const freedBytes = bytesOfResult(first[1])
@@ -154,7 +155,7 @@ const countAfter = (results: Session["results"], ack: number) => {
   return count
 }
 
-/** The fixed overhead of a result: the object, its `Remembered` record and its tree slot. */
+/** The fixed overhead of a result: the object, its `StoredResult` record and its tree slot. */
 const overheadBytes = 200
 
 /**
@@ -163,7 +164,7 @@ const overheadBytes = 200
  *
  * @category getters
  */
-export const bytesOfResult = ({ result }: Remembered): number =>
+export const bytesOfResult = ({ result }: StoredResult): number =>
   overheadBytes +
   Footprint.ofReturned(result) +
   (result._tag === "Written" ? (result.id?.length ?? 0) : JSON.stringify(result).length)

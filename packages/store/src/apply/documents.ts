@@ -15,40 +15,39 @@ import { equals } from "../value/Compare.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 import { checkAfter, checkBefore } from "./conditions.ts"
 import { expire, expireUntil, isExpired } from "./expiry.ts"
 
 /** @category combinators */
-export const add = (
-  tx: Transaction.Transaction,
-  op: typeof AddDocument.Type
-): Work.Work<Transaction.Outcome> => {
-  const collection = Transaction.getCollection(tx, op.collection)
-  if (collection === undefined) return Transaction.collectionNotFound(op.collection)
+export const add = (draft: Draft.Draft, op: typeof AddDocument.Type): Work.Work<Draft.Outcome> => {
+  const collection = Draft.getCollection(draft, op.collection)
+  if (collection === undefined) return Draft.collectionNotFound(op.collection)
   const document = documentOf(op) as Document
   const { _id: id } = document
-  const found = Tree.get(collection.documents, id)
-  if (unlessExpired(tx, found) !== undefined) return duplicateKey(collection, "_id", id)
-  const made = Collections.toStored(collection, document, tx.state.index, normalize)
-  return made._tag === "Stored" ? put(tx, collection, made.stored, found) : made
+  const existing = Tree.get(collection.documents, id)
+  if (unlessExpired(draft, existing) !== undefined) return duplicateKey(collection, "_id", id)
+  const candidate = Collections.toStored(collection, document, draft.state.index, normalize)
+  return candidate._tag === "Stored"
+    ? put(draft, collection, candidate.stored, existing)
+    : candidate
 }
 
 /** @category combinators */
 export const update = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof UpdateDocument.Type
-): Work.Work<Transaction.Outcome> => {
+): Work.Work<Draft.Outcome> => {
   const { collection: name, id, upsert } = op
-  const collection = Transaction.getCollection(tx, name)
-  if (collection === undefined) return Transaction.collectionNotFound(name)
-  const before = unlessExpired(tx, Tree.get(collection.documents, id))
+  const collection = Draft.getCollection(draft, name)
+  if (collection === undefined) return Draft.collectionNotFound(name)
+  const before = unlessExpired(draft, Tree.get(collection.documents, id))
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
   const parsed = Work.andThen(checkBefore(op, before), (refused) => refused ?? Changes.of(op))
   return Work.andThen(parsed, (changes) =>
     changes._tag === "Branch"
-      ? updateStored(tx, op, changes, before?.document ?? { _id: id }, before)
+      ? updateStored(draft, op, changes, before?.document ?? { _id: id }, before)
       : changes
   )
 }
@@ -59,21 +58,21 @@ export const update = (
  * @category combinators
  */
 export const updateStored = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: Update,
   changes: Changes.Root,
   document: Document,
   before: Stored | undefined
-): Work.Steps<Transaction.Outcome> {
+): Work.Steps<Draft.Outcome> {
   const { _id: id } = document
-  const collection = Transaction.getCollection(tx, op.collection)!
-  const found = before ?? Tree.get(collection.documents, id)
-  if (unlessExpired(tx, found) !== before) return duplicateKey(collection, "_id", id)
+  const collection = Draft.getCollection(draft, op.collection)!
+  const existing = before ?? Tree.get(collection.documents, id)
+  if (unlessExpired(draft, existing) !== before) return duplicateKey(collection, "_id", id)
   Work.spend(before?.bytes ?? 0)
   const environment = {
-    nowMs: tx.nowMs,
+    nowMs: draft.nowMs,
     isInsert: before === undefined,
-    language: tx.state.language
+    language: draft.state.language
   }
   const updated =
     op.replace === undefined
@@ -81,57 +80,57 @@ export const updateStored = Work.fn(function* (
       : ({ _tag: "Updated", document: { ...op.replace, _id: id } } as const)
   if (updated._tag !== "Updated") return updated
   if ((op.replace?.["_id"] ?? id) !== id) return changedId
-  const made = Collections.toStored(
+  const candidate = Collections.toStored(
     collection,
     updated.document,
-    tx.state.index,
+    draft.state.index,
     op.replace && normalize
   )
-  if (made._tag !== "Stored") return made
-  const refused = op.constraints && (yield* Work.wait(checkAfter(op.constraints, made.stored)))
+  if (candidate._tag !== "Stored") return candidate
+  const refused = op.constraints && (yield* Work.wait(checkAfter(op.constraints, candidate.stored)))
   if (refused !== undefined) return refused
-  tx.updatedBytes += Math.max(made.stored.bytes, before?.bytes ?? 0)
+  draft.updatedBytes += Math.max(candidate.stored.bytes, before?.bytes ?? 0)
   // An update that changes nothing keeps the revision and emits no change.
-  const after = before !== undefined && isSame(before, made.stored) ? before : made.stored
+  const after = before !== undefined && isSame(before, candidate.stored) ? before : candidate.stored
   const outcome =
     after === before
-      ? Transaction.writtenResult(tx, 1, 0, id)
-      : yield* Work.wait(put(tx, collection, after, found))
+      ? Draft.writtenResult(draft, 1, 0, id)
+      : yield* Work.wait(put(draft, collection, after, existing))
   if (op.returning === undefined || outcome._tag !== "Written") return outcome
   const returned = op.returning === "before" ? before : after
-  return { ...outcome, found: returned === undefined ? [] : [toFound(tx, returned)] }
+  return { ...outcome, found: returned === undefined ? [] : [toFound(draft, returned)] }
 })
 
 /** @category combinators */
 export const remove = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   op: typeof DeleteDocument.Type
-): Work.Work<Transaction.Outcome> => {
+): Work.Work<Draft.Outcome> => {
   const { collection: name, id } = op
-  const collection = Transaction.getCollection(tx, name)
-  if (collection === undefined) return Transaction.collectionNotFound(name)
-  const before = unlessExpired(tx, Tree.get(collection.documents, id))
+  const collection = Draft.getCollection(draft, name)
+  if (collection === undefined) return Draft.collectionNotFound(name)
+  const before = unlessExpired(draft, Tree.get(collection.documents, id))
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
-  const finish = (remaining: Collection): Transaction.Outcome => {
-    Transaction.putCollection(tx, collection, remaining)
-    const written = Transaction.writtenResult(tx, 1, 1, id)
-    return op.returning === undefined ? written : { ...written, found: [toFound(tx, before)] }
+  const finish = (remaining: Collection): Draft.Outcome => {
+    Draft.putCollection(draft, collection, remaining)
+    const written = Draft.writtenResult(draft, 1, 1, id)
+    return op.returning === undefined ? written : { ...written, found: [toFound(draft, before)] }
   }
   return Work.andThen(
     checkBefore(op, before),
-    (refused) => refused ?? Work.andThen(removeStored(tx, collection, before), finish)
+    (refused) => refused ?? Work.andThen(removeStored(draft, collection, before), finish)
   )
 }
 
-/** Makes an item of the result's `found`, and counts its size. @category constructors */
-export const toFound = (tx: Transaction.Transaction, { bytes, document, rev }: Stored): Found => {
-  tx.returnedBytes += bytes
+/** Makes an item of the result's `existing`, and counts its size. @category constructors */
+export const toFound = (draft: Draft.Draft, { bytes, document, rev }: Stored): Found => {
+  draft.returnedBytes += bytes
   return { document, rev }
 }
 
 /** The document that was found, unless it has expired. */
-const unlessExpired = ({ state }: Transaction.Transaction, found: Stored | undefined) =>
-  found === undefined || isExpired(found, state) ? undefined : found
+const unlessExpired = ({ state }: Draft.Draft, existing: Stored | undefined) =>
+  existing === undefined || isExpired(existing, state) ? undefined : existing
 
 const duplicateKey = ({ name }: Collection, index: string, id: string): OperationRefused => ({
   _tag: "DuplicateKey",
@@ -142,73 +141,73 @@ const duplicateKey = ({ name }: Collection, index: string, id: string): Operatio
 
 /** Removes a document from the collection, and records the change. @category combinators */
 export const removeStored = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   from: Collection,
   stored: Stored
 ): Work.Work<Collection> => {
-  Transaction.recordChange(tx, from, { kind: "deleted", before: stored })
-  return Collections.remove(from, stored, tx.edit)
+  Draft.recordChange(draft, from, { kind: "deleted", before: stored })
+  return Collections.remove(from, stored, draft.edit)
 }
 
 const isSame = (a: Stored, b: Stored) =>
   a.fingerprint === b.fingerprint && equals(a.document, b.document)
 
-/** Writes `stored`, replacing `found`: the document with the same id, which may have expired. */
+/** Writes `stored`, replacing `existing`: the document with the same id, which may have expired. */
 const put = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   collection: Collection,
   stored: Stored,
-  found: Stored | undefined
-): Work.Work<Transaction.Outcome> => {
+  existing: Stored | undefined
+): Work.Work<Draft.Outcome> => {
   const { _id: id } = stored.document
-  const before = unlessExpired(tx, found)
-  return Work.andThen(Collections.growth(collection, before, stored), (growth) => {
-    if (growth._tag !== "Growth") return growth
-    const holders = Collections.holders(collection, stored.document, growth)
-    const holder = holders.find((each) => !isExpired(each.stored, tx.state))
-    if (holder !== undefined)
-      return duplicateKey(collection, holder.index, holder.stored.document["_id"])
-    const expired = holders.map((each) => each.stored)
-    if (found !== undefined && found !== before) expired.unshift(found)
-    const canWriteNow = expired.length === 0 && hasRoom(collection, growth)
+  const before = unlessExpired(draft, existing)
+  return Work.andThen(Collections.deltaOf(collection, before, stored), (delta) => {
+    if (delta._tag !== "Growth") return delta
+    const conflicts = Collections.uniqueConflicts(collection, stored.document, delta)
+    const conflict = conflicts.find((each) => !isExpired(each.stored, draft.state))
+    if (conflict !== undefined)
+      return duplicateKey(collection, conflict.index, conflict.stored.document["_id"])
+    const expired = conflicts.map((each) => each.stored)
+    if (existing !== undefined && existing !== before) expired.unshift(existing)
+    const canWriteNow = expired.length === 0 && hasRoom(collection, delta)
     return Work.andThen(
-      canWriteNow ? collection : makeRoom(tx, collection, expired, growth),
-      (withRoom) => {
-        const done = Collections.put(withRoom, before, stored, growth, tx.edit)
-        if (done._tag !== "Put") return done
+      canWriteNow ? collection : makeRoom(draft, collection, expired, delta),
+      (purged) => {
+        const result = Collections.put(purged, before, stored, delta, draft.edit)
+        if (result._tag !== "Put") return result
         if (before === undefined)
-          Transaction.recordChange(tx, collection, { kind: "added", after: stored })
-        else Transaction.recordChange(tx, collection, { kind: "updated", before, after: stored })
-        Transaction.putCollection(tx, collection, done.collection)
-        return Transaction.writtenResult(tx, before === undefined ? 0 : 1, 1, id)
+          Draft.recordChange(draft, collection, { kind: "added", after: stored })
+        else Draft.recordChange(draft, collection, { kind: "updated", before, after: stored })
+        Draft.putCollection(draft, collection, result.collection)
+        return Draft.writtenResult(draft, before === undefined ? 0 : 1, 1, id)
       }
     )
   })
 }
 
-const hasRoom = (collection: Collection, growth: Collections.Growth) =>
-  Collections.refusalToGrow(collection, growth) === undefined
+const hasRoom = (collection: Collection, delta: Collections.Delta) =>
+  Collections.checkDelta(collection, delta) === undefined
 
 /**
- * Removes the `expired` documents, then further expired ones until the collection has room for `growth`, the
+ * Removes the `expired` documents, then further expired ones until the collection has room for `delta`, the
  * size that a write adds.
  */
 const makeRoom = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   collection: Collection,
   expired: ReadonlyArray<Stored>,
-  growth: Collections.Growth
+  delta: Collections.Delta
 ): Work.Work<Collection> => {
-  Transaction.savepoint(tx)
+  Draft.savepoint(draft)
   return Work.andThen(
     // A document that holds several of the new document's unique keys is listed several times, but is removed
     // once.
     Work.reduce([...new Set(expired)], collection, (remaining, stored) =>
-      expire(tx, remaining, stored)
+      expire(draft, remaining, stored)
     ),
-    (withRoom) =>
-      hasRoom(withRoom, growth)
-        ? withRoom
-        : expireUntil(tx, withRoom, (remaining) => hasRoom(remaining, growth))
+    (purged) =>
+      hasRoom(purged, delta)
+        ? purged
+        : expireUntil(draft, purged, (remaining) => hasRoom(remaining, delta))
   )
 }

@@ -14,19 +14,19 @@ import type { Collection, IndexKey, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { isDate } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 
 /** @category predicates */
 export const isExpired = ({ expiresMs }: Stored, { time }: State): boolean => expiresMs <= time
 
 /** Removes an expired document from the collection. @category combinators */
 export const expire = (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   from: Collection,
   stored: Stored
 ): Work.Work<Collection> => {
-  Transaction.recordChange(tx, from, { kind: "expired", before: stored })
-  return Collections.remove(from, stored, tx.edit)
+  Draft.recordChange(draft, from, { kind: "expired", before: stored })
+  return Collections.remove(from, stored, draft.edit)
 }
 
 /**
@@ -35,17 +35,17 @@ export const expire = (
  * @category combinators
  */
 export const expireUntil = Work.fn(function* (
-  tx: Transaction.Transaction,
+  draft: Draft.Draft,
   from: Collection,
   isEnough: (remaining: Collection) => boolean
 ): Work.Steps<Collection> {
-  const { time } = tx.state
+  const { time } = draft.state
   // Removals must not mutate the tree that is being scanned.
-  Transaction.savepoint(tx)
+  Draft.savepoint(draft)
   const entry = scanExpired(from, time)
   let remaining = from
   while (!isEnough(remaining) && entry?.next() === true)
-    remaining = yield* Work.wait(expire(tx, remaining, entry.value))
+    remaining = yield* Work.wait(expire(draft, remaining, entry.value))
   return remaining
 })
 
@@ -59,7 +59,7 @@ export const countUnexpired = Work.fn(function* (
   while (entry?.next() === true) {
     count -= 1
     Work.spend(Work.entryCost)
-    if (Work.isDue()) yield
+    if (Work.shouldYield()) yield
   }
   return count
 })
@@ -69,22 +69,20 @@ export const countUnexpired = Work.fn(function* (
  *
  * @category combinators
  */
-export const expireDocuments = Work.fn(function* (
-  tx: Transaction.Transaction
-): Work.Steps<Written> {
+export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Steps<Written> {
   let count = 0
   // Removals must not mutate the tree that is being scanned.
-  Transaction.savepoint(tx)
-  for (const [, before] of Tree.entries(tx.state.collections)) {
+  Draft.savepoint(draft)
+  for (const [, before] of Tree.entries(draft.state.collections)) {
     const sizeMin = before.documents.size - (expireMax - count)
     const changed = yield* Work.wait(
-      expireUntil(tx, before, (remaining) => remaining.documents.size <= sizeMin)
+      expireUntil(draft, before, (remaining) => remaining.documents.size <= sizeMin)
     )
     if (changed === before) continue
     count += before.documents.size - changed.documents.size
-    Transaction.putCollection(tx, before, changed)
+    Draft.putCollection(draft, before, changed)
   }
-  return Transaction.writtenResult(tx, count, count)
+  return Draft.writtenResult(draft, count, count)
 })
 
 /** When the next document expires; `Infinity` if none does. @category getters */
@@ -105,7 +103,7 @@ const scanExpired = (
   const index = indexes.find(({ name }) => name === Collections.expiresIndex)
   if (index === undefined) return undefined
   const within = (key: IndexKey) => {
-    const date = KeyText.outlineAt(key, 0)
+    const date = KeyText.shallowValueAt(key, 0)
     return !isDate(date) ? -1 : date.getTime() > time ? 1 : 0
   }
   return Tree.scan(index.entries, { within })

@@ -14,7 +14,7 @@ import { next } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import { applyOperation } from "./apply.ts"
 import { hashOfWrites, runRead } from "./conflicts.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 
 /**
  * With a read, `found` has its documents. Otherwise `written` has each document that the write would add or
@@ -43,18 +43,18 @@ export const preview = Work.fn(function* (
   read?: Read
 ): Work.Steps<Preview | Refused> {
   const entry = { index: next(state.index), time: state.time }
-  const tx = { ...Transaction.make(state, entry, Tree.makeEdit()), nowMs }
+  const draft = { ...Draft.make(state, entry, Tree.makeEdit()), nowMs }
   const refused = yield* Work.wait(checkInSteps(write))
-  const result = refused ?? (yield* Work.wait(applyOperation(tx, write)))
+  const result = refused ?? (yield* Work.wait(applyOperation(draft, write)))
   if (result._tag !== "Written") return result
   if (read === undefined)
     return {
       _tag: "Preview",
       found: [],
-      written: writtenBy(tx),
-      hash: yield* Work.wait(hashOfWrites(tx))
+      written: writtenBy(draft),
+      hash: yield* Work.wait(hashOfWrites(draft))
     }
-  const outcome = yield* Work.wait(runRead(tx, read))
+  const outcome = yield* Work.wait(runRead(draft, read))
   if (outcome._tag !== "ReadResult") return outcome
   const { hash, matches } = outcome
   return matches.reduce((sum, { bytes }) => sum + bytes, 0) > selectionMaxBytes
@@ -63,7 +63,7 @@ export const preview = Work.fn(function* (
 })
 
 /** One item per document, with its last version. */
-const writtenBy = ({ changes }: Transaction.Transaction): Preview["written"] => {
+const writtenBy = ({ changes }: Draft.Draft): Preview["written"] => {
   const written = new Map<string, Preview["written"][number]>()
   for (const change of changes) {
     if (change.kind === "dropped") continue

@@ -7,19 +7,16 @@ import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
-import * as Transaction from "./Transaction.ts"
+import * as Draft from "./Draft.ts"
 
 /** Opens a session. Does nothing if the same owner has already opened it. @category combinators */
-export const open = (
-  tx: Transaction.Transaction,
-  op: typeof OpenSession.Type
-): Transaction.Outcome => {
+export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Outcome => {
   const { owner, session: id } = op
-  const { edit, state } = tx
-  const known = Tree.get(state.sessions, id)
-  if (known !== undefined && known.owner !== owner)
+  const { edit, state } = draft
+  const existing = Tree.get(state.sessions, id)
+  if (existing !== undefined && existing.owner !== owner)
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
-  if (known !== undefined) return Transaction.writtenResult(tx, 0, 0)
+  if (existing !== undefined) return Draft.writtenResult(draft, 0, 0)
   const session: Session = {
     owner,
     lowest: 1,
@@ -28,7 +25,7 @@ export const open = (
     seen: state.time
   }
   state.sessions = Tree.set(state.sessions, id, session, edit)
-  return Transaction.writtenResult(tx, 0, 0)
+  return Draft.writtenResult(draft, 0, 0)
 }
 
 /**
@@ -37,13 +34,10 @@ export const open = (
  *
  * @category combinators
  */
-export const expire = (
-  tx: Transaction.Transaction,
-  op: typeof ExpireSessions.Type
-): Transaction.Outcome => {
+export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draft.Outcome => {
   // Removals must not mutate the trees that are being scanned.
-  Transaction.savepoint(tx)
-  const { edit, state } = tx
+  Draft.savepoint(draft)
+  const { edit, state } = draft
   let { keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions } = state
   let deletedCount = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
@@ -56,15 +50,15 @@ export const expire = (
   const keysMin = keys.size - forgetMax
   for (const [index, name] of Tree.entries(state.keyOrder)) {
     if (keys.size <= keysMin) break
-    const remembered = Tree.get(keys, name)!
+    const storedResult = Tree.get(keys, name)!
     // Log time never decreases, so none of the remaining keys has expired.
-    if (remembered.time > op.keysBefore) break
-    sum = Fingerprint.subtract(sum, ofKey(name, remembered))
-    state.keysFootprint -= Footprint.ofReturned(remembered.result)
+    if (storedResult.time > op.keysBefore) break
+    sum = Fingerprint.subtract(sum, ofKey(name, storedResult))
+    state.keysFootprint -= Footprint.ofReturned(storedResult.result)
     keys = Tree.remove(keys, name, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
   Work.spend(forgetMax * Work.entryCost)
-  tx.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
-  return Transaction.writtenResult(tx, 0, 0)
+  draft.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
+  return Draft.writtenResult(draft, 0, 0)
 }

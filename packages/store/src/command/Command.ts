@@ -5,7 +5,7 @@
  * deterministic. The "language" is the version of the rules for filters and updates.
  */
 import * as Schema from "effect/Schema"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
@@ -15,7 +15,7 @@ import type { Fields, Value } from "../value/Value.ts"
  *
  * @category schemas
  */
-export const FieldsSchema = Schema.declare(isFields, { expected: "an object" })
+export const FieldsSchema = Schema.declare(isObject, { expected: "an object" })
 
 /** Deeper than any filter may be. */
 const depthMax = 128
@@ -34,7 +34,7 @@ const survivesJson = (value: unknown, depth = 0): boolean => {
  * @category schemas
  */
 export const FilterSchema = Schema.declare(
-  (value: unknown): value is Fields => isFields(value) && survivesJson(value),
+  (value: unknown): value is Fields => isObject(value) && survivesJson(value),
   { expected: "a filter without undefined and with finite numbers" }
 )
 
@@ -160,7 +160,7 @@ const queryFields = {
   /** Default: by `_id`. */
   sort: Schema.optionalKey(SortSchema),
   limit: Schema.optionalKey(Schema.Natural),
-  /** The path of a date. Only documents whose date the log's time has reached match. */
+  /** The path of a date. A document matches only if that date is at or before the log's time. */
   due: Schema.optionalKey(Schema.String)
 }
 

@@ -25,8 +25,8 @@ export const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
 export type Found = typeof Found.Type
 
 /**
- * `Written` with the fields that language 2 adds. It is a separate schema, because services that earlier
- * releases call have the first one.
+ * `Written` with the fields that language 2 adds. It is a separate schema, because changing `Written` would
+ * change the wire format for earlier releases.
  *
  * - `found`: the documents that `returning` asked for.
  * - `next`: the cursor to continue with, if an update by filter stopped at its limit.

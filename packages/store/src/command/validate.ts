@@ -11,7 +11,7 @@ import * as Selection from "../query/Selection.ts"
 import * as IndexKeys from "../state/IndexKeys.ts"
 import * as Changes from "../update/Changes.ts"
 import * as Canonical from "../value/Canonical.ts"
-import { isFields, sortedNames } from "../value/Compare.ts"
+import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -29,18 +29,18 @@ export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | 
   checkOperation(operation, "all")
 
 /**
- * Like `check`, but only for the "outside" of the operation, such as names and ids. Skips the parts that
+ * Like `check`, but only for the metadata of the operation, such as names and ids. Skips the parts that
  * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and values
  * (`update`) and filters (`Filter.parse`).
  *
  * @category predicates
  */
-export const checkOutside = (
+export const checkMetadata = (
   operation: Command.Operation,
   language?: number
-): Refused | undefined => Work.finish(checkOperation(operation, "outside", language))
+): Refused | undefined => Work.finish(checkOperation(operation, "metadata", language))
 
-type Scope = "all" | "outside"
+type Scope = "all" | "metadata"
 
 const checkOperation = (
   operation: Command.Operation,
@@ -178,7 +178,7 @@ const fieldsByTag = new Map<string, object>(
   Command.SingleOperation.members.map(({ fields }) => [fields._tag.schema.literal, fields])
 )
 
-/** Catches what a caller without types may write, before encoding drops it or the other checks trip over it. */
+/** Rejects unknown or mistyped fields from untyped callers, before encoding or other checks read them. */
 export const checkFields = (operation: Command.SingleOperation): OperationRefused | undefined => {
   const known = fieldsByTag.get(operation._tag)
   if (known === undefined) return undefined
@@ -203,7 +203,7 @@ const typeIssue = (name: string, value: unknown): string | undefined => {
   if (name === "sort") return isSort(value) ? undefined : `expected a list, as in [["age", -1]]`
   if (name === "unset")
     return Array.isArray(value) ? undefined : `expected a list of paths, as in ["email"]`
-  return name in Command.Operators.fields && !isFields(value)
+  return name in Command.Operators.fields && !isObject(value)
     ? "expected an object of paths and operands"
     : undefined
 }
@@ -250,12 +250,12 @@ const checkCollection = (
   const names = new Set<string>()
   for (let at = 0; at < indexes.length; at += 1) {
     const index = indexes[at]!
-    const place = `indexes[${at}]`
-    const refused = checkIndex(index, place, language)
+    const errorPath = `indexes[${at}]`
+    const refused = checkIndex(index, errorPath, language)
     if (refused !== undefined) return refused
     if (names.has(index.name)) return { _tag: "IndexExists", collection, index: index.name }
     names.add(index.name)
-    const duplicate = IndexKeys.checkDuplicatePaths(indexes.slice(0, at), index, place)
+    const duplicate = IndexKeys.checkDuplicatePaths(indexes.slice(0, at), index, errorPath)
     if (duplicate !== undefined) return duplicate
   }
   return undefined
@@ -263,12 +263,12 @@ const checkCollection = (
 
 const checkIndex = (
   { keys, name, unique = false }: typeof Command.IndexSchema.Type,
-  place: string,
+  errorPath: string,
   language?: number
 ): OperationRefused | undefined => {
   const refused = IndexKeys.checkDefinition({ name, keys, unique }, language)
   return refused?._tag === "InvalidCommand"
-    ? invalid(`${place}.${refused.path}`, refused.issue)
+    ? invalid(`${errorPath}.${refused.path}`, refused.issue)
     : refused
 }
 
@@ -278,7 +278,7 @@ const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefus
   if (replace === undefined) {
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
-    if (scope === "outside") return undefined
+    if (scope === "metadata") return undefined
     return Work.andThen(Changes.of(op), (found) => (found._tag === "Branch" ? undefined : found))
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
@@ -299,7 +299,7 @@ export const changedId: OperationRefused = {
 const checkDocument = (document: Fields, scope: Scope): OperationRefused | undefined => {
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
-  if (scope === "outside") return undefined
+  if (scope === "metadata") return undefined
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
     const { issue, path } = measured
@@ -341,3 +341,6 @@ const operationText = (operation: Command.Operation): string => {
   }
   return text
 }
+
+/** @deprecated Use `checkMetadata`. */
+export const checkOutside = checkMetadata

@@ -5,9 +5,9 @@
  * operand type so that the JavaScript engine can optimize its comparison.
  */
 import { fold } from "../text/fold.ts"
-import { compare, equals, isFields, rank, typeNames } from "../value/Compare.ts"
+import { compare, equals, isObject, rank, typeNames } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
-import type { RangeOperator, RangeValue, TypeName } from "./Node.ts"
+import type { RangeOperator, RangeValue, TypeName } from "./Expression.ts"
 import * as ValueSet from "./ValueSet.ts"
 
 /** @category models */
@@ -16,22 +16,22 @@ export type Predicate = (value: Value | undefined) => boolean
 /** @category models */
 export interface Check {
   /** Tests the value as a whole. */
-  readonly self: Predicate
+  readonly test: Predicate
   /** Whether an array also passes if one of its elements passes. */
-  readonly elements: boolean
+  readonly testsElements: boolean
   /** Set for range checks only. */
   readonly interval?: Interval
 }
 
 /** Whether `check` is true of an array. @category predicates */
-export const ofArray = ({ elements, self }: Check, items: ReadonlyArray<Value>): boolean => {
-  if (self(items)) return true
-  if (elements) for (let at = 0; at < items.length; at += 1) if (self(items[at])) return true
+export const testArray = ({ testsElements, test }: Check, items: ReadonlyArray<Value>): boolean => {
+  if (test(items)) return true
+  if (testsElements) for (let at = 0; at < items.length; at += 1) if (test(items[at])) return true
   return false
 }
 
 /** @category constructors */
-export const equal = (operand: Value): Check => ({ self: equalTo(operand), elements: true })
+export const equal = (operand: Value): Check => ({ test: equalTo(operand), testsElements: true })
 
 const equalTo = (operand: Value): Predicate => {
   if (operand === null) return (value) => value === null || value === undefined
@@ -44,68 +44,68 @@ const equalTo = (operand: Value): Predicate => {
       value.length === items.length &&
       items.every((isEqual, at) => isEqual(value[at]))
   }
-  if (!isFields(operand)) return (value) => equals(value, operand)
+  if (!isObject(operand)) return (value) => equals(value, operand)
   const members = Object.entries(operand).map(([name, each]) => ({ name, isEqual: equalTo(each) }))
   return (value) =>
-    isFields(value) &&
+    isObject(value) &&
     members.every(({ isEqual, name }) => Object.hasOwn(value, name) && isEqual(value[name])) &&
     Object.keys(value).length === members.length
 }
 
 /** `$in`: the value equals one of `operands`. A missing value equals null. @category constructors */
-export const among = (operands: ReadonlyArray<Value>): Check => {
+export const oneOf = (operands: ReadonlyArray<Value>): Check => {
   if (operands.length === 1) return equal(operands[0]!)
   if (operands.some((value) => typeof value === "object" && value !== null)) {
     const { find } = ValueSet.make(operands)
-    return { self: (value) => find(value) !== undefined, elements: true }
+    return { test: (value) => find(value) !== undefined, testsElements: true }
   }
   const primitives = new Set<Value | undefined>(operands)
   if (primitives.has(null)) primitives.add(undefined)
-  return { self: (value) => primitives.has(value), elements: true }
+  return { test: (value) => primitives.has(value), testsElements: true }
 }
 
 /** @category constructors */
 export const prefix = (text: string): Check => ({
-  self: (value) => typeof value === "string" && value.startsWith(text),
-  elements: true
+  test: (value) => typeof value === "string" && value.startsWith(text),
+  testsElements: true
 })
 
 /** @category constructors */
 export const contains = (folded: string): Check => ({
-  self: (value) => typeof value === "string" && fold(value).includes(folded),
-  elements: true
+  test: (value) => typeof value === "string" && fold(value).includes(folded),
+  testsElements: true
 })
 
 /** @category constructors */
 export const startsWith = (folded: string): Check => ({
-  self: (value) => typeof value === "string" && fold(value).startsWith(folded),
-  elements: true
+  test: (value) => typeof value === "string" && fold(value).startsWith(folded),
+  testsElements: true
 })
 
 /** @category constructors */
 export const type = (types: ReadonlyArray<TypeName>): Check => {
   const byRank = typeNames.map((name) => types.includes(name))
-  return { self: (value) => value !== undefined && byRank[rank(value)]!, elements: true }
+  return { test: (value) => value !== undefined && byRank[rank(value)]!, testsElements: true }
 }
 
 /** @category constructors */
 export const size = (length: number): Check => ({
-  self: (value) => Array.isArray(value) && value.length === length,
-  elements: false
+  test: (value) => Array.isArray(value) && value.length === length,
+  testsElements: false
 })
 
 /** @category constructors */
-export const exists: Check = { self: (value) => value !== undefined, elements: false }
+export const exists: Check = { test: (value) => value !== undefined, testsElements: false }
 
 /** Matches an array with at least one item that passes `element`. @category constructors */
 export const elemMatch = (element: Predicate): Check => ({
-  self: (value) => Array.isArray(value) && value.some(element),
-  elements: false
+  test: (value) => Array.isArray(value) && value.some(element),
+  testsElements: false
 })
 
 /** Like `elemMatch`, for elements that are objects. @category constructors */
-export const elemFields = (element: Predicate): Check =>
-  elemMatch((item) => isFields(item) && element(item))
+export const elemMatchObject = (element: Predicate): Check =>
+  elemMatch((item) => isObject(item) && element(item))
 
 /** A range with at least one bound. Both bounds have the same value type. @category models */
 export interface Interval {
@@ -116,12 +116,12 @@ export interface Interval {
 interface Bound {
   readonly value: RangeValue
   /** Whether `value` itself is excluded. */
-  readonly open: boolean
+  readonly isExclusive: boolean
 }
 
 /** @category constructors */
 export const range = (op: RangeOperator, value: RangeValue): Check => {
-  const bound = { value, open: op === "$gt" || op === "$lt" }
+  const bound = { value, isExclusive: op === "$gt" || op === "$lt" }
   return inInterval(op === "$gt" || op === "$gte" ? { low: bound } : { high: bound })
 }
 
@@ -140,28 +140,28 @@ const tighterBound = (
 ): Bound | undefined => {
   if (a === undefined || b === undefined) return a ?? b
   const order = compare(a.value, b.value) * sign
-  return order > 0 || (order === 0 && a.open) ? a : b
+  return order > 0 || (order === 0 && a.isExclusive) ? a : b
 }
 
 /** @category constructors */
 export const inInterval = (interval: Interval): Check => ({
-  self: intervalPredicate(interval),
-  elements: true,
+  test: intervalPredicate(interval),
+  testsElements: true,
   interval
 })
 
 const intervalPredicate = ({ high, low }: Interval): Predicate => {
-  const excludesLow = low?.open === true
-  const excludesHigh = high?.open === true
+  const excludesLow = low?.isExclusive === true
+  const excludesHigh = high?.isExclusive === true
   const operand = (low ?? high)!.value
   if (typeof operand === "number") {
     // Numbers in documents are finite, so an infinity can replace a missing bound.
-    const least = (low?.value ?? -Infinity) as number
-    const most = (high?.value ?? Infinity) as number
+    const min = (low?.value ?? -Infinity) as number
+    const max = (high?.value ?? Infinity) as number
     return (value) =>
       typeof value === "number" &&
-      (excludesLow ? value > least : value >= least) &&
-      (excludesHigh ? value < most : value <= most)
+      (excludesLow ? value > min : value >= min) &&
+      (excludesHigh ? value < max : value <= max)
   }
   const type = rank(operand)
   return (value) => {

@@ -13,16 +13,16 @@
 import { depthMax, filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
 import * as Canonical from "../value/Canonical.ts"
-import { isFields, sortedNames } from "../value/Compare.ts"
+import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
-import type { Node, Test } from "./Node.ts"
+import type { Expression, Test } from "./Expression.ts"
 import * as Operand from "./Operand.ts"
 import { parsePath } from "./Path.ts"
 
 /** @category models */
-export type { Field, Node, RangeOperator, RangeValue, Test, TypeName } from "./Node.ts"
+export type { Field, Expression, RangeOperator, RangeValue, Test, TypeName } from "./Expression.ts"
 
 /** @category models */
 export type FilterRefused = typeof FilterError.Encoded
@@ -30,7 +30,7 @@ export type FilterRefused = typeof FilterError.Encoded
 /** @category models */
 export interface Filter {
   readonly _tag: "Filter"
-  readonly node: Node
+  readonly node: Expression
   /** The canonical JSON of the filter, which does not depend on field order. */
   readonly text: string
 }
@@ -61,7 +61,7 @@ export const parseIn = (language: number | undefined, filter: unknown): Filter |
  */
 export const searchesText = (filter: unknown, depth = 0): boolean =>
   depth < depthMax &&
-  (isFields(filter) || Array.isArray(filter)) &&
+  (isObject(filter) || Array.isArray(filter)) &&
   (textOperators.some((name) => Object.hasOwn(filter, name)) ||
     Object.values(filter).some((part) => searchesText(part, depth + 1)))
 
@@ -80,11 +80,11 @@ interface Context {
 }
 
 // Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
-const readFilter = (filter: unknown, depth: number, context: Context): Node | Issue.Issue => {
-  if (!isFields(filter)) return Issue.make("a filter is an object")
+const readFilter = (filter: unknown, depth: number, context: Context): Expression | Issue.Issue => {
+  if (!isObject(filter)) return Issue.make("a filter is an object")
   if (depth > filterDepthMax)
     return Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
-  const nodes: Array<Node> = []
+  const nodes: Array<Expression> = []
   for (const name of sortedNames(filter)) {
     const read = name.startsWith("$") ? readLogicalOperator : readField
     const found = read(name, filter[name], depth, context)
@@ -95,7 +95,7 @@ const readFilter = (filter: unknown, depth: number, context: Context): Node | Is
   return and(nodes)
 }
 
-const and = (nodes: ReadonlyArray<Node>): Node =>
+const and = (nodes: ReadonlyArray<Expression>): Expression =>
   nodes.length === 1 ? nodes[0]! : { _tag: "And", nodes }
 
 const readLogicalOperator = (
@@ -103,12 +103,12 @@ const readLogicalOperator = (
   filters: unknown,
   depth: number,
   context: Context
-): Node | Issue.Issue => {
+): Expression | Issue.Issue => {
   const tag = name === "$and" ? "And" : name === "$or" ? "Or" : name === "$nor" ? "Nor" : undefined
   if (tag === undefined) return Issue.make("it is not an operator on filters")
   if (!Array.isArray(filters) || filters.length === 0)
     return Issue.make("it takes a list of filters that is not empty")
-  const nodes: Array<Node> = []
+  const nodes: Array<Expression> = []
   for (const [at, filter] of filters.entries()) {
     const node = readFilter(filter, depth + 1, context)
     if (node._tag === "Issue") return Issue.inItem(node, at)
@@ -123,14 +123,14 @@ const readField = (
   value: unknown,
   depth: number,
   context: Context
-): Node | Issue.Issue => {
+): Expression | Issue.Issue => {
   const path = parsePath(name)
   if (path._tag === "Issue") return Issue.make(path.issue)
   const tests = hasOperators(value)
     ? readTests(value, depth, context)
     : (countClause(context) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
   if ("_tag" in tests) return tests
-  return and(tests.map((test): Node => ({ _tag: "Field", path, test })))
+  return and(tests.map((test): Expression => ({ _tag: "Field", path, test })))
 }
 
 const equalityTests = (value: Value): ReadonlyArray<Test> => [
@@ -138,7 +138,7 @@ const equalityTests = (value: Value): ReadonlyArray<Test> => [
 ]
 
 const hasOperators = (value: unknown): value is Fields =>
-  isFields(value) && Object.keys(value).some((name) => name.startsWith("$"))
+  isObject(value) && Object.keys(value).some((name) => name.startsWith("$"))
 
 /** Parses an object of operators, such as `{ $gt: 1, $lt: 5 }`. */
 const readTests = (
@@ -201,3 +201,6 @@ const countClause = (context: Context): Issue.Issue | undefined => {
     ? Issue.make(`a filter has at most ${filterClausesMax} clauses`)
     : undefined
 }
+
+/** @deprecated Use `Expression`. */
+export type Node = Expression

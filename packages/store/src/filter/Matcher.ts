@@ -8,11 +8,11 @@
  * at once, so it is one traversal too.
  */
 import type { Stored } from "../state/State.ts"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { compile, ofTests } from "./compile.ts"
-import type { Node, Test } from "./Node.ts"
+import type { Expression, Test } from "./Expression.ts"
 import { some, type Segment } from "./Path.ts"
 
 // Read from the module once, because `test` runs for every document of a scan.
@@ -33,7 +33,7 @@ export interface Matcher {
 }
 
 /** @category constructors */
-export const make = (node: Node): Matcher => {
+export const make = (node: Expression): Matcher => {
   let select: Select | undefined
   return {
     matches: compile(node),
@@ -62,7 +62,7 @@ export const test = (matcher: Matcher, stored: Sized): Work.Work<boolean> => {
   return matcher.matches(stored.document)
 }
 
-const equalityPathsOf = (node: Node): ReadonlyArray<string> | undefined => {
+const equalityPathsOf = (node: Expression): ReadonlyArray<string> | undefined => {
   const paths: Array<string> = []
   for (const clause of node._tag === "And" ? node.nodes : [node]) {
     if (clause._tag !== "Field" || paths.includes(clause.path.text)) return undefined
@@ -73,7 +73,7 @@ const equalityPathsOf = (node: Node): ReadonlyArray<string> | undefined => {
 }
 
 // `And`, `Or` and `Nor` nodes count too: the clause limit does not prevent thousands of empty ones.
-const walksOf = (part: Node | Test): number => {
+const walksOf = (part: Expression | Test): number => {
   if ("test" in part) return walksOf(part.test)
   if ("node" in part) return 1 + walksOf(part.node)
   const parts = "nodes" in part ? part.nodes : "tests" in part ? part.tests : []
@@ -87,7 +87,7 @@ type Values = ReadonlyArray<Value>
 /** Returns the `values` that pass, in order. Traversing all of them once costs at most `bytes`. */
 type Select = (values: Values, bytes: number) => Work.Work<Values>
 
-const ofNode = (node: Node): Select => {
+const ofNode = (node: Expression): Select => {
   if (node._tag === "Field") return ofTest(node.path.segments, node.test)
   const parts = node.nodes.map(ofNode)
   if (node._tag === "And") return all(parts)
@@ -101,7 +101,7 @@ const ofTest = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
   if (condition._tag !== "ElemMatch") return where(ofTests(segments, [condition]))
   const parts =
     "node" in condition
-      ? [where(isFields), ofNode(condition.node)]
+      ? [where(isObject), ofNode(condition.node)]
       : condition.tests.map((each) => ofTest([], each))
   return withElement(segments, all(parts))
 }

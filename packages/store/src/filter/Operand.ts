@@ -9,7 +9,7 @@ import { isDate, typeNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Value } from "../value/Value.ts"
-import type { RangeValue, Test, TypeName } from "./Node.ts"
+import type { RangeValue, Test, TypeName } from "./Expression.ts"
 
 /**
  * Parses any field operator except `$not` and `$elemMatch`, which contain nested filters.

@@ -10,7 +10,7 @@
  */
 import { pathMax } from "../command/Limits.ts"
 import { isWellFormed } from "../value/Canonical.ts"
-import { date, isFields } from "../value/Compare.ts"
+import { date, isObject } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /** @category models */
@@ -100,7 +100,7 @@ export const some = (
     if (segment.index < 0 && Array.isArray(reached)) {
       const items: ReadonlyArray<Value> = reached
       for (let item = 0; item < items.length; item += 1)
-        if (isFields(items[item]) && some(items[item], segments, at, check)) return true
+        if (isObject(items[item]) && some(items[item], segments, at, check)) return true
       return false
     }
     reached = step(reached, segment)

@@ -8,7 +8,7 @@
  *
  * `Doc` is the type of the stored document. For a schema, that is its `Encoded` type.
  */
-import type { TypeName } from "./Node.ts"
+import type { TypeName } from "./Expression.ts"
 
 /**
  * A filter on documents of type `Doc`.

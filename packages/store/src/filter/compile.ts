@@ -5,18 +5,18 @@
  * this is the fast path, and tests on the same path share one lookup. With arrays each test runs
  * separately, because different elements may satisfy different tests.
  *
- * A `Test` is an operator in the syntax tree (`Node.ts`). A `Check` is its compiled form for one value.
+ * A `Test` is an operator in the syntax tree (`Expression.ts`). A `Check` is its compiled form for one value.
  */
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
-import type { Node, Test } from "./Node.ts"
+import type { Expression, Test } from "./Expression.ts"
 import { member, own, some, step, type Segment } from "./Path.ts"
 import * as ValueSet from "./ValueSet.ts"
 
 /** Returns a predicate for the documents that match `node`. @category constructors */
-export const compile = (node: Node): ((document: Fields) => boolean) => ofNode(node)
+export const compile = (node: Expression): ((document: Fields) => boolean) => ofNode(node)
 
-const ofNode = (node: Node): Check.Predicate => {
+const ofNode = (node: Expression): Check.Predicate => {
   switch (node._tag) {
     case "And":
       return ofConjunction(node.nodes)
@@ -29,7 +29,7 @@ const ofNode = (node: Node): Check.Predicate => {
   }
 }
 
-const ofConjunction = (nodes: ReadonlyArray<Node>): Check.Predicate => {
+const ofConjunction = (nodes: ReadonlyArray<Expression>): Check.Predicate => {
   const byPath = new Map<string, { segments: ReadonlyArray<Segment>; tests: Array<Test> }>()
   const predicates: Array<Check.Predicate> = []
   for (const node of nodes) {
@@ -112,7 +112,7 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
     case "Eq":
       return [Check.equal(test.value)]
     case "In":
-      return [Check.among(test.values)]
+      return [Check.oneOf(test.values)]
     case "Range":
       return [Check.range(test.op, test.value)]
     case "Prefix":
@@ -132,7 +132,7 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
     case "ElemMatch":
       return [
         "node" in test
-          ? Check.elemFields(ofNode(test.node))
+          ? Check.elemMatchObject(ofNode(test.node))
           : Check.elemMatch(ofTests([], test.tests))
       ]
   }
@@ -143,12 +143,12 @@ const checkPath = (
   segments: ReadonlyArray<Segment>,
   checks: ReadonlyArray<Check.Check>
 ): Check.Predicate => {
-  const testNonArray = all(mergeRanges(checks).map(({ self }) => self))
+  const testNonArray = all(mergeRanges(checks).map(({ test }) => test))
   const testArray = all(
     checks.map(
       (check): Check.Predicate =>
         (value) =>
-          Check.ofArray(check, value as ReadonlyArray<Value>)
+          Check.testArray(check, value as ReadonlyArray<Value>)
     )
   )
   const testValue: Check.Predicate = (value) =>
@@ -166,7 +166,7 @@ const checkPath = (
   const testThroughArray = all(
     checks.map((check): Check.Predicate => {
       const predicate: Check.Predicate = (value) =>
-        Array.isArray(value) ? Check.ofArray(check, value) : check.self(value)
+        Array.isArray(value) ? Check.testArray(check, value) : check.test(value)
       return (document) => some(document, segments, 0, predicate)
     })
   )

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "../command/Command.ts"
 import { parsePath, step, values, type Segment } from "../filter/Path.ts"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import { quoteName } from "../value/Issue.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { byOperator, type Accumulator } from "./Accumulator.ts"
@@ -114,12 +114,12 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
   if (name === "_id") return invalidQuery("fields._id", "use groupBy to choose the _id of a group")
   if (name.includes(".") || parsePath(name)._tag === "Issue")
     return invalidQuery("fields", `${quoteName(name)} is not a valid field name`)
-  const entries = isFields(definition) ? Object.entries(definition) : []
+  const entries = isObject(definition) ? Object.entries(definition) : []
   const [operator = "", operand] = entries[0] ?? []
   const makeAccumulator = entries.length === 1 ? byOperator.get(operator) : undefined
   const isCount = operator === "$count"
   const hasOperand = isCount
-    ? isFields(operand) && Object.keys(operand).length === 0
+    ? isObject(operand) && Object.keys(operand).length === 0
     : typeof operand === "string"
   if (makeAccumulator === undefined || !hasOperand)
     return invalidQuery(
@@ -130,11 +130,11 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
   return "issue" in input ? input : { name, input, makeAccumulator }
 }
 
-const parseGetter = (text: unknown, place: string): Getter | QueryRefused => {
+const parseGetter = (text: unknown, errorPath: string): Getter | QueryRefused => {
   if (typeof text !== "string" || text.startsWith("$"))
-    return invalidQuery(place, `expected a path without a leading $, such as "address.city"`)
+    return invalidQuery(errorPath, `expected a path without a leading $, such as "address.city"`)
   const path = parsePath(text)
-  if (path._tag === "Issue") return invalidQuery(place, path.issue)
+  if (path._tag === "Issue") return invalidQuery(errorPath, path.issue)
   return (document) => resolve(document, path.segments, 0)
 }
 
@@ -149,7 +149,7 @@ const resolve = (
   if (segment.index >= 0 || !Array.isArray(value))
     return resolve(step(value, segment), segments, at + 1)
   return value
-    .filter(isFields)
+    .filter(isObject)
     .map((item) => resolve(item, segments, at))
     .filter((found) => found !== undefined)
 }

@@ -11,7 +11,7 @@ import type { Collection, Index, IndexKey, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { compare } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
-import { rangePrefix, rangeCount, type Access } from "./plan.ts"
+import { rangePrefix, rangeCount, type AccessPath } from "./plan.ts"
 import type { Position } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
@@ -25,14 +25,14 @@ export type Candidates = () => ReadonlyArray<Stored> | undefined
  */
 export const open = (
   { documents }: Collection,
-  access: Access,
+  access: AccessPath,
   sort: Sort,
   after?: Position
 ): Candidates => {
   const { index, points, reverse } = access
   if (index !== undefined) {
-    const isPassed = after === undefined ? undefined : makeIsPassed(index, sort, after)
-    return scanIndex(index, access, isPassed)
+    const isBeforeCursor = after === undefined ? undefined : makeIsBeforeCursor(index, sort, after)
+    return scanIndex(index, access, isBeforeCursor)
   }
   const ids = points[0] as ReadonlyArray<string> | undefined
   if (ids !== undefined) return lookUpIds(documents, ids, reverse, after?.id)
@@ -61,8 +61,8 @@ const lookUpIds = (
 
 const scanIndex = (
   { entries }: Index,
-  access: Access,
-  isPassed: ((key: IndexKey) => boolean) | undefined
+  access: AccessPath,
+  isBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Candidates => {
   const { reverse } = access
   const count = rangeCount(access)
@@ -74,7 +74,7 @@ const scanIndex = (
       if (batch !== undefined) return batch
       if (at === count) return undefined
       const values = rangePrefix(access, reverse ? count - 1 - at : at)
-      scan = Tree.scan(entries, { within: withinKeys(values, access, isPassed), reverse })
+      scan = Tree.scan(entries, { within: withinKeys(values, access, isBeforeCursor), reverse })
       at += 1
     }
   }
@@ -83,8 +83,8 @@ const scanIndex = (
 /** The key range to scan. Keys that the cursor has passed count as below it, or above it in reverse. */
 const withinKeys = (
   values: ReadonlyArray<Value>,
-  { bounds, reverse }: Access,
-  isPassed: ((key: IndexKey) => boolean) | undefined
+  { bounds, reverse }: AccessPath,
+  isBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Tree.Within<IndexKey> => {
   const edge = reverse ? 1 : -1
   const start = values.map(KeyText.of).join("")
@@ -93,13 +93,13 @@ const withinKeys = (
     const side = compareToPrefix(key)
     if (side !== 0) return side
     const order =
-      bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.outlineAt(key, start.length))
-    return order === 0 && isPassed !== undefined && isPassed(key) ? edge : order
+      bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.shallowValueAt(key, start.length))
+    return order === 0 && isBeforeCursor !== undefined && isBeforeCursor(key) ? edge : order
   }
 }
 
 const withinIds = (
-  { bounds, reverse }: Access,
+  { bounds, reverse }: AccessPath,
   after: string | undefined
 ): Tree.Within<string> | undefined => {
   if (bounds.length === 0 && after === undefined) return undefined
@@ -114,7 +114,7 @@ const withinIds = (
  * Returns 0 if `value` is inside all bounds, -1 if it is below one, and otherwise 1. Stays monotonic, as
  * scans require, even if the bounds are disjoint.
  */
-const compareToBounds = (bounds: Access["bounds"], value: Value): number => {
+const compareToBounds = (bounds: AccessPath["bounds"], value: Value): number => {
   let order = 0
   for (let at = 0; at < bounds.length; at += 1) {
     const one = bounds[at]!.order(value)
@@ -125,12 +125,12 @@ const compareToBounds = (bounds: Access["bounds"], value: Value): number => {
 }
 
 /** Returns a test for whether a key of an ordered index is at or before the position `after`. */
-const makeIsPassed = (index: Index, { idSign, keys }: Sort, after: Position) => {
-  const places = keys.map(({ path }) => index.keys.indexOf(path.text))
+const makeIsBeforeCursor = (index: Index, { idSign, keys }: Sort, after: Position) => {
+  const keyPositions = keys.map(({ path }) => index.keys.indexOf(path.text))
   return (key: IndexKey): boolean => {
     const { rest: id, values } = KeyText.read(key, index.keys.length)
     for (let at = 0; at < keys.length; at += 1) {
-      const order = compare(values[places[at]!], after.values[at]) * keys[at]!.sign
+      const order = compare(values[keyPositions[at]!], after.values[at]) * keys[at]!.sign
       if (order !== 0) return order < 0
     }
     return idSign > 0 ? id <= after.id : id >= after.id

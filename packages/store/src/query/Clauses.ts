@@ -9,7 +9,7 @@
  *
  * A text search becomes a bound on the paths that `text/TextIndex.ts` defines.
  */
-import type { Node, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
+import type { Expression, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import { suffixAt } from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
@@ -36,7 +36,7 @@ export type Clauses = ReadonlyMap<string, Clause>
 export const none: Clauses = new Map()
 
 /** @category constructors */
-export const of = (node: Node): Clauses => {
+export const of = (node: Expression): Clauses => {
   const clauses = new Map<string, Clause>()
   const add = (path: string, test: Test) => {
     const clause = addTest(clauses.get(path) ?? unbounded, test)

@@ -35,7 +35,7 @@ export class LiveView {
   }
 
   /** How many more documents the view can hold. */
-  get room(): number {
+  get freeSlots(): number {
     return this.capacity - this.sorted.size
   }
 
@@ -51,18 +51,18 @@ export class LiveView {
       this.sorted = Tree.set(this.sorted, key, found, this.edit)
       this.byId.set(idOf(document), { key, bytes })
       this.bytes += bytes
-      if (this.room >= 0) return
+      if (this.freeSlots >= 0) return
       this.remove(idOf(Tree.get(this.sorted, OrderKey.last(this.sorted))!.document))
       this.truncate()
     })
   }
 
   remove(id: string): void {
-    const held = this.byId.get(id)
-    if (held === undefined) return
+    const entry = this.byId.get(id)
+    if (entry === undefined) return
     this.byId.delete(id)
-    this.sorted = Tree.remove(this.sorted, held.key, this.edit)
-    this.bytes -= held.bytes
+    this.sorted = Tree.remove(this.sorted, entry.key, this.edit)
+    this.bytes -= entry.bytes
   }
 
   /** Records that more matches follow the last document of the view, which must not be empty. */

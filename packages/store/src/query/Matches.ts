@@ -8,7 +8,7 @@
 import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import { isDue, type Paused, type Work } from "../Work.ts"
+import { shouldYield, type Paused, type Work } from "../Work.ts"
 import type { Candidates } from "./Candidates.ts"
 
 /** @category models */
@@ -38,7 +38,7 @@ export class Matches {
   private batch: ReadonlyArray<Stored> = []
   private position = 0
   /** Set while the filter is paused in the middle of a document. */
-  private pending: { readonly stored: Stored; readonly verdict: Paused<boolean> } | undefined
+  private pending: { readonly stored: Stored; readonly isMatch: Paused<boolean> } | undefined
 
   constructor(candidates: Candidates, { matcher, multi, time }: Options) {
     this.candidates = candidates
@@ -57,16 +57,16 @@ export class Matches {
     const { pending } = this
     if (pending !== undefined) {
       this.pending = undefined
-      if (this.tryAccept(pending.stored, pending.verdict.resume())) return true
+      if (this.tryAccept(pending.stored, pending.isMatch.resume())) return true
     }
-    while (this.budget > 0 && !isDue()) {
+    while (this.budget > 0 && !shouldYield()) {
       if (this.position === this.batch.length && !this.nextBatch()) return false
       const stored = this.batch[this.position++]!
       this.budget -= 1
       this.scanned += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
-      const verdict = test(this.matcher, stored)
-      if (verdict !== false && this.tryAccept(stored, verdict)) return true
+      const isMatch = test(this.matcher, stored)
+      if (isMatch !== false && this.tryAccept(stored, isMatch)) return true
     }
     return false
   }
@@ -80,9 +80,9 @@ export class Matches {
     return true
   }
 
-  private tryAccept(stored: Stored, verdict: Work<boolean>): boolean {
-    if (typeof verdict !== "boolean") this.pending = { stored, verdict }
-    if (verdict !== true) return false
+  private tryAccept(stored: Stored, isMatch: Work<boolean>): boolean {
+    if (typeof isMatch !== "boolean") this.pending = { stored, isMatch }
+    if (isMatch !== true) return false
     if (this.time !== undefined && stored.expiresMs <= this.time) return false
     if (!this.markSeen(stored)) return false
     this.value = stored

@@ -9,7 +9,7 @@
  * A numeric segment always names a field, never an array index, because projection can shift elements.
  */
 import { parsePath, type Path } from "../filter/Path.ts"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
 import type { Query } from "./Query.ts"
@@ -33,10 +33,10 @@ export const parse = (projection: NonNullable<Query["projection"]>): Projection 
   if (paths.length > pathsMax)
     return invalidQuery(errorPath, `a projection has at most ${pathsMax} paths`)
   const names: FieldTree = new Map()
-  for (const [place, text] of paths.entries()) {
+  for (const [position, text] of paths.entries()) {
     const path = parsePath(text)
     const issue = path._tag === "Issue" ? path.issue : addPath(names, path, isInclude)
-    if (issue !== undefined) return invalidQuery(`${errorPath}[${place}]`, issue)
+    if (issue !== undefined) return invalidQuery(`${errorPath}[${position}]`, issue)
   }
   if (isInclude) names.set("_id", undefined)
   const walk = isInclude ? include : exclude
@@ -69,9 +69,9 @@ const include = (fields: Fields, names: FieldTree): Fields => {
     const below = names.get(name)
     const value = fields[name]!
     if (below === undefined) out[name] = value
-    else if (isFields(value)) out[name] = include(value, below)
+    else if (isObject(value)) out[name] = include(value, below)
     else if (Array.isArray(value))
-      out[name] = value.filter(isFields).map((item) => include(item, below))
+      out[name] = value.filter(isObject).map((item) => include(item, below))
   }
   return out
 }
@@ -83,9 +83,9 @@ const exclude = (fields: Fields, names: FieldTree): Fields => {
     const below = names.get(name)
     if (below === undefined) {
       if (!names.has(name)) out[name] = value
-    } else if (isFields(value)) out[name] = exclude(value, below)
+    } else if (isObject(value)) out[name] = exclude(value, below)
     else if (Array.isArray(value))
-      out[name] = value.map((item: Value) => (isFields(item) ? exclude(item, below) : item))
+      out[name] = value.map((item: Value) => (isObject(item) ? exclude(item, below) : item))
     else out[name] = value
   }
   return out

@@ -13,10 +13,10 @@ import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
 import * as Work from "../Work.ts"
-import { checkWindow } from "./invalidQuery.ts"
+import { checkSkipAndLimit } from "./invalidQuery.ts"
 import { PageBuilder } from "./PageBuilder.ts"
 import type { Matches } from "./Matches.ts"
-import { plan, type Access } from "./plan.ts"
+import { plan, type AccessPath } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Page, Query, Resume } from "./Query.ts"
 import { locate, openMatches, type Located } from "./locate.ts"
@@ -61,7 +61,7 @@ export const open = (
 ): Reader<PageRead> | ReadRefused => {
   const located = locate(state, query)
   if (located._tag !== "Located") return located
-  const refused = checkWindow(skip, limit)
+  const refused = checkSkipAndLimit(skip, limit)
   if (refused !== undefined) return refused
   if (resume !== undefined && !belongsToQuery(resume, located)) return { _tag: "CursorInvalid" }
   return new PageReader(located, Math.min(limit, Limits.pageMax), resume ? 0 : skip, resume)
@@ -82,7 +82,7 @@ class PageReader implements Reader<PageRead> {
   private readonly located: Located
   private readonly resume: Resume | undefined
   private readonly page: PageBuilder
-  private fallback: Access | undefined
+  private fallback: AccessPath | undefined
   private matches: Matches
   /** Set if the matches must be sorted in memory. */
   private top: TopK | undefined

@@ -2,7 +2,7 @@
 import type { UpdateDocuments } from "../command/Command.ts"
 import { matchesMax } from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
-import type { Node } from "../filter/Filter.ts"
+import type { Expression } from "../filter/Filter.ts"
 import { parsePath, type Path } from "../filter/Path.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import * as Base64 from "../value/Base64.ts"
@@ -24,10 +24,10 @@ export type Input = Pick<
 /** @category models */
 export interface Selection {
   readonly _tag: "Selection"
-  readonly filter: Node
+  readonly filter: Expression
   readonly sort: Sort.Sort
   readonly limit: number
-  /** The path of a date that the log's time must have reached. */
+  /** The path of a date that must be at or before the log's time. */
   readonly due: Path | undefined
   readonly after: Position | undefined
 }
@@ -66,10 +66,10 @@ export const select = (
 }
 
 /** The conditions of a filter that must all hold. @category getters */
-export const conjunctsOf = (filter: Node): ReadonlyArray<Node> =>
+export const conjunctsOf = (filter: Expression): ReadonlyArray<Expression> =>
   filter._tag === "And" ? filter.nodes : [filter]
 
-const andDue = (filter: Node, path: Path, time: LogTime): Node => ({
+const andDue = (filter: Expression, path: Path, time: LogTime): Expression => ({
   _tag: "And",
   nodes: [
     ...conjunctsOf(filter),

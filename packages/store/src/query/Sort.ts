@@ -14,7 +14,7 @@ import { parsePath, values, type Path } from "../filter/Path.ts"
 import { singleValueAt, multiValued } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
-import { compare as compareValues, isDate, isFields } from "../value/Compare.ts"
+import { compare as compareValues, isDate, isObject } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
@@ -143,4 +143,4 @@ const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
   return found ?? null
 }
 
-const isNested = (value: Value | undefined) => Array.isArray(value) || isFields(value)
+const isNested = (value: Value | undefined) => Array.isArray(value) || isObject(value)

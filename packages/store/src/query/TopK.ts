@@ -1,5 +1,5 @@
 /**
- * Selects the first `wanted` documents in sort order from unordered input (top-k).
+ * Selects the first `limit` documents in sort order from unordered input (top-k).
  *
  * Buffers up to twice that many, then sorts and truncates the buffer. From then on, a document that sorts
  * after the last one kept is dropped at once, which is the common case.
@@ -22,42 +22,42 @@ interface Entry {
 /** @category models */
 export class TopK {
   private readonly sort: Sort.Sort
-  private readonly wanted: number
+  private readonly limit: number
   private readonly after: Position | undefined
   private readonly afterBytes: number
   private readonly order: (a: Entry, b: Entry) => number
   private buffer: Array<Entry> = []
-  /** The documents with long sort values: sorted, and at most `wanted`. */
-  private readonly long: Array<Entry> = []
+  /** The documents with long sort values: sorted, and at most `limit`. */
+  private readonly longEntries: Array<Entry> = []
   private cutoff: Position | undefined
 
   /** Documents at or before the position `after` are ignored. */
-  constructor(sort: Sort.Sort, wanted: number, after?: Position) {
+  constructor(sort: Sort.Sort, limit: number, after?: Position) {
     this.sort = sort
-    this.wanted = wanted
+    this.limit = limit
     this.after = after
     this.afterBytes = after === undefined ? 0 : KeyText.of(after.values).length
     this.order = (a, b) => Sort.compare(sort, a.position, b.position)
   }
 
   add(stored: Stored): Work.Work<void> {
-    const { after, cutoff, sort, wanted } = this
+    const { after, cutoff, sort, limit } = this
     const position = Sort.shortPositionOf(sort, stored.document)
     if (position === undefined) return this.addLong(stored)
     if (after !== undefined && Sort.compare(sort, position, after) <= 0) return
     if (cutoff !== undefined && Sort.compare(sort, position, cutoff) >= 0) return
     this.buffer.push({ position, stored })
-    if (this.buffer.length < 2 * wanted) return
-    this.buffer = this.buffer.toSorted(this.order).slice(0, wanted)
+    if (this.buffer.length < 2 * limit) return
+    this.buffer = this.buffer.toSorted(this.order).slice(0, limit)
     this.cutoff = this.buffer.at(-1)!.position
   }
 
-  /** Returns the kept documents in sort order. There may be more than `wanted`. */
+  /** Returns the kept documents in sort order. There may be more than `limit`. */
   sorted(): Work.Work<ReadonlyArray<Stored>> {
-    const { long, order, buffer } = this
-    if (long.length === 0) return buffer.toSorted(order).map(storedOf)
+    const { longEntries, order, buffer } = this
+    if (longEntries.length === 0) return buffer.toSorted(order).map(storedOf)
     const merged = Work.reduce<Entry, void>(buffer, undefined, (_, each) => this.insert(each))
-    return Work.andThen(merged, () => long.map(storedOf))
+    return Work.andThen(merged, () => longEntries.map(storedOf))
   }
 
   private addLong(stored: Stored): Work.Work<void> {
@@ -72,15 +72,20 @@ export class TopK {
     )
   }
 
-  /** Inserts into `long` by binary search. `at` is the next probe, initially the last element. */
-  private insert(entry: Entry, low = 0, high = this.long.length, at = high - 1): Work.Work<void> {
-    const { long, sort, wanted } = this
+  /** Inserts into `longEntries` by binary search. `at` is the next probe, initially the last element. */
+  private insert(
+    entry: Entry,
+    low = 0,
+    high = this.longEntries.length,
+    at = high - 1
+  ): Work.Work<void> {
+    const { longEntries, sort, limit } = this
     if (low === high) {
-      long.splice(low, 0, entry)
-      if (long.length > wanted) long.pop()
+      longEntries.splice(low, 0, entry)
+      if (longEntries.length > limit) longEntries.pop()
       return
     }
-    const { position, stored } = long[at]!
+    const { position, stored } = longEntries[at]!
     const bytes = entry.stored.bytes + stored.bytes
     return Work.andThen(Sort.compareInSteps(sort, entry.position, position, bytes), (order) => {
       const [from, to] = order < 0 ? [low, at] : [at + 1, high]

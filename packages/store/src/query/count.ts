@@ -5,7 +5,7 @@ import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
 import * as Work from "../Work.ts"
 import type { Matches } from "./Matches.ts"
-import { describe, plan, type Access, type Choice } from "./plan.ts"
+import { describe, plan, type AccessPath, type AccessPlan } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Explained, Query } from "./Query.ts"
 import { more, type More, type Reader } from "./Reader.ts"
@@ -43,8 +43,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
   // An index over arrays (`multi`) can yield a document twice, so counting keeps a set of seen ids. To bound
   // that set, the count restarts after `sortMax` matches on `fallback`, which yields no duplicates.
-  const choice = { access, fallback: access.index?.multi === true ? fallback : undefined }
-  return new CountingReader(search, choice, Sort.byId, ({ matched }) => ({
+  const accessPlan = { access, fallback: access.index?.multi === true ? fallback : undefined }
+  return new CountingReader(search, accessPlan, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
     count: matched
   }))
@@ -64,15 +64,15 @@ export const explain = (
   const located = locate(state, query)
   if (located._tag !== "Located") return located
   const { prepared, search } = located
-  const choice = plan(search.collection, search.clauses, prepared.sort)
-  return new CountingReader(search, choice, prepared.sort, ({ access, matched, scanned }) => ({
+  const accessPlan = plan(search.collection, search.clauses, prepared.sort)
+  return new CountingReader(search, accessPlan, prepared.sort, ({ access, matched, scanned }) => ({
     _tag: "Explanation",
     explained: { ...describe(access), scanned, matched }
   }))
 }
 
 interface Total {
-  readonly access: Access
+  readonly access: AccessPath
   readonly scanned: number
   readonly matched: number
 }
@@ -83,14 +83,14 @@ class CountingReader<A> implements Reader<A> {
   private readonly search: Search
   private readonly sort: Sort.Sort
   private readonly finish: (total: Total) => A
-  private readonly fallback: Access | undefined
-  private access: Access
+  private readonly fallback: AccessPath | undefined
+  private access: AccessPath
   private matches: Matches
   private matched = 0
 
   constructor(
     search: Search,
-    { access, fallback }: Choice,
+    { access, fallback }: AccessPlan,
     sort: Sort.Sort,
     finish: (total: Total) => A
   ) {

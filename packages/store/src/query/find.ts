@@ -26,7 +26,7 @@ import { TopK } from "./TopK.ts"
  */
 export const find = Work.fn(function* (
   collection: Collection,
-  node: Filter.Node,
+  node: Filter.Expression,
   time: LogTime,
   max: number,
   sort: Sort.Sort = Sort.byId,

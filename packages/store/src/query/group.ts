@@ -13,11 +13,11 @@ import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import type { Accumulator } from "./Accumulator.ts"
 import { groupPathsMax, type Grouping } from "./Aggregation.ts"
-import { checkWindow, invalidQuery } from "./invalidQuery.ts"
+import { checkSkipAndLimit, invalidQuery } from "./invalidQuery.ts"
 import { locate, openMatches, type Search } from "./locate.ts"
 import * as OrderKey from "./OrderKey.ts"
 import { isTooLong, positionMaxBytes } from "./PageBuilder.ts"
-import { plan, type Choice } from "./plan.ts"
+import { plan, type AccessPlan } from "./plan.ts"
 import * as Sort from "./Sort.ts"
 
 /** @category models */
@@ -47,12 +47,12 @@ export const group = Work.fn(function* (
   memoryMaxBytes: number
 ): Work.Steps<Grouped | MemoryExceeded | ReadRefused> {
   const located =
-    checkWindow(skip, limit) ??
+    checkSkipAndLimit(skip, limit) ??
     locate(state, { collection, ...(filter !== undefined && { filter }) })
   if (located._tag !== "Located") return located
   const { search } = located
-  const choice = plan(search.collection, search.clauses, Sort.byId)
-  const table = yield* accumulate(search, choice, grouping, memoryMaxBytes)
+  const accessPlan = plan(search.collection, search.clauses, Sort.byId)
+  const table = yield* accumulate(search, accessPlan, grouping, memoryMaxBytes)
   if ("_tag" in table) return table
 
   const { sort } = grouping
@@ -111,7 +111,7 @@ class GroupTable {
 /** Adds each match to its groups. Stops as soon as a limit is exceeded. */
 function* accumulate(
   search: Search,
-  { access, fallback }: Choice,
+  { access, fallback }: AccessPlan,
   grouping: Grouping,
   memoryMaxBytes: number
 ): Work.Steps<GroupTable | MemoryExceeded | ReadRefused> {
@@ -135,11 +135,11 @@ function* accumulate(
       const { accumulators } = table.getOrAdd(id, fields)
       if (table.memoryBytes > memoryMaxBytes) return memoryExceeded
       Work.spend(Work.entryCost)
-      if (Work.isDue()) yield
+      if (Work.shouldYield()) yield
       for (let at = 0; at < fields.length; at += 1) {
         accumulators[at]!.add(fields[at]!.input(document))
         Work.spend(bytes)
-        if (Work.isDue()) yield
+        if (Work.shouldYield()) yield
       }
     }
   }
@@ -155,7 +155,7 @@ function* toRow({ accumulators, id }: Group, grouping: Grouping) {
   const fields: Record<string, Value> = { _id: id }
   let bytes = `{"_id":},`.length + jsonBytes(id)
   for (const [at, { name }] of grouping.fields.entries()) {
-    if (Work.isDue()) yield
+    if (Work.shouldYield()) yield
     const value = accumulators[at]!.result()
     if (typeof value === "number" && !Number.isFinite(value))
       return invalidQuery(`fields.${name}`, "the sum exceeds the range of a double")

@@ -12,7 +12,7 @@ export const invalidQuery = (path: string, issue: string): QueryRefused => ({
 })
 
 /** Validates `skip` and `limit`. Either may be absent. @category predicates */
-export const checkWindow = (skip = 0, limit = 1): QueryRefused | undefined => {
+export const checkSkipAndLimit = (skip = 0, limit = 1): QueryRefused | undefined => {
   if (!Number.isSafeInteger(skip) || skip < 0)
     return invalidQuery("skip", "the number to skip must be an integer from 0")
   if (!Number.isInteger(limit) || limit < 1)

@@ -7,7 +7,7 @@ import type { LogTime } from "../value/LogIndex.ts"
 import * as Candidates from "./Candidates.ts"
 import * as Clauses from "./Clauses.ts"
 import { Matches } from "./Matches.ts"
-import type { Access } from "./plan.ts"
+import type { AccessPath } from "./plan.ts"
 import { prepare, type Prepared } from "./Prepared.ts"
 import type { Position, Query } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
@@ -47,7 +47,7 @@ export const locate = (state: State, query: Query | Prepared): Located | ReadRef
  */
 export const openMatches = (
   search: Search,
-  access: Access,
+  access: AccessPath,
   sort: Sort,
   after?: Position
 ): Matches =>
@@ -58,7 +58,7 @@ export const openMatches = (
   })
 
 /** Whether all documents in the scanned key ranges match, so that the filter need not read them. */
-const isCovered = ({ equalityPaths }: Matcher, { index, points }: Access): boolean =>
+const isCovered = ({ equalityPaths }: Matcher, { index, points }: AccessPath): boolean =>
   index?.multi === false &&
   equalityPaths?.length === points.length &&
   points.every((_, at) => equalityPaths.includes(index.keys[at]!))

@@ -1,5 +1,5 @@
 /**
- * The query planner: chooses an `Access` (an index and the key ranges to scan) from the filter, the sort and
+ * The query planner: chooses an `AccessPath` (an index and the key ranges to scan) from the filter, the sort and
  * the index definitions. A lookup by id is best. Next is the index with the most leading field paths that
  * have points (equality conditions). Ties go to an index with a range on the next path, then to one that
  * provides the sort order, then to the first by name. The last resort is a full scan in id order.
@@ -20,7 +20,7 @@ import type { Plan } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
 /** An index and the key ranges to scan in it. @category models */
-export interface Access {
+export interface AccessPath {
   /** Undefined for the primary index, which is keyed by id. */
   readonly index: Index | undefined
   /** For each leading path of the index, the sorted values to look up. */
@@ -34,17 +34,17 @@ export interface Access {
 }
 
 /** @category models */
-export interface Choice {
-  readonly access: Access
+export interface AccessPlan {
+  readonly access: AccessPath
   /** An access in sort order, used if too many documents match to sort them in memory. */
-  readonly fallback: Access | undefined
+  readonly fallback: AccessPath | undefined
 }
 
 /** The maximum number of key ranges that one query scans in a secondary index. */
 const rangesMax = 100
 
 /** @category constructors */
-export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): Choice => {
+export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): AccessPlan => {
   for (const { points } of clauses.values())
     if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
   let access = primaryAccess(clauses, sort)
@@ -59,15 +59,15 @@ export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: So
 }
 
 /** The number of key ranges to scan: one per combination of points. @category getters */
-export const rangeCount = ({ points }: Access): number =>
+export const rangeCount = ({ points }: AccessPath): number =>
   points.reduce((product, values) => product * values.length, 1)
 
 /** The leading key values of range number `at`, counted in index order. @category getters */
-export const rangePrefix = ({ points }: Access, at: number): ReadonlyArray<Value> => {
+export const rangePrefix = ({ points }: AccessPath, at: number): ReadonlyArray<Value> => {
   const values: Array<Value> = []
   let rest = at
-  for (let place = points.length - 1; place >= 0; place -= 1) {
-    const choices = points[place]!
+  for (let position = points.length - 1; position >= 0; position -= 1) {
+    const choices = points[position]!
     values.unshift(choices[rest % choices.length]!)
     rest = Math.floor(rest / choices.length)
   }
@@ -75,7 +75,7 @@ export const rangePrefix = ({ points }: Access, at: number): ReadonlyArray<Value
 }
 
 /** @category getters */
-export const describe = (access: Access): Plan => {
+export const describe = (access: AccessPath): Plan => {
   const { bounds, index, ordered: sorted, points } = access
   if (points.some((values) => values.length === 0)) return { _tag: "Nothing", bounds: [], sorted }
   const paths = index === undefined ? ["_id"] : index.keys
@@ -84,7 +84,7 @@ export const describe = (access: Access): Plan => {
   const ranges = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))
   const texts = Array.from({ length: rangeCount(access) }, (_, at) => {
     const equal = rangePrefix(access, at).map(
-      (value, place) => `${paths[place]} = ${Clauses.show(value)}`
+      (value, position) => `${paths[position]} = ${Clauses.show(value)}`
     )
     return [...equal, ...ranges].join(", ") || "all"
   })
@@ -93,7 +93,7 @@ export const describe = (access: Access): Plan => {
     : { _tag: "Index", index: index.name, bounds: texts, sorted }
 }
 
-const emptyAccess: Access = {
+const emptyAccess: AccessPath = {
   index: undefined,
   points: [[]],
   bounds: [],
@@ -103,7 +103,7 @@ const emptyAccess: Access = {
 
 const noBounds: ReadonlyArray<Clauses.Bound> = []
 
-const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access => {
+const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): AccessPath => {
   const clause = clauses.get("_id")
   const ids = clause?.points?.filter((value) => typeof value === "string")
   const ordered = keys.length === 0
@@ -116,7 +116,7 @@ const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access
   }
 }
 
-const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): Access => {
+const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): AccessPath => {
   const points: Array<ReadonlyArray<Value>> = []
   let product = 1
   for (const path of index.keys) {
@@ -126,7 +126,7 @@ const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): Ac
     points.push(values)
   }
   const bounds = clauses.get(index.keys[points.length] ?? "")?.bounds ?? noBounds
-  const ordered = !index.multi && givesOrder(index.keys, points, sort)
+  const ordered = !index.multi && providesOrder(index.keys, points, sort)
   return {
     index,
     points,
@@ -136,9 +136,9 @@ const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): Ac
   }
 }
 
-const givesOrder = (
+const providesOrder = (
   paths: ReadonlyArray<string>,
-  points: Access["points"],
+  points: AccessPath["points"],
   { idSign, keys }: Sort
 ): boolean => {
   const varyingPaths = paths.filter((_, at) => points[at]?.length !== 1)
@@ -152,7 +152,7 @@ const givesOrder = (
   )
 }
 
-const isBetter = (a: Access, b: Access): boolean => {
+const isBetter = (a: AccessPath, b: AccessPath): boolean => {
   const order =
     a.points.length - b.points.length ||
     Number(a.bounds.length > 0) - Number(b.bounds.length > 0) ||

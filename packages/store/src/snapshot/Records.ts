@@ -12,10 +12,10 @@
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
 import { WrittenV2 } from "../command/Result.ts"
-import { ownIndexes } from "../state/Collections.ts"
+import { userIndexes } from "../state/Collections.ts"
 import { digest } from "../state/Digest.ts"
 import { ofSession } from "../state/resultFingerprints.ts"
-import type { Collection, Remembered, State } from "../state/State.ts"
+import type { Collection, StoredResult, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import { sortFields } from "../value/Normal.ts"
@@ -182,7 +182,7 @@ const recordOverheadBytes = 16
 
 const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
   const { name, options, uid, version } = collection
-  const indexes = ownIndexes(collection).map(({ keys, multi, name, unique }) => ({
+  const indexes = userIndexes(collection).map(({ keys, multi, name, unique }) => ({
     name,
     keys,
     unique,
@@ -191,7 +191,7 @@ const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
   return ["c", uid, version, name, sortFields({ ...options }), indexes]
 }
 
-const resultToValue = (result: Remembered["result"]): Value => sortFields(result as Fields)
+const resultToValue = (result: StoredResult["result"]): Value => sortFields(result as Fields)
 
 const withSize = (record: ReadonlyArray<Value>): SizedRecord => ({
   record,

@@ -63,7 +63,7 @@ export function* encode(
 ): Generator<Uint8Array, void> {
   const hash = makeHash()
   const encodeAndHash = (records: ReadonlyArray<Value>) => {
-    const bytes = Packed.encodeBehind(records, headerBytes)
+    const bytes = Packed.encodeWithHeadroom(records, headerBytes)
     hash.update(bytes.subarray(headerBytes))
     return writeHeader(bytes)
   }
@@ -79,7 +79,7 @@ export function* encode(
     bytes = 0
   }
   if (records.length > 0) yield encodeAndHash(records)
-  yield writeHeader(Packed.encodeBehind([Records.footer(state, hash.digest())], headerBytes))
+  yield writeHeader(Packed.encodeWithHeadroom([Records.footer(state, hash.digest())], headerBytes))
 }
 
 /** @category decoding */
@@ -110,9 +110,9 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
   let loaded: Loaded | undefined
 
   function* finish(footer: Value): Work.Steps<string | undefined> {
-    const read = decodeFooter(footer)
-    if (read._tag === "Failure") return read.failure.message
-    const { sha256: expected, digest: expectedDigest, ...counts } = read.success[1]
+    const decoded = decodeFooter(footer)
+    if (decoded._tag === "Failure") return decoded.failure.message
+    const { sha256: expected, digest: expectedDigest, ...counts } = decoded.success[1]
     if (!equals(hash.digest(), expected)) return "the SHA-256 differs"
     const state = yield* loading!.builder.finish()
     if (typeof state === "string") return state
@@ -125,9 +125,9 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
   const decodeChunk = Work.fn(function* (content: Uint8Array): Work.Steps<string | undefined> {
     if (loaded !== undefined) return "unexpected data after the footer"
     Work.spend(content.length)
-    const read = yield* Work.wait(Packed.decode(content))
-    if (read._tag === "Issue") return `${read.path} ${read.issue}`
-    const records = read.value
+    const decoded = yield* Work.wait(Packed.decode(content))
+    if (decoded._tag === "Issue") return `${decoded.path} ${decoded.issue}`
+    const records = decoded.value
     if (!Array.isArray(records)) return "the chunk is not a list of records"
     if (loading !== undefined && isFooter(records)) return yield* finish(records[0])
     hash.update(content)
@@ -154,13 +154,15 @@ const isFooter = (records: ReadonlyArray<Value>) => {
 }
 
 const readHeader = (records: ReadonlyArray<Value>) => {
-  const read = decodeHeader(records[0])
-  if (read._tag === "Failure" || records.length !== 1) return "missing or malformed snapshot header"
-  const [, format, { cluster, index, language: needed, members, term, time }] = read.success
+  const decoded = decodeHeader(records[0])
+  if (decoded._tag === "Failure" || records.length !== 1)
+    return "missing or malformed snapshot header"
+  const [, format, { cluster, index, language: languageVersion, members, term, time }] =
+    decoded.success
   if (format !== Records.format) return `a snapshot of format ${format}; this release reads 1`
-  if (needed < 1 || needed > Language.latest)
-    return `a snapshot of language ${needed}; this release knows up to ${Language.latest}`
-  const builder = makeStateBuilder({ index, time, language: needed })
+  if (languageVersion < 1 || languageVersion > Language.latest)
+    return `a snapshot of language ${languageVersion}; this release knows up to ${Language.latest}`
+  const builder = makeStateBuilder({ index, time, language: languageVersion })
   return { header: { cluster, term, members }, builder }
 }
 

@@ -16,14 +16,14 @@ import {
   empty,
   emptyResults,
   type Collection,
-  type Remembered,
+  type StoredResult,
   type Session,
   type State,
   type Stored
 } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { isId } from "../value/Canonical.ts"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Value } from "../value/Value.ts"
@@ -87,9 +87,9 @@ const unknownRecord = "a record of an unknown kind"
 
 /** The collection whose documents are being read. */
 interface OpenCollection {
-  readonly shape: Collections.Shape
+  readonly spec: Collections.CollectionSpec
   readonly version: LogIndex
-  /** An empty collection of this `shape`, used to validate documents. */
+  /** An empty collection of this `spec`, used to validate documents. */
   readonly empty: Collection
   readonly stored: Array<Stored>
 }
@@ -100,7 +100,7 @@ interface OpenCollection {
  * @category constructors
  */
 const makeCollections = (index: LogIndex) => {
-  const done: Array<Collection> = []
+  const finished: Array<Collection> = []
   let open: OpenCollection | undefined
   /** The id of the previous document. The empty string sorts before every valid id. */
   let last = ""
@@ -108,10 +108,10 @@ const makeCollections = (index: LogIndex) => {
   /** Finishes the open collection: builds its indexes, which also validates their keys. */
   function* close(): Work.Steps<string | undefined> {
     if (open === undefined) return
-    const { shape, stored, version } = open
-    const restored = yield* Work.wait(Collections.restore(shape, version, stored))
-    if (restored._tag !== "Put") return describeRefusal(`the collection "${shape.name}"`, restored)
-    done.push(restored.collection)
+    const { spec, stored, version } = open
+    const restored = yield* Work.wait(Collections.restore(spec, version, stored))
+    if (restored._tag !== "Put") return describeRefusal(`the collection "${spec.name}"`, restored)
+    finished.push(restored.collection)
     open = undefined
     return
   }
@@ -120,9 +120,9 @@ const makeCollections = (index: LogIndex) => {
     begin: Work.fn(function* (record: Value): Work.Steps<string | undefined> {
       const issue = yield* close()
       if (issue !== undefined) return issue
-      const read = decodeCollection(record)
-      if (read._tag === "Failure") return read.failure.message
-      const [, uid, version, name, options, indexes] = read.success
+      const decoded = decodeCollection(record)
+      if (decoded._tag === "Failure") return decoded.failure.message
+      const [, uid, version, name, options, indexes] = decoded.success
       const refused = Validate.check({
         _tag: "CreateCollection",
         collection: name,
@@ -132,10 +132,10 @@ const makeCollections = (index: LogIndex) => {
       if (refused !== undefined) return describeRefusal("a collection", refused)
       if (uid > version || version > index)
         return `the collection "${name}" refers to a later entry than the snapshot`
-      const before = done.at(-1)
+      const before = finished.at(-1)
       if (before !== undefined && before.name >= name) return "collections are out of order"
-      const shape = { uid, name, options, indexes }
-      open = { shape, version, empty: Collections.make(shape), stored: [] }
+      const spec = { uid, name, options, indexes }
+      open = { spec, version, empty: Collections.make(spec), stored: [] }
       last = ""
       return
     }),
@@ -154,7 +154,7 @@ const makeCollections = (index: LogIndex) => {
       return
     },
     *finish(): Work.Steps<ReadonlyArray<Collection> | string> {
-      return (yield* close()) ?? done
+      return (yield* close()) ?? finished
     }
   }
 }
@@ -165,7 +165,7 @@ const isLogIndexUpTo = (value: Value | undefined, max: LogIndex): value is LogIn
   typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
 
 const isDocument = (value: Value | undefined): value is Document =>
-  isFields(value) && isId(value["_id"])
+  isObject(value) && isId(value["_id"])
 
 const describeRefusal = (what: string, refused: Refused) =>
   `${what} is refused: ${JSON.stringify(refused)}`
@@ -182,7 +182,7 @@ const makeSessions = (last: LogIndex) => {
   let open:
     | { readonly id: string; readonly session: Omit<Session, "results" | "resultBytes"> }
     | undefined
-  let results: Array<readonly [number, Remembered]> = []
+  let results: Array<readonly [number, StoredResult]> = []
 
   const close = () => {
     if (open === undefined) return
@@ -202,23 +202,23 @@ const makeSessions = (last: LogIndex) => {
   return {
     begin: (record: Value): string | undefined => {
       close()
-      const read = decodeSession(record)
-      if (read._tag === "Failure") return read.failure.message
-      const [, id, owner, lowest, seen] = read.success
+      const decoded = decodeSession(record)
+      if (decoded._tag === "Failure") return decoded.failure.message
+      const [, id, owner, lowest, seen] = decoded.success
       if (open !== undefined && open.id >= id) return "sessions are out of order"
       open = { id, session: { owner, lowest, seen } }
       return
     },
     addResult: (record: Value): string | undefined => {
       if (open === undefined) return "a result outside of a session"
-      const read = decodeResult(record)
-      if (read._tag === "Failure") return read.failure.message
-      const [, seq, index, time, result] = read.success
+      const decoded = decodeResult(record)
+      if (decoded._tag === "Failure") return decoded.failure.message
+      const [, seq, index, time, result] = decoded.success
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
       if (index > last)
         return `a result of session "${open.id}" refers to a later entry than the snapshot`
-      const remembered = { index, time, fingerprint: 0, result }
-      results.push([seq, remembered])
+      const storedResult = { index, time, fingerprint: 0, result }
+      results.push([seq, storedResult])
       return
     },
     finish: (): Pick<State, "sessions" | "resultBytes"> => {
@@ -240,16 +240,16 @@ const makeKeys = (last: LogIndex) => {
   const order: Array<readonly [number, string]> = []
   return {
     add: (record: Value): string | undefined => {
-      const read = decodeKey(record)
-      if (read._tag === "Failure") return read.failure.message
-      const [, name, index, time, fingerprint, result] = read.success
+      const decoded = decodeKey(record)
+      if (decoded._tag === "Failure") return decoded.failure.message
+      const [, name, index, time, fingerprint, result] = decoded.success
       if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
       if (index > last)
         return "a result of a one-shot command refers to a later entry than the snapshot"
       order.push([index, name])
-      const remembered = { index, time, fingerprint, result }
-      keys = Tree.set(keys, name, remembered, edit)
-      keysSum = Fingerprint.add(keysSum, ofKey(name, remembered))
+      const storedResult = { index, time, fingerprint, result }
+      keys = Tree.set(keys, name, storedResult, edit)
+      keysSum = Fingerprint.add(keysSum, ofKey(name, storedResult))
       keysFootprint += Footprint.ofReturned(result)
       return keys.size === order.length ? undefined : "two results of the same one-shot command"
     },

@@ -2,7 +2,7 @@
  * Adds and removes the documents of a collection, and keeps its indexes, size and checksum up to date.
  *
  * The caller must set the collection's `version` (`State.ts` explains the fields), and check unique keys with
- * `holders` before `put`.
+ * `uniqueConflicts` before `put`.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -31,13 +31,13 @@ import {
 export const expiresIndex = "_expires"
 
 /** The definition of a collection, without its documents. @category models */
-export interface Shape {
+export interface CollectionSpec {
   /** The log index at which the collection was created. */
   readonly uid: LogIndex
   readonly name: string
   readonly options: CollectionOptions
   /** Validated definitions with distinct names. */
-  readonly indexes: ReadonlyArray<Indexes.IndexShape>
+  readonly indexes: ReadonlyArray<Indexes.IndexSpec>
 }
 
 /** A successful change, with the resulting collection. @category models */
@@ -47,7 +47,7 @@ export interface Put {
 }
 
 /** How writing one document changes a collection's totals and indexes. @category models */
-export interface Growth {
+export interface Delta {
   readonly _tag: "Growth"
   readonly documents: number
   readonly bytes: number
@@ -56,7 +56,7 @@ export interface Growth {
 }
 
 /** A collection without documents. @category constructors */
-export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
+export const make = ({ indexes, name, options, uid }: CollectionSpec): Collection => ({
   uid,
   name,
   options,
@@ -70,7 +70,7 @@ export const make = ({ indexes, name, options, uid }: Shape): Collection => ({
 
 /** Builds a collection from documents that are sorted by id. @category constructors */
 export const restore = Work.fn(function* (
-  shape: Shape,
+  spec: CollectionSpec,
   version: LogIndex,
   stored: ReadonlyArray<Stored>
 ): Work.Steps<Put | OperationRefused> {
@@ -86,16 +86,16 @@ export const restore = Work.fn(function* (
   })
   const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
   const indexes: Array<Index> = []
-  for (const definition of withExpiryIndex(shape.indexes, shape.options)) {
+  for (const definition of withExpiryIndex(spec.indexes, spec.options)) {
     const index = yield* Work.wait(
-      Indexes.build(definition, shape.name, documents, Indexes.unbounded)
+      Indexes.build(definition, spec.name, documents, Indexes.unbounded)
     )
     if ("_tag" in index) return index
     indexes.push(index)
     bytes += index.bytes
   }
   return putResult({
-    ...make(shape),
+    ...make(spec),
     version,
     documents,
     indexes: sortByName(indexes),
@@ -107,7 +107,7 @@ export const restore = Work.fn(function* (
 
 /**
  * Validates a document and builds its `Stored` record. Unless `normalize` is given, the document must
- * already be normalized (see `value/Normal.ts`). Index keys are validated later, by `growth`.
+ * already be normalized (see `value/Normal.ts`). Index keys are validated later, by `deltaOf`.
  *
  * @category constructors
  */
@@ -133,11 +133,11 @@ export const toStored = (
       path: expires!,
       issue: "an array does not say when it expires"
     }
-  const kept = (normalize?.(document) ?? document) as Document
-  const footprint = Footprint.ofDocument(kept)
+  const normalized = (normalize?.(document) ?? document) as Document
+  const footprint = Footprint.ofDocument(normalized)
   return {
     _tag: "Stored",
-    stored: { document: kept, rev, bytes, footprint, fingerprint, expiresMs }
+    stored: { document: normalized, rev, bytes, footprint, fingerprint, expiresMs }
   }
 }
 
@@ -147,15 +147,15 @@ export const toStored = (
  *
  * @category getters
  */
-export const holders = (
+export const uniqueConflicts = (
   { indexes }: Collection,
   document: Document,
-  { indexChanges }: Growth
-): ReadonlyArray<Indexes.Holder> => {
-  const found: Array<Indexes.Holder> = []
+  { indexChanges }: Delta
+): ReadonlyArray<Indexes.UniqueConflict> => {
+  const found: Array<Indexes.UniqueConflict> = []
   for (let at = 0; at < indexes.length; at += 1)
     if (indexes[at]!.unique)
-      Indexes.collectHolders(indexes[at]!, document, indexChanges[at]!.keys, found)
+      Indexes.collectConflicts(indexes[at]!, document, indexChanges[at]!.keys, found)
   return found
 }
 
@@ -165,30 +165,30 @@ export const holders = (
  *
  * @category getters
  */
-export const growth = (
+export const deltaOf = (
   collection: Collection,
   before: Stored | undefined,
   stored: Stored
-): Work.Work<Growth | OperationRefused> => {
-  const grown = {
+): Work.Work<Delta | OperationRefused> => {
+  const delta = {
     _tag: "Growth" as const,
     documents: before === undefined ? 1 : 0,
     bytes: stored.bytes - (before === undefined ? 0 : before.bytes),
     indexChanges: [] as Array<Indexes.IndexChange>
   }
-  return Work.reduce<Index, Growth | OperationRefused>(collection.indexes, grown, (sum, index) => {
+  return Work.reduce<Index, Delta | OperationRefused>(collection.indexes, delta, (sum, index) => {
     const indexChange = sum._tag === "Growth" ? Indexes.indexChange(index, before, stored) : sum
     if (indexChange._tag !== "IndexChange") return indexChange
-    grown.indexChanges.push(indexChange)
-    grown.bytes += indexChange.bytes
-    return grown
+    delta.indexChanges.push(indexChange)
+    delta.bytes += indexChange.bytes
+    return delta
   })
 }
 
 /** Returns `CollectionFull` if the growth would exceed a limit of the collection. @category predicates */
-export const refusalToGrow = (
+export const checkDelta = (
   collection: Collection,
-  { bytes, documents }: Growth
+  { bytes, documents }: Delta
 ): OperationRefused | undefined =>
   checkCapacity(collection, collection.documents.size + documents, collection.bytes + bytes)
 
@@ -201,13 +201,13 @@ export const put = (
   collection: Collection,
   before: Stored | undefined,
   stored: Stored,
-  grown: Growth,
+  delta: Delta,
   edit: Tree.Edit
 ): Put | OperationRefused => {
-  const refused = refusalToGrow(collection, grown)
+  const refused = checkDelta(collection, delta)
   if (refused !== undefined) return refused
-  const { bytes, indexChanges } = grown
-  const kept = before === undefined ? collection.sum : subtractHash(collection.sum, before)
+  const { bytes, indexChanges } = delta
+  const sumOfOthers = before === undefined ? collection.sum : subtractHash(collection.sum, before)
   return putResult({
     ...collection,
     documents: Tree.set(collection.documents, idOf(stored), stored, edit),
@@ -216,7 +216,7 @@ export const put = (
     ),
     bytes: collection.bytes + bytes,
     footprint: collection.footprint + stored.footprint - (before?.footprint ?? 0),
-    sum: Fingerprint.add(kept, documentHash(stored))
+    sum: Fingerprint.add(sumOfOthers, documentHash(stored))
   })
 }
 
@@ -227,8 +227,8 @@ export const remove = (
   edit: Tree.Edit
 ): Work.Work<Collection> => {
   Work.spend(Work.entryCost)
-  const taken = Work.map(collection.indexes, (index) => Indexes.remove(index, before, edit))
-  return Work.andThen(taken, (indexes) => {
+  const removals = Work.map(collection.indexes, (index) => Indexes.remove(index, before, edit))
+  return Work.andThen(removals, (indexes) => {
     let bytes = collection.bytes - before.bytes
     for (let at = 0; at < indexes.length; at += 1)
       bytes += indexes[at]!.bytes - collection.indexes[at]!.bytes
@@ -248,22 +248,22 @@ export const remove = (
  *
  * @category predicates
  */
-export const indexRefusal = (
+export const checkNewIndex = (
   collection: Collection,
   definition: IndexDefinition
 ): OperationRefused | undefined => {
-  const own = ownIndexes(collection)
+  const existing = userIndexes(collection)
   const refused = IndexKeys.checkDefinition(definition)
   if (refused !== undefined) return refused
-  if (own.some((index) => index.name === definition.name))
+  if (existing.some((index) => index.name === definition.name))
     return { _tag: "IndexExists", collection: collection.name, index: definition.name }
-  if (own.length >= Limits.indexesMax)
+  if (existing.length >= Limits.indexesMax)
     return limitReached("indexes of a collection", Limits.indexesMax)
-  return IndexKeys.checkDuplicatePaths(own, definition, "index")
+  return IndexKeys.checkDuplicatePaths(existing, definition, "index")
 }
 
 /** Returns a refusal if there are too many documents to build an index. @category predicates */
-export const buildRefusal = (documents: number): OperationRefused | undefined =>
+export const checkBuildSize = (documents: number): OperationRefused | undefined =>
   documents > Limits.indexBuildMax
     ? limitReached("documents in a collection that is given an index", Limits.indexBuildMax)
     : undefined
@@ -274,16 +274,21 @@ export const withIndex = Work.fn(function* (
   definition: IndexDefinition
 ): Work.Steps<Put | OperationRefused> {
   const { documents, indexes, name } = collection
-  const refused = indexRefusal(collection, definition) ?? buildRefusal(documents.size)
+  const refused = checkNewIndex(collection, definition) ?? checkBuildSize(documents.size)
   if (refused !== undefined) return refused
-  const index = yield* Work.wait(Indexes.build(definition, name, documents, buildMax))
+  const index = yield* Work.wait(Indexes.build(definition, name, documents, buildLimits))
   if ("_tag" in index) return index
   const bytes = collection.bytes + index.bytes
   const full = checkCapacity(collection, documents.size, bytes)
   return full ?? putResult({ ...collection, indexes: sortByName([...indexes, index]), bytes })
 })
 
-/** Replaces the options. Another `expires` changes every `Stored`, so all is rebuilt. @category combinators */
+/**
+ * Replaces the options. Changing `expires` rebuilds the collection, since each document stores its expiry
+ * time.
+ *
+ * @category combinators
+ */
 export const withOptions = Work.fn(function* (
   collection: Collection,
   options: CollectionOptions
@@ -307,7 +312,7 @@ function* rebuild(collection: Collection): Work.Steps<Put | OperationRefused> {
     if (result._tag !== "Stored") return result
     stored.push(result.stored)
   }
-  const definition = { ...collection, indexes: ownIndexes(collection) }
+  const definition = { ...collection, indexes: userIndexes(collection) }
   return yield* Work.wait(restore(definition, collection.version, stored))
 }
 
@@ -320,7 +325,7 @@ export const withoutIndex = (collection: Collection, name: string): Collection =
 }
 
 /** The user-defined indexes: all except the expiry index. @category getters */
-export const ownIndexes = ({ indexes }: Collection): ReadonlyArray<Index> =>
+export const userIndexes = ({ indexes }: Collection): ReadonlyArray<Index> =>
   indexes.filter(({ name }) => name !== expiresIndex)
 
 const idOf = ({ document: { _id } }: Stored) => _id
@@ -333,7 +338,7 @@ const limitReached = (what: string, max: number): OperationRefused => ({
   max
 })
 
-const buildMax: Indexes.BuildMax = {
+const buildLimits: Indexes.BuildLimits = {
   entries: Limits.indexBuildEntriesMax,
   bytes: Limits.indexBuildMaxBytes
 }
@@ -345,9 +350,9 @@ const sortByName = (indexes: ReadonlyArray<Index>) =>
   indexes.toSorted((a, b) => byText(a.name, b.name))
 
 const withExpiryIndex = (
-  indexes: Shape["indexes"],
+  indexes: CollectionSpec["indexes"],
   { expires }: CollectionOptions
-): Shape["indexes"] =>
+): CollectionSpec["indexes"] =>
   expires === undefined || indexes.some(({ name }) => name === expiresIndex)
     ? indexes
     : [...indexes, { name: expiresIndex, keys: [expires], unique: false }]

@@ -29,7 +29,11 @@ export interface Keys {
   readonly multi: boolean
 }
 
-/** Validates the name and paths of an index definition, by default in the latest language. @category predicates */
+/**
+ * Validates the name and paths of an index definition, by default in the latest language.
+ *
+ * @category predicates
+ */
 export const checkDefinition = (
   { keys, name, unique }: IndexDefinition,
   language?: number
@@ -57,10 +61,10 @@ export const checkDefinition = (
 export const checkDuplicatePaths = (
   others: ReadonlyArray<Pick<IndexDefinition, "name" | "keys">>,
   { keys }: Pick<IndexDefinition, "keys">,
-  place: string
+  errorPath: string
 ): OperationRefused | undefined => {
   const same = others.find((other) => equals(other.keys, keys))
-  return same && invalid(`${place}.keys`, `the index "${same.name}" has the same paths`)
+  return same && invalid(`${errorPath}.keys`, `the index "${same.name}" has the same paths`)
 }
 
 /** Returns the keys of `document`. `definition` must have passed `checkDefinition`. @category constructors */
@@ -184,18 +188,18 @@ const refuseTwoArrays = (index: string, one: IndexPath, other: IndexPath): Opera
     const { text } = one.kind === "$suffixes" ? other : one
     return invalidDocument(text, `the index "${index}" cannot combine an array with $suffixes`)
   }
-  const what = `an array, as under ${Issue.quoteName(one.text)}: the index "${index}" takes one of them`
-  return invalidDocument(other.text, what)
+  const message = `an array, as under ${Issue.quoteName(one.text)}: the index "${index}" takes one of them`
+  return invalidDocument(other.text, message)
 }
 
 const refuseKeyCount = (index: string, { text }: Path, count: number): OperationRefused => {
-  const what = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
-  return invalidDocument(text, what)
+  const message = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
+  return invalidDocument(text, message)
 }
 
 const refuseLongText = (index: string, { text }: Path): OperationRefused => {
-  const what = `the index "${index}" on $suffixes takes at most ${Limits.indexEntriesMax} characters; search longer texts without it`
-  return invalidDocument(text, what)
+  const message = `the index "${index}" on $suffixes takes at most ${Limits.indexEntriesMax} characters; search longer texts without it`
+  return invalidDocument(text, message)
 }
 
 /** Reports the path that adds most to the key. `longest` is the longest encoded array element. */
@@ -224,8 +228,8 @@ const refuseTotalBytes = (index: string, { text }: Path, bytes: number): Operati
 
 const idOf = ({ _id }: Document) => _id
 
-const invalidDocument = (place: string, what: string): OperationRefused => {
-  const { issue, path } = Issue.inField(Issue.make(what), place)
+const invalidDocument = (errorPath: string, message: string): OperationRefused => {
+  const { issue, path } = Issue.inField(Issue.make(message), errorPath)
   return { _tag: "InvalidDocument", path, issue }
 }
 

@@ -19,7 +19,7 @@ import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } 
  *
  * @category models
  */
-export interface IndexShape extends IndexDefinition {
+export interface IndexSpec extends IndexDefinition {
   /** Default: false. */
   readonly multi?: boolean
 }
@@ -37,13 +37,13 @@ export interface IndexChange {
 }
 
 /** A document that already holds a key of a unique index. @category models */
-export interface Holder {
+export interface UniqueConflict {
   readonly index: string
   readonly stored: Stored
 }
 
 /** @category constructors */
-export const make = ({ keys, multi = false, name, unique }: IndexShape): Index => ({
+export const make = ({ keys, multi = false, name, unique }: IndexSpec): Index => ({
   name,
   keys,
   unique,
@@ -53,22 +53,22 @@ export const make = ({ keys, multi = false, name, unique }: IndexShape): Index =
 })
 
 /** How large an index may be when it is built. @category models */
-export interface BuildMax {
+export interface BuildLimits {
   readonly entries: number
   readonly bytes: number
 }
 
 /** For restoring a snapshot: later writes may have grown an index beyond the build limits. */
-export const unbounded: BuildMax = { entries: Infinity, bytes: Infinity }
+export const unbounded: BuildLimits = { entries: Infinity, bytes: Infinity }
 
 /** Builds an index over existing documents. @category constructors */
 export const build = Work.fn(function* (
-  shape: IndexShape,
+  spec: IndexSpec,
   collection: string,
   documents: Tree.Tree<string, Stored>,
-  max: BuildMax
+  max: BuildLimits
 ): Work.Steps<Index | OperationRefused> {
-  const index = make(shape)
+  const index = make(spec)
   // `toSorted` cannot pause (see `Work.ts`), so each step sorts its own run of entries, and the runs are
   // merged.
   const runs: Array<ReadonlyArray<Entry>> = []
@@ -89,7 +89,7 @@ export const build = Work.fn(function* (
     // Check after each document, whose keys are bounded: the complete index might not fit into memory.
     if (count > max.entries) return buildLimitReached("entries", max.entries)
     if (bytes > max.bytes) return buildLimitReached("bytes of keys", max.bytes)
-    if (!Work.isDue()) continue
+    if (!Work.shouldYield()) continue
     runs.push(run.toSorted(byKey))
     run = []
     yield
@@ -114,7 +114,7 @@ function* mergeRuns(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<Reado
     const entry = r < right.length && right[r]![0] < left[l]![0] ? right[r++]! : left[l++]!
     all[at] = entry
     Work.spend(entry[0].length)
-    if (Work.isDue()) yield
+    if (Work.shouldYield()) yield
   }
   return all
 }
@@ -165,11 +165,11 @@ export const remove = (index: Index, stored: Stored, edit: Tree.Edit): Index => 
 }
 
 /** Appends to `found` the other documents that hold one of `keys` in this unique index. */
-export const collectHolders = (
+export const collectConflicts = (
   index: Index,
   document: Document,
   keys: ReadonlyArray<IndexKey>,
-  found: Array<Holder>
+  found: Array<UniqueConflict>
 ): void => {
   const { _id: ownId } = document
   for (const key of keys) {
@@ -233,7 +233,7 @@ function* firstDuplicate(
     if (isEnforced(index, key) && valuesOf(key, document) === valuesOf(next, other))
       return idOf(document)
     Work.spend(Work.entryCost + key.length)
-    if (Work.isDue()) yield
+    if (Work.shouldYield()) yield
   }
   return undefined
 }

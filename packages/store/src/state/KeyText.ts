@@ -35,14 +35,14 @@ export const isWide = (text: string): boolean => {
 export const isArray = (text: string): boolean => text.startsWith(arrayTag)
 
 /** @category decoding */
-export interface Read {
+export interface DecodedKey {
   readonly values: ReadonlyArray<Value>
   /** What comes after the values. */
   readonly rest: string
 }
 
 /** Decodes the first `count` values of a key. @category decoding */
-export const read = (text: string, count: number): Read => {
+export const read = (text: string, count: number): DecodedKey => {
   const reader = { text, at: 0 }
   const values = Array.from({ length: count }, () => readValue(reader))
   return { values, rest: text.slice(reader.at) }
@@ -56,7 +56,7 @@ export const valueAt = (text: string, at: number): Value => readValue({ text, at
  *
  * @category decoding
  */
-export const outlineAt = (text: string, at: number): Value =>
+export const shallowValueAt = (text: string, at: number): Value =>
   text[at] === arrayTag ? [] : text[at] === objectTag ? {} : valueAt(text, at)
 
 /** The encoding of null. */

@@ -77,7 +77,7 @@ export interface Collection {
 }
 
 /** The result of an applied command, stored for deduplication. @category models */
-export interface Remembered {
+export interface StoredResult {
   readonly index: LogIndex
   readonly time: LogTime
   /** The operation's fingerprint. 0 for a session command, which its sequence number identifies. */
@@ -90,7 +90,7 @@ export interface Session {
   readonly owner: string
   /** Results below this sequence number have been acknowledged and deleted. */
   readonly lowest: number
-  readonly results: Tree.Tree<number, Remembered>
+  readonly results: Tree.Tree<number, StoredResult>
   /** Invariant: the total size of `results` (see `apply/deduplication.ts`). */
   readonly resultBytes: number
   /** The timestamp of the log entry with its last command. */
@@ -118,7 +118,7 @@ export interface State {
    * Results of commands sent without a session, by owner and idempotency key (`keyName` in
    * `resultFingerprints.ts`).
    */
-  readonly keys: Tree.Tree<string, Remembered>
+  readonly keys: Tree.Tree<string, StoredResult>
   /** The names in `keys` by the index of their entry: the order in which they expire. */
   readonly keyOrder: Tree.Tree<number, string>
   /** Invariant: the sum of the fingerprints of all results in `keys`. */
@@ -132,7 +132,7 @@ export const byText = (a: string, b: string): number => (a < b ? -1 : a === b ? 
 const byNumber = (a: number, b: number): number => a - b
 
 /** @category constructors */
-export const emptyResults = Tree.empty<number, Remembered>(byNumber)
+export const emptyResults = Tree.empty<number, StoredResult>(byNumber)
 
 /** @category constructors */
 export const empty: State = {
@@ -145,8 +145,11 @@ export const empty: State = {
   footprint: 0,
   sessions: Tree.empty<string, Session>(byText),
   resultBytes: 0,
-  keys: Tree.empty<string, Remembered>(byText),
+  keys: Tree.empty<string, StoredResult>(byText),
   keyOrder: Tree.empty<number, string>(byNumber),
   keysSum: 0,
   keysFootprint: 0
 }
+
+/** @deprecated Use `StoredResult`. */
+export type Remembered = StoredResult

@@ -9,7 +9,7 @@
  */
 import type { Sender } from "../command/Command.ts"
 import type { Result, Written } from "../command/Result.ts"
-import { byText, type Remembered, type Session, type State } from "./State.ts"
+import { byText, type StoredResult, type Session, type State } from "./State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
@@ -19,8 +19,8 @@ export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }
   JSON.stringify([owner, key])
 
 /** The fingerprint of the result stored under an idempotency key. @category getters */
-export const ofKey = (name: string, remembered: Remembered): number =>
-  ofRemembered(name, remembered)
+export const ofKey = (name: string, storedResult: StoredResult): number =>
+  ofStoredResult(name, storedResult)
 
 /**
  * The sum of all sessions' fingerprints. Sessions change with every write, but the digest is needed at most
@@ -60,13 +60,13 @@ export const ofSession = (id: string, session: Session): number => {
   const { lowest, owner, resultBytes, results, seen } = session
   Work.spend(Work.entryCost + resultBytes)
   let sum = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
-  for (const [seq, remembered] of Tree.entries(results))
-    sum = Fingerprint.add(sum, ofRemembered(`${seq} ${id}`, remembered))
+  for (const [seq, storedResult] of Tree.entries(results))
+    sum = Fingerprint.add(sum, ofStoredResult(`${seq} ${id}`, storedResult))
   cache.set(session, sum)
   return sum
 }
 
-const ofRemembered = (name: string, { fingerprint, index, result, time }: Remembered) =>
+const ofStoredResult = (name: string, { fingerprint, index, result, time }: StoredResult) =>
   Fingerprint.of(`${index} ${time} ${fingerprint} ${textOf(result)} ${name}`)
 
 const textOf = (result: Result): string =>

@@ -1,9 +1,9 @@
 /**
  * Defines the index paths that serve text search. Each is a field's path with one more segment.
  *
- * - `name.$folded` holds the folded text (`fold.ts`). `$startsWith` is a range of it.
- * - `name.$suffixes` holds the start of each suffix of the folded text, like a suffix array. Every part of a
- *   text begins one of its suffixes, so `$contains` is a range of it.
+ * - `name.$folded` holds the folded text (`fold.ts`). `$startsWith` is a range scan on it.
+ * - `name.$suffixes` holds the start of each suffix of the folded text, like a suffix array. Every substring
+ *   is a prefix of some suffix, so `$contains` is a range scan on it.
  *
  * No field name begins with `$`, so these paths need no new field in a command or a snapshot.
  */
@@ -24,12 +24,12 @@ export const kindOf = (path: string): Kind | undefined =>
 export const fieldOf = (path: string): string =>
   kindOf(path) === undefined ? path : path.slice(0, path.lastIndexOf("."))
 
-/** What `$folded` holds of a value. @category getters */
+/** The value as a `$folded` index stores it. @category getters */
 export const foldValue = (value: Value = null): Value =>
   typeof value === "string" ? fold(value) : value
 
 /**
- * What `$suffixes` holds of the strings among `values`. Undefined if they are too long to index.
+ * The entries of a `$suffixes` index for the strings among `values`. Undefined if they are too long to index.
  *
  * @category getters
  */

@@ -31,7 +31,7 @@ export type Change =
 /** The changes below one object or array, by field name or array index. @category models */
 export interface Branch {
   readonly _tag: "Branch"
-  readonly below: Map<string, Branch | Change>
+  readonly children: Map<string, Branch | Change>
 }
 
 /** The changes of a document. `computed` lists the `Compute` changes of the whole tree. @category models */
@@ -41,7 +41,11 @@ export interface Root extends Branch {
 
 /** Validates the operators of an update, and builds their tree. @category constructors */
 export const of = (update: Operators): Work.Work<Root | OperationRefused> =>
-  Work.reduce(listChanges(update), { _tag: "Branch", below: new Map(), computed: [] }, addOrRefuse)
+  Work.reduce(
+    listChanges(update),
+    { _tag: "Branch", children: new Map(), computed: [] },
+    addOrRefuse
+  )
 
 /** The paths that an update changes. @category getters */
 export const pathsOf = (update: Operators): ReadonlyArray<string> =>
@@ -89,7 +93,18 @@ const listChanges = (update: Operators) => {
 const rename = (source: Value) =>
   typeof source === "string" ? copyFrom(source) : Issue.make("expected the new path of the field")
 
-const computing = { mul, min, max, rename, currentDate, setOnInsert, push, addToSet, pull, pop }
+const computeOperators = {
+  mul,
+  min,
+  max,
+  rename,
+  currentDate,
+  setOnInsert,
+  push,
+  addToSet,
+  pull,
+  pop
+}
 
 const parseChange = (
   operator: keyof Operators,
@@ -98,7 +113,7 @@ const parseChange = (
   if (operator === "unset" || operand === undefined) return { _tag: "Unset" }
   if (operator === "set") return withStorable<Change>(operand, (value) => ({ _tag: "Set", value }))
   if (operator === "inc") return incBy(operand)
-  const compute = computing[operator](operand)
+  const compute = computeOperators[operator](operand)
   return typeof compute === "function" ? { _tag: "Compute", compute } : compute
 }
 
@@ -107,7 +122,7 @@ const incBy = (by: Value): Change | Issue.Issue =>
     ? { _tag: "Inc", by }
     : Issue.make("a value that is not a finite number")
 
-const makeBranch = (): Branch => ({ _tag: "Branch", below: new Map() })
+const makeBranch = (): Branch => ({ _tag: "Branch", children: new Map() })
 
 const add = (root: Root, text: string, change: Change): Issue.Issue | undefined => {
   const path = parsePath(text)
@@ -117,14 +132,14 @@ const add = (root: Root, text: string, change: Change): Issue.Issue | undefined 
   let at: Branch = root
   for (let depth = 0; depth < segments.length - 1; depth += 1) {
     const { name } = segments[depth]!
-    const below = at.below.get(name) ?? makeBranch()
-    if (below._tag !== "Branch") return conflict
-    at.below.set(name, below)
-    at = below
+    const child = at.children.get(name) ?? makeBranch()
+    if (child._tag !== "Branch") return conflict
+    at.children.set(name, child)
+    at = child
   }
   const last = segments.at(-1)!.name
-  if (at.below.has(last)) return conflict
-  at.below.set(last, change)
+  if (at.children.has(last)) return conflict
+  at.children.set(last, change)
   if (change._tag === "Compute") root.computed.push({ path, compute: change.compute })
   return
 }

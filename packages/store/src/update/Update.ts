@@ -14,7 +14,7 @@
 import type { Operators, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import { step } from "../filter/Path.ts"
-import { isFields } from "../value/Compare.ts"
+import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalize } from "../value/Normal.ts"
 import type { Document, Fields, Value } from "../value/Value.ts"
@@ -57,7 +57,7 @@ export const applyChanges = (
 ): Work.Work<Updated | OperationRefused> => {
   const context: Context = { language: environment.language, computed: new Map(), issue: undefined }
   // Computing a value may pause, so it is done before the document is traversed.
-  const computing = Work.reduce(changes.computed, context, (_, { compute, path }) => {
+  const computation = Work.reduce(changes.computed, context, (_, { compute, path }) => {
     Work.spend(Work.entryCost)
     const current = path.segments.reduce(step, document)
     return Work.andThen(compute(current, environment, document), (result) => {
@@ -66,7 +66,7 @@ export const applyChanges = (
       return context
     })
   })
-  return Work.andThen(computing, (): Updated | OperationRefused => {
+  return Work.andThen(computation, (): Updated | OperationRefused => {
     const changed =
       context.issue === undefined ? changeFields(context, document, changes) : document
     if (context.issue === undefined) return { _tag: "Updated", document: changed as Document }
@@ -91,61 +91,65 @@ const refuse = (context: Context, issue: string): undefined => {
 const applyChange = (
   context: Context,
   value: Value | undefined,
-  by: Changes.Branch | Changes.Change
+  change: Changes.Branch | Changes.Change
 ): Value | undefined => {
-  switch (by._tag) {
+  switch (change._tag) {
     case "Set":
-      return by.value
+      return change.value
     case "Unset":
       return undefined
     case "Inc":
-      return increment(context, value === undefined ? 0 : value, by.by)
+      return increment(context, value === undefined ? 0 : value, change.by)
     case "Compute":
-      return context.computed.get(by.compute)
+      return context.computed.get(change.compute)
     case "Branch":
-      return changeBelow(context, value, by)
+      return applyBranch(context, value, change)
   }
 }
 
-const increment = (context: Context, value: Value, by: number): Value | undefined => {
+const increment = (context: Context, value: Value, amount: number): Value | undefined => {
   if (typeof value !== "number") return refuse(context, "a value that is not a number")
-  const sum = value + by
+  const sum = value + amount
   if (!Number.isFinite(sum)) return refuse(context, "a sum that is too large for a number")
-  return context.language === 1 || isExact(value, by, sum)
+  return context.language === 1 || isExact(value, amount, sum)
     ? sum
     : refuse(
         context,
-        `${value} + ${by} is not exact, since a number has 53 bits; use a larger unit`
+        `${value} + ${amount} is not exact, since a number has 53 bits; use a larger unit`
       )
 }
 
 /** Fractions are rounded as usual, but an increment may not vanish, nor an integer leave the safe range. */
-const isExact = (value: number, by: number, sum: number): boolean =>
+const isExact = (value: number, amount: number, sum: number): boolean =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER
-    ? by === 0 || sum !== value
-    : !Number.isSafeInteger(value) && sum - value === by && sum - by === value
+    ? amount === 0 || sum !== value
+    : !Number.isSafeInteger(value) && sum - value === amount && sum - amount === value
 
-const changeBelow = (
+const applyBranch = (
   context: Context,
   value: Value | undefined,
   branch: Changes.Branch
 ): Value | undefined => {
   if (value === undefined) {
-    const made = changeFields(context, {}, branch)
+    const created = changeFields(context, {}, branch)
     // If all changes below are `unset`, do not create the object.
-    return Object.keys(made).length === 0 ? undefined : made
+    return Object.keys(created).length === 0 ? undefined : created
   }
   if (Array.isArray(value)) return changeElements(context, value, branch)
-  if (isFields(value)) return changeFields(context, value, branch)
+  if (isObject(value)) return changeFields(context, value, branch)
   return refuse(context, "a value that has no fields")
 }
 
-const changeFields = (context: Context, fields: Fields, { below }: Changes.Branch): Fields => {
+const changeFields = (context: Context, fields: Fields, { children }: Changes.Branch): Fields => {
   const out: Record<string, Value> = { ...fields }
   let removed: Set<string> | undefined
-  Work.spend(Work.entryCost * below.size)
-  for (const [name, by] of below) {
-    const value = applyChange(context, Object.hasOwn(fields, name) ? fields[name] : undefined, by)
+  Work.spend(Work.entryCost * children.size)
+  for (const [name, change] of children) {
+    const value = applyChange(
+      context,
+      Object.hasOwn(fields, name) ? fields[name] : undefined,
+      change
+    )
     if (context.issue !== undefined) {
       context.issue = Issue.inField(context.issue, name)
       return fields
@@ -162,16 +166,20 @@ const changeFields = (context: Context, fields: Fields, { below }: Changes.Branc
 const changeElements = (
   context: Context,
   items: ReadonlyArray<Value>,
-  { below }: Changes.Branch
+  { children }: Changes.Branch
 ): ReadonlyArray<Value> => {
   const out = [...items]
   // Apply in index order, so that several appends leave no gap.
-  const steps = [...below].map(([name, by]) => ({ name, at: parseArrayIndex(name), by }))
-  for (const { at, by, name } of steps.toSorted((a, b) => a.at - b.at)) {
+  const steps = [...children].map(([name, change]) => ({
+    name,
+    at: parseArrayIndex(name),
+    change
+  }))
+  for (const { at, change, name } of steps.toSorted((a, b) => a.at - b.at)) {
     const value =
       at < 0
         ? refuse(context, "a name, where an array has numbers")
-        : applyChange(context, out[at], by)
+        : applyChange(context, out[at], change)
     if (context.issue === undefined && value === undefined && at < items.length)
       refuse(context, "an element that cannot be taken away; set the array")
     if (context.issue === undefined && value !== undefined && at > out.length)

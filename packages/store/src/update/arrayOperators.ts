@@ -9,7 +9,7 @@ import * as ValueSet from "../filter/ValueSet.ts"
 import * as KeyText from "../state/KeyText.ts"
 import { byText } from "../state/State.ts"
 import * as Canonical from "../value/Canonical.ts"
-import { isFields, sortedNames } from "../value/Compare.ts"
+import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -25,7 +25,7 @@ export const push: Operator = (operand) =>
     if (!isOptionalInteger($slice)) return Issue.make("expected an integer", "$slice")
     const keys = $sort === undefined ? [] : parseSort($sort)
     if ("issue" in keys) return Issue.inField(keys, "$sort")
-    return adding((elements) => {
+    return onArrayOrEmpty((elements) => {
       const at = $position ?? elements.length
       const all = elements.slice(0, at).concat(added, elements.slice(at))
       if (keys.length > 0 && all.length > sortMax)
@@ -40,7 +40,7 @@ export const push: Operator = (operand) =>
 export const addToSet: Operator = (operand) =>
   withElements(operand, ["$each"], (added) => {
     const { find } = ValueSet.make(added)
-    return adding((elements) => {
+    return onArrayOrEmpty((elements) => {
       const present = new Set(elements.map(find))
       const missing = added.filter((value) => !present.has(find(value)) && present.add(find(value)))
       return succeed(elements.concat(missing))
@@ -50,22 +50,24 @@ export const addToSet: Operator = (operand) =>
 /** 1 removes the last element, and -1 the first. @category operators */
 export const pop: Operator = (end) =>
   end === 1 || end === -1
-    ? removing((elements) => succeed(end === 1 ? elements.slice(0, -1) : elements.slice(1)))
+    ? onExistingArray((elements) => succeed(end === 1 ? elements.slice(0, -1) : elements.slice(1)))
     : Issue.make("expected 1 for the last element, or -1 for the first")
 
 /** Removes the elements that equal the operand or, if it is an object, match it. @category operators */
 export const pull: Operator = (condition) => {
-  if (!isFields(condition))
+  if (!isObject(condition))
     return withStorable(condition, (value) => {
       const { find } = ValueSet.make([value])
-      return removing((elements) => succeed(elements.filter((each) => find(each) === undefined)))
+      return onExistingArray((elements) =>
+        succeed(elements.filter((each) => find(each) === undefined))
+      )
     })
   const filter = Filter.parse({ array: { $elemMatch: condition } })
   if (filter._tag !== "Filter")
     return Issue.make(filter.issue, filter.path.slice("array.$elemMatch.".length))
   Work.spend(Work.entryCost * filter.text.length)
   const matcher = Matcher.make(filter.node)
-  return removing((elements) => withoutMatches(matcher, elements))
+  return onExistingArray((elements) => withoutMatches(matcher, elements))
 }
 
 const withoutMatches = Work.fn(function* (matcher: Matcher.Matcher, elements: Elements) {
@@ -83,7 +85,7 @@ export const elementsOf = (operand: Value): Value | undefined =>
   hasModifiers(operand) ? operand["$each"] : [operand]
 
 const hasModifiers = (operand: Value): operand is Fields =>
-  isFields(operand) && Object.keys(operand).some((name) => name.startsWith("$"))
+  isObject(operand) && Object.keys(operand).some((name) => name.startsWith("$"))
 
 const withElements = (
   operand: Value,
@@ -102,13 +104,13 @@ const withElements = (
 const notAnArray = Issue.make("the operator needs an array, and this is not one")
 
 /** A missing field counts as an empty array. */
-const adding =
+const onArrayOrEmpty =
   (change: (elements: Elements) => Work.Work<Computed>): Compute =>
   (current = []) =>
     Array.isArray(current) ? change(current) : notAnArray
 
 /** A missing field stays missing. */
-const removing =
+const onExistingArray =
   (change: (elements: Elements) => Work.Work<Computed>): Compute =>
   (current) => {
     if (current === undefined) return succeed(undefined)
@@ -129,7 +131,7 @@ const isSort = Schema.is(SortSchema.check(Schema.isBetweenLength(1, 8)))
 const parseSort = (sort: Value): ReadonlyArray<SortKey> | Issue.Issue => {
   if (sort === 1 || sort === -1) return [{ segments: [], sign: sort }]
   // Objects are unordered, so only a list can have several paths.
-  const pairs = isFields(sort) && Object.keys(sort).length === 1 ? Object.entries(sort) : sort
+  const pairs = isObject(sort) && Object.keys(sort).length === 1 ? Object.entries(sort) : sort
   if (!isSort(pairs))
     return Issue.make(`expected 1, -1, or up to 8 paths as in [["score", -1], ["name", 1]]`)
   const keys: Array<SortKey> = []

@@ -57,7 +57,7 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
   Work.spend(out.length)
   if (issue !== undefined) return issue
   const fingerprint = Fingerprint.ofUnits(out.units, out.length)
-  return { _tag: "Measured", bytes: out.length + out.extra, fingerprint }
+  return { _tag: "Measured", bytes: out.length + out.extraUtf8Bytes, fingerprint }
 }
 
 /** The size of a valid value as canonical JSON. @category getters */
@@ -71,7 +71,7 @@ const serialize = (value: unknown, isFilter: boolean): Canonical | Issue.Issue =
   const issue = write(value, 1, isFilter)
   Work.spend(out.length)
   if (issue !== undefined) return issue
-  return { _tag: "Canonical", text: TextBuffer.textOf(out), bytes: out.length + out.extra }
+  return { _tag: "Canonical", text: TextBuffer.textOf(out), bytes: out.length + out.extraUtf8Bytes }
 }
 
 const out = TextBuffer.make()

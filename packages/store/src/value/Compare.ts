@@ -32,7 +32,7 @@ export const isDate = (value: unknown): value is Date =>
 export const date = (ms: number): Date => new Date(ms)
 
 /** An object value: not an array, a date or bytes. @category predicates */
-export const isFields = (value: unknown): value is Fields =>
+export const isObject = (value: unknown): value is Fields =>
   typeof value === "object" &&
   value !== null &&
   !Array.isArray(value) &&
@@ -144,8 +144,8 @@ const compareFields = (a: Fields, b: Fields): number => {
   const shared = Math.min(left.length, right.length)
   for (let at = 0; at < shared; at += 1) {
     const name = left[at]!
-    const found = byText(name, right[at]!) || compare(a[name], b[name])
-    if (found !== 0) return found
+    const order = byText(name, right[at]!) || compare(a[name], b[name])
+    if (order !== 0) return order
   }
   return left.length - right.length
 }
@@ -153,8 +153,8 @@ const compareFields = (a: Fields, b: Fields): number => {
 const compareArrays = (a: ReadonlyArray<Value>, b: ReadonlyArray<Value>): number => {
   const shared = Math.min(a.length, b.length)
   for (let at = 0; at < shared; at += 1) {
-    const found = compare(a[at], b[at])
-    if (found !== 0) return found
+    const order = compare(a[at], b[at])
+    if (order !== 0) return order
   }
   return a.length - b.length
 }
@@ -180,3 +180,6 @@ const equalFields = (a: Fields, b: Fields): boolean => {
   }
   return true
 }
+
+/** @deprecated Use `isObject`. */
+export const isFields = isObject

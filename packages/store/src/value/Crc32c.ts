@@ -29,19 +29,19 @@ const table7 = nextTable(table6)
 const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 /**
- * Computes the checksum. `before` is the checksum of the preceding bytes, so `of(b, of(a))` covers both. A
- * random `before` acts as a salt: a matching checksum cannot be computed without it.
+ * Computes the checksum. `initial` is the checksum of the preceding bytes, so `of(b, of(a))` covers both. A
+ * random `initial` acts as a salt: a matching checksum cannot be computed without it.
  *
  * @category constructors
  */
-export const of = (bytes: Uint8Array, before = 0): number => {
+export const of = (bytes: Uint8Array, initial = 0): number => {
   const { buffer, byteOffset, length } = bytes
-  if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~before) >>> 0
+  if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~initial) >>> 0
   // An `Int32Array` must be aligned to four bytes.
   const start = -byteOffset & 3
   const count = ((length - start) >>> 3) * 2
   const words = new Int32Array(buffer, byteOffset + start, count)
-  let remainder = updateBytewise(bytes, 0, start, ~before)
+  let remainder = updateBytewise(bytes, 0, start, ~initial)
   for (let at = 0; at < count; at += 2) {
     const low = remainder ^ words[at]!
     const high = words[at + 1]!
@@ -58,8 +58,8 @@ export const of = (bytes: Uint8Array, before = 0): number => {
   return ~updateBytewise(bytes, start + 4 * words.length, length, remainder) >>> 0
 }
 
-const updateBytewise = (bytes: Uint8Array, from: number, to: number, before: number): number => {
-  let remainder = before
+const updateBytewise = (bytes: Uint8Array, from: number, to: number, initial: number): number => {
+  let remainder = initial
   for (let at = from; at < to; at += 1)
     remainder = table0[(remainder ^ bytes[at]!) & 0xff]! ^ (remainder >>> 8)
   return remainder

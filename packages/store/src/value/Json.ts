@@ -49,7 +49,7 @@ export const fromJson = (json: unknown): Read | Issue.Issue =>
  *
  * @category models
  */
-export interface Form {
+export interface DecodeOptions {
   /** False if the strings are known to contain no lone surrogates. */
   readonly checkTexts: boolean
   /** Decodes the operand of `$bytes`. Returns undefined if it is invalid. */
@@ -63,14 +63,14 @@ export interface Form {
 }
 
 /** Decodes parsed JSON. The result shares the unchanged parts with `json`. @category decoding */
-export const restore = (json: unknown, form: Form): Read | Issue.Issue => {
-  const reader: Reader = { form, issue: undefined }
+export const restore = (json: unknown, options: DecodeOptions): Read | Issue.Issue => {
+  const reader: Reader = { options, issue: undefined }
   const value = read(reader, json, 1)
   return reader.issue ?? { _tag: "Value", value }
 }
 
 interface Reader {
-  readonly form: Form
+  readonly options: DecodeOptions
   /** The first error. Once it is set, the return value of `read` is ignored. */
   issue: Issue.Issue | undefined
 }
@@ -85,7 +85,7 @@ const read = (reader: Reader, json: unknown, depth: number): Value => {
     case "boolean":
       return json
     case "string":
-      return reader.form.checkTexts && !isWellFormed(json)
+      return reader.options.checkTexts && !isWellFormed(json)
         ? refuse(reader, "a text with half of a character")
         : json
     case "number":
@@ -112,7 +112,7 @@ const readArray = (reader: Reader, items: Array<Value>, depth: number): Value =>
       reader.issue = Issue.inItem(reader.issue, at)
       return null
     }
-    if (!Object.is(value, item)) (out ??= reader.form.inPlace ? items : [...items])[at] = value
+    if (!Object.is(value, item)) (out ??= reader.options.inPlace ? items : [...items])[at] = value
   }
   return out ?? items
 }
@@ -127,7 +127,7 @@ const readFields = (reader: Reader, fields: Record<string, Value>, depth: number
     const value = readMember(reader, name, member, depth)
     if (reader.issue !== undefined) return null
     if (!Object.is(value, member))
-      (out ??= reader.form.inPlace ? fields : { ...fields })[name] = value
+      (out ??= reader.options.inPlace ? fields : { ...fields })[name] = value
   }
   return out ?? fields
 }
@@ -135,15 +135,15 @@ const readFields = (reader: Reader, fields: Record<string, Value>, depth: number
 const readMember = (reader: Reader, name: string, member: unknown, depth: number): Value => {
   let value: Value = null
   if (name === "__proto__") refuse(reader, "a field named __proto__")
-  else if (reader.form.checkTexts && !isWellFormed(name))
+  else if (reader.options.checkTexts && !isWellFormed(name))
     refuse(reader, "a field name with half of a character")
   else value = read(reader, member, depth + 1)
   if (reader.issue !== undefined) reader.issue = Issue.inField(reader.issue, name)
   return value
 }
 
-const isTag = ({ form }: Reader, name: string) =>
-  name === "$date" || name === "$bytes" || (form.pairs && name === "$fields")
+const isTag = ({ options }: Reader, name: string) =>
+  name === "$date" || name === "$bytes" || (options.pairs && name === "$fields")
 
 /** Decodes a `$date`, `$bytes` or `$fields` wrapper, which must have no other field. */
 const readTagged = (
@@ -159,8 +159,8 @@ const readTagged = (
     return refuse(reader, 'a date is {"$date": ms}, in whole milliseconds, and no other field')
   }
   if (Object.hasOwn(fields, "$bytes")) {
-    const bytes = isOnlyField ? reader.form.bytes(fields["$bytes"]) : undefined
-    return bytes ?? refuse(reader, reader.form.bytesExpected)
+    const bytes = isOnlyField ? reader.options.bytes(fields["$bytes"]) : undefined
+    return bytes ?? refuse(reader, reader.options.bytesExpected)
   }
   const pairs = fields["$fields"]
   return isOnlyField && Array.isArray(pairs)
@@ -187,3 +187,6 @@ const dateMaxMs = 8.64e15
 
 const isTime = (ms: unknown): ms is number =>
   typeof ms === "number" && Number.isInteger(ms) && Math.abs(ms) <= dateMaxMs
+
+/** @deprecated Use `DecodeOptions`. */
+export type Form = DecodeOptions

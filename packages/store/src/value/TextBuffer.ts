@@ -11,20 +11,20 @@ export interface TextBuffer {
   units: Uint16Array
   length: number
   /** The UTF-8 size of the contents, minus `length`. */
-  extra: number
+  extraUtf8Bytes: number
 }
 
 /** @category constructors */
 export const make = (): TextBuffer => ({
   units: new Uint16Array(retainedUnitsMax / 64),
   length: 0,
-  extra: 0
+  extraUtf8Bytes: 0
 })
 
 /** Empties the buffer, and releases its memory if it has grown unusually large. @category combinators */
 export const clear = (buffer: TextBuffer): void => {
   buffer.length = 0
-  buffer.extra = 0
+  buffer.extraUtf8Bytes = 0
   if (buffer.units.length > retainedUnitsMax) buffer.units = make().units
 }
 
@@ -108,7 +108,7 @@ const putEscaped = (buffer: TextBuffer, text: string): boolean => {
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
     buffer.units[buffer.length + at] = unit
-    buffer.extra += extraBytes(unit)
+    buffer.extraUtf8Bytes += extraBytes(unit)
   }
   buffer.length += text.length
   return true

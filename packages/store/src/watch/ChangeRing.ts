@@ -2,7 +2,7 @@
  * Buffers a node's most recent changes for all of its watchers.
  *
  * A watcher is only a position in the ring, so a stalled watcher costs nothing. When the ring is full it
- * evicts the oldest changes, and a watcher that has not read them gets `Forgotten` from `WatchFilter.look`.
+ * evicts the oldest changes, and a watcher that has not read them gets `Forgotten` from `WatchFilter.read`.
  * Eviction can stop in the middle of a log entry, because one command can make more changes than fit.
  *
  * Changes reference immutable documents, so the ring copies nothing. The ring is not replicated: after a

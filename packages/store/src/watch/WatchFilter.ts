@@ -33,7 +33,7 @@ export interface Watcher {
 export type Kind = "entered" | "changed" | "left"
 
 /** One event. `next` is the position to resume from, and is the same on every node. @category models */
-export interface Seen {
+export interface WatchEvent {
   readonly kind: Kind
   readonly change: Change
   readonly next: WatchPosition.WatchPosition
@@ -46,18 +46,18 @@ export interface Seen {
  *
  * @category models
  */
-export type Look =
+export type ReadResult =
   | {
       readonly _tag: "Seen"
-      readonly seen: ReadonlyArray<Seen>
+      readonly seen: ReadonlyArray<WatchEvent>
       readonly next: WatchPosition.WatchPosition
       readonly done: boolean
     }
-  | { readonly _tag: "Dropped"; readonly seen: ReadonlyArray<Seen> }
+  | { readonly _tag: "Dropped"; readonly seen: ReadonlyArray<WatchEvent> }
   | { readonly _tag: "Forgotten" }
 
-/** The limits of one call of `look`. @category configuration */
-export interface LookLimits {
+/** The limits of one call of `read`. @category configuration */
+export interface ReadLimits {
   /** Changes scanned, in any collection. Default 1,000. */
   readonly changesMax: number
   /** Events returned. Default 1,000. */
@@ -67,7 +67,7 @@ export interface LookLimits {
 }
 
 /** @category configuration */
-export const defaultLimits: LookLimits = {
+export const defaultLimits: ReadLimits = {
   changesMax: 1000,
   seenMax: pageMax,
   bytesMax: pageMaxBytes
@@ -78,7 +78,7 @@ export const defaultLimits: LookLimits = {
  *
  * @category getters
  */
-export const meaning = (
+export const classify = (
   matches: Watcher["matches"],
   { after, before }: Pick<Change, "before" | "after">
 ): Kind | undefined => {
@@ -101,25 +101,25 @@ const kindOf = (matchedBefore: boolean, matchesAfter: boolean): Kind | undefined
  *
  * @category getters
  */
-export const look = (
+export const read = (
   ring: ChangeRing,
   state: State,
   watcher: Watcher,
   from: WatchPosition.WatchPosition,
-  limits: LookLimits = defaultLimits
-): Look =>
+  limits: ReadLimits = defaultLimits
+): ReadResult =>
   Work.finish(
-    lookInSteps(ring, state, { ...watcher, ...Matcher.of(watcher.matches) }, from, limits)
+    readInSteps(ring, state, { ...watcher, ...Matcher.of(watcher.matches) }, from, limits)
   )
 
-/** Like `look`, with pauses (see `Work.ts`), during which the ring may change. @category getters */
-export const lookInSteps = Work.fn(function* (
+/** Like `read`, with pauses (see `Work.ts`), during which the ring may change. @category getters */
+export const readInSteps = Work.fn(function* (
   ring: ChangeRing,
   state: State,
   watcher: Watcher & Matcher.Matcher,
   from: WatchPosition.WatchPosition,
-  limits: LookLimits
-): Work.Steps<Look> {
+  limits: ReadLimits
+): Work.Steps<ReadResult> {
   const found = Tree.get(state.collections, watcher.collection)
   const current = found?.uid === watcher.uid ? found : undefined
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
@@ -130,7 +130,7 @@ export const lookInSteps = Work.fn(function* (
       ? { _tag: "Seen", seen: [], next: end, done: true }
       : { _tag: "Forgotten" }
   }
-  const seen: Array<Seen> = []
+  const seen: Array<WatchEvent> = []
   let bytes = 0
   for (let at = ring.find(from), scanned = 0; at < ring.length; at += 1, scanned += 1) {
     const change = ring.at(at)
@@ -155,10 +155,13 @@ export const lookInSteps = Work.fn(function* (
 })
 
 /**
- * Ends the result of `look` before `change`. Copies the position, so that a stalled watcher does not retain
+ * Ends the result of `read` before `change`. Copies the position, so that a stalled watcher does not retain
  * the documents of the change.
  */
-const endBefore = ({ index, op }: Change | Dropped, seen: ReadonlyArray<Seen>): Look => {
+const endBefore = (
+  { index, op }: Change | Dropped,
+  seen: ReadonlyArray<WatchEvent>
+): ReadResult => {
   const next = WatchPosition.later({ index, op }, seen.at(-1)?.next ?? { index, op })
   return { _tag: "Seen", seen, next, done: false }
 }
@@ -184,3 +187,21 @@ const positionAfter = (
   }
   return WatchPosition.after(index)
 }
+
+/** @deprecated Use `read`. */
+export const look = read
+
+/** @deprecated Use `readInSteps`. */
+export const lookInSteps = readInSteps
+
+/** @deprecated Use `classify`. */
+export const meaning = classify
+
+/** @deprecated Use `ReadResult`. */
+export type Look = ReadResult
+
+/** @deprecated Use `ReadLimits`. */
+export type LookLimits = ReadLimits
+
+/** @deprecated Use `WatchEvent`. */
+export type Seen = WatchEvent

@@ -1,7 +1,7 @@
 /** Tests creating and deleting collections and indexes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as collections from "../../src/apply/collections.ts"
-import * as Transaction from "../../src/apply/Transaction.ts"
+import * as Draft from "../../src/apply/Draft.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { finish } from "../../src/Work.ts"
 import { add, batch, create, date, Node } from "../model/node.ts"
@@ -79,9 +79,9 @@ describe("collections", () => {
     node.run(add("1", { at: date(5) }))
     node.time = 5
     const done = (op: { readonly _tag: "CreateIndex" }) => {
-      const tx = Transaction.make(node.state, node.entry(op), Tree.makeEdit())
-      const { _tag } = finish(collections.createIndex(tx, op as never))
-      return [_tag, tx.changes.length]
+      const draft = Draft.make(node.state, node.entry(op), Tree.makeEdit())
+      const { _tag } = finish(collections.createIndex(draft, op as never))
+      return [_tag, draft.changes.length]
     }
     assert.deepStrictEqual(done(createIndex("new")), ["Written", 1])
     assert.deepStrictEqual(done(createIndex("i0", true)), ["IndexExists", 0])

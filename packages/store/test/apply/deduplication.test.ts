@@ -1,6 +1,6 @@
 /** Tests that sessions and idempotency keys make a command take effect once. */
 import { assert, describe, it } from "@effect/vitest"
-import { makesRoom, recall } from "../../src/apply/deduplication.ts"
+import { mayStoreResult, findStoredResult } from "../../src/apply/deduplication.ts"
 import * as Validate from "../../src/command/validate.ts"
 import type { Sender } from "../../src/command/Command.ts"
 import { digest } from "../../src/state/Digest.ts"
@@ -39,8 +39,8 @@ describe("a session", () => {
       assert.deepStrictEqual(node.run(op, session(2)), refused)
     }
     assert.deepStrictEqual(node.ids(), { a: [] })
-    assert.deepStrictEqual(recall(node.state, session(1)), first)
-    assert.isUndefined(recall(node.state, session(3)))
+    assert.deepStrictEqual(findStoredResult(node.state, session(1)), first)
+    assert.isUndefined(findStoredResult(node.state, session(3)))
   })
 
   it("[ST7] accepts commands in any order, and refuses acknowledged ones as stale", () => {
@@ -50,7 +50,7 @@ describe("a session", () => {
     assert.deepInclude<any>(node.run(add("5"), session(5, 2)), written)
     const stale = { _tag: "Stale", session: "s", seq: 2 }
     assert.deepStrictEqual<unknown>(node.run(add("2"), session(2)), stale)
-    assert.deepStrictEqual<unknown>(recall(node.state, session(2)), stale)
+    assert.deepStrictEqual<unknown>(findStoredResult(node.state, session(2)), stale)
     assert.deepInclude<any>(node.run(add("3"), session(3)), { _tag: "Written", version: 3 })
     assert.deepInclude<any>(node.run(add("4"), session(4, 1)), written)
     assert.strictEqual(Tree.get(node.state.sessions, "s")!.lowest, 3)
@@ -63,7 +63,7 @@ describe("a session", () => {
       assert.deepInclude<any>(node.run(add(`${seq}`), session(seq)), written)
     const many = { _tag: "TooManyUnacknowledged", session: "s", max: 1024 }
     assert.deepStrictEqual<unknown>(node.run(add("1025"), session(1025)), many)
-    assert.isUndefined(recall(node.state, session(1025)))
+    assert.isUndefined(findStoredResult(node.state, session(1025)))
     assert.deepInclude<any>(node.run(add("1"), session(1)), { _tag: "Written", version: 3 })
     assert.deepInclude<any>(node.run(add("1025"), session(1025, 1)), written)
     assert.deepStrictEqual<unknown>(node.run(add("1026"), session(1026, 1)), many)
@@ -76,7 +76,7 @@ describe("a session", () => {
     node.run(create())
     const expired = { _tag: "SessionExpired", session: "s" }
     assert.deepStrictEqual<unknown>(node.run(add("1"), session(1)), expired)
-    assert.isUndefined(recall(node.state, session(1)))
+    assert.isUndefined(findStoredResult(node.state, session(1)))
     node.time = 100
     node.run(open())
     node.time = 200
@@ -103,10 +103,10 @@ describe("a one-shot command", () => {
     assert.deepInclude<any>(first, { _tag: "Written", id: "1" })
     // The retry has a new generated id, but is the same command.
     assert.deepStrictEqual(node.run(made("2", "red"), key(made("2", "red"))), first)
-    assert.deepStrictEqual(recall(node.state, key(made("2", "red"))), first)
+    assert.deepStrictEqual(findStoredResult(node.state, key(made("2", "red"))), first)
     const reused = { _tag: "IdempotencyKeyReused", key: "k" }
     assert.deepStrictEqual<unknown>(node.run(made("2", "blue"), key(made("2", "blue"))), reused)
-    assert.deepStrictEqual<unknown>(recall(node.state, key(made("2", "blue"))), reused)
+    assert.deepStrictEqual<unknown>(findStoredResult(node.state, key(made("2", "blue"))), reused)
     const others = [key(made("2", "red"), "k", "p"), key(made("3", "red"), "l")]
     others.forEach((sender, at) =>
       assert.deepInclude<any>(node.run(made(`${at + 2}`, "red"), sender), written)
@@ -212,14 +212,14 @@ describe("the size of stored results", () => {
 
   it("[DB29] makesRoom admits a command that acknowledges a result, or whose session holds few", () => {
     const { state } = opened()
-    assert.isTrue(makesRoom(state, session(1) as never, 0))
+    assert.isTrue(mayStoreResult(state, session(1) as never, 0))
     const node = opened()
     node.run(add("1"), session(7))
     // The acknowledged number has no stored result.
-    assert.isFalse(makesRoom(node.state, session(8, 6) as never, 0))
-    assert.isTrue(makesRoom(node.state, session(8, 7) as never, 0))
-    assert.isTrue(makesRoom(node.state, session(8, 6) as never, node.state.resultBytes))
-    assert.isFalse(makesRoom(node.state, session(8, 6) as never, node.state.resultBytes - 1))
+    assert.isFalse(mayStoreResult(node.state, session(8, 6) as never, 0))
+    assert.isTrue(mayStoreResult(node.state, session(8, 7) as never, 0))
+    assert.isTrue(mayStoreResult(node.state, session(8, 6) as never, node.state.resultBytes))
+    assert.isFalse(mayStoreResult(node.state, session(8, 6) as never, node.state.resultBytes - 1))
   })
 })
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { applyBatch } from "../../src/apply/apply.ts"
 import * as documents from "../../src/apply/documents.ts"
-import * as Transaction from "../../src/apply/Transaction.ts"
+import * as Draft from "../../src/apply/Draft.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import type { Result } from "../../src/command/Result.ts"
 import { dueMs } from "../../src/apply/expiry.ts"
@@ -133,9 +133,9 @@ describe("expiry", () => {
     node.time = 5
     const all = Array.from({ length: size }, (_, n) => tagsOf(n)).flat()
     const op = { ...add("all", { tags: all }) } as never
-    const tx = Transaction.make(node.state, node.entry(op), Tree.makeEdit())
-    const edits = new Set([tx.edit])
-    const watched = Object.defineProperty({ ...tx }, "edit", {
+    const draft = Draft.make(node.state, node.entry(op), Tree.makeEdit())
+    const edits = new Set([draft.edit])
+    const watched = Object.defineProperty({ ...draft }, "edit", {
       get: () => [...edits].at(-1),
       set: (edit) => {
         edits.add(edit)

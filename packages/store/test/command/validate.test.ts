@@ -57,7 +57,7 @@ describe("valid operations", () => {
   ]
   it.each(right.map((each) => [each._tag, each] as const))("[ST2] %s passes", (_, each) => {
     assert.isUndefined(Validate.check(each))
-    assert.isUndefined(Validate.checkOutside(each))
+    assert.isUndefined(Validate.checkMetadata(each))
   })
 })
 
@@ -166,7 +166,7 @@ describe("invalid operations", () => {
   ]
   it.each(outside)("[ST2] %s", (_, op, expected) => {
     assert.deepStrictEqual(refused(op), expected)
-    assert.deepStrictEqual(refused(op, Validate.checkOutside), expected)
+    assert.deepStrictEqual(refused(op, Validate.checkMetadata), expected)
   })
 
   const inside: ReadonlyArray<readonly [string, Operation, ReadonlyArray<unknown>]> = [
@@ -197,12 +197,12 @@ describe("invalid operations", () => {
       ["FilterError", "a.$near"]
     ]
   ]
-  it.each(inside)("[ST2] %s, which checkOutside leaves to apply", (_, op, expected) => {
+  it.each(inside)("[ST2] %s, which checkMetadata leaves to apply", (_, op, expected) => {
     assert.deepStrictEqual(refused(op), expected)
-    assert.isUndefined(Validate.checkOutside(op))
+    assert.isUndefined(Validate.checkMetadata(op))
     const batch: Operation = { _tag: "Batch", operations: [op as SingleOperation] }
     assert.deepStrictEqual(refused(batch), ["BatchRefused", 0])
-    assert.isUndefined(Validate.checkOutside(batch))
+    assert.isUndefined(Validate.checkMetadata(batch))
   })
 
   it("[ST2] senders with invalid ids", () => {
@@ -222,7 +222,7 @@ describe("invalid operations", () => {
     fc.assert(
       fc.property(operation, (some) => {
         const all = Validate.check(some)
-        const part = Validate.checkOutside(some)
+        const part = Validate.checkMetadata(some)
         if (part !== undefined) assert.strictEqual(all?._tag, part._tag)
         Validate.fingerprint(some)
       }),

@@ -153,7 +153,7 @@ const change = (
       return made._tag === "Put" ? made.collection : collection
     }
     case "Drop": {
-      const own = Collections.ownIndexes(collection)
+      const own = Collections.userIndexes(collection)
       const gone = own[step.at % own.length]
       return gone === undefined ? collection : Collections.withoutIndex(collection, gone.name)
     }

@@ -27,7 +27,7 @@ it("[QA4] after every change, a view has the first documents of a full sort, or 
           documents.set(change._id, change)
           put(change)
         }
-        assert.isAtLeast(view.room, 0)
+        assert.isAtLeast(view.freeSlots, 0)
         const found = view.first(2)?.map(({ document }) => document)
         seen[found === undefined ? "exhausted" : "results"] += 1
         if (found === undefined) {

@@ -78,7 +78,7 @@ describe("indexes", () => {
           (left, { name }) => Collections.withoutIndex(left, name),
           collection
         )
-        const given = Collections.ownIndexes(collection).reduce(
+        const given = Collections.userIndexes(collection).reduce(
           (left, { keys, name, unique }) => collectionOf(withIndex(left, { keys, name, unique })),
           plain
         )
@@ -140,7 +140,7 @@ describe("indexes", () => {
     )
     assert.deepStrictEqual(collection.indexes.map(({ name }) => name)[1], "b")
     assert.deepStrictEqual(
-      Collections.ownIndexes(make([], expires)).map(({ name }) => name),
+      Collections.userIndexes(make([], expires)).map(({ name }) => name),
       []
     )
   })

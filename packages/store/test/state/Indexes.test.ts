@@ -14,7 +14,7 @@ describe("build", () => {
     const documents = Array.from({ length: 4 }, (_, at) => ({ _id: `${at}`, a: [1, 2] }))
     const spread = filled(make(), ...documents, { _id: "9", a: [1], b: [1] })
     const both = { ...definition, keys: ["a", "b"] }
-    const build = (max: Partial<Indexes.BuildMax>) => {
+    const build = (max: Partial<Indexes.BuildLimits>) => {
       const all = { ...Indexes.unbounded, ...max }
       const built = finish(Indexes.build(both, "things", spread.documents, all))
       return "_tag" in built ? built : built.bytes

@@ -58,7 +58,7 @@ export const put = (
   const stored = Collections.toStored(collection, document, at(rev))
   if (stored._tag !== "Stored") return stored
   const before = Tree.get(collection.documents, document._id)
-  const growth = finish(Collections.growth(collection, before, stored.stored))
+  const growth = finish(Collections.deltaOf(collection, before, stored.stored))
   return growth._tag === "Growth"
     ? Collections.put(collection, before, stored.stored, growth, edit)
     : growth
@@ -68,8 +68,8 @@ export const put = (
 export const holders = (collection: Collection, document: Document) => {
   const made = Collections.toStored(collection, document, at(4))
   const growth =
-    made._tag === "Stored" ? finish(Collections.growth(collection, undefined, made.stored)) : made
-  return growth._tag === "Growth" ? Collections.holders(collection, document, growth) : []
+    made._tag === "Stored" ? finish(Collections.deltaOf(collection, undefined, made.stored)) : made
+  return growth._tag === "Growth" ? Collections.uniqueConflicts(collection, document, growth) : []
 }
 
 export const take = (collection: Collection, id: string, edit: Tree.Edit) => {

@@ -7,7 +7,7 @@ import {
   date,
   equals,
   isDate,
-  isFields,
+  isObject,
   rank,
   sortedNames,
   typeName
@@ -122,7 +122,7 @@ describe("types", () => {
     ])
     assert.deepStrictEqual(named.map(rank), [0, 1, 2, 3, 4, 5, 6, 7])
     assert.strictEqual(typeName(undefined), "null")
-    assert.deepStrictEqual(named.filter(isFields), [{}])
+    assert.deepStrictEqual(named.filter(isObject), [{}])
     assert.deepStrictEqual(named.filter(isDate), [date(0)])
   })
 

@@ -50,7 +50,7 @@ describe("packed", () => {
     for (const character of ["a", "é", "語", "𝄞"])
       for (const length of [5000, 6000, 100_000]) {
         const some = { text: character.repeat(length), bytes: new Uint8Array([1, 2]) }
-        const bytes = Packed.encodeBehind(some, 3)
+        const bytes = Packed.encodeWithHeadroom(some, 3)
         assert.deepStrictEqual(read(Packed.decode(bytes.subarray(3))), some)
         assert.deepStrictEqual(bytes.subarray(0, 3), new Uint8Array(3))
       }

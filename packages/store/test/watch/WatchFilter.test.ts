@@ -20,7 +20,7 @@ const ringLimits: fc.Arbitrary<RingLimits> = fc.oneof(
   })
 )
 
-const lookLimits: fc.Arbitrary<WatchFilter.LookLimits> = fc.oneof(
+const lookLimits: fc.Arbitrary<WatchFilter.ReadLimits> = fc.oneof(
   fc.constant(WatchFilter.defaultLimits),
   fc.record({
     changesMax: fc.integer({ min: 1, max: 5 }),
@@ -92,7 +92,7 @@ class Rebuilt {
   }
 
   /** Checks each event against the set, so that a duplicate or missing event fails at once. */
-  take({ change, kind, next }: WatchFilter.Seen): void {
+  take({ change, kind, next }: WatchFilter.WatchEvent): void {
     assert.isFalse(WatchPosition.isBefore(change, this.place), "it was seen before")
     assert.isTrue(WatchPosition.isBefore(change, next), "tokens grow")
     assert.strictEqual(kind === "entered", !this.set.has(change.id))
@@ -106,16 +106,16 @@ class Rebuilt {
 
 const collectionOf = ({ state }: Moment, name: string) => Tree.get(state.collections, name)
 
-/** Reads all events of `watcher` from `place` on, until `look` has no more. */
+/** Reads all events of `watcher` from `place` on, until `read` has no more. */
 const seenFrom = (
   node: Node,
   watcher: WatchFilter.Watcher,
   place: WatchPosition.WatchPosition,
-  limits?: WatchFilter.LookLimits
+  limits?: WatchFilter.ReadLimits
 ) => {
-  const seen: Array<WatchFilter.Seen> = []
+  const seen: Array<WatchFilter.WatchEvent> = []
   for (;;) {
-    const looked = WatchFilter.look(node.ring, node.moment.state, watcher, place, limits)
+    const looked = WatchFilter.read(node.ring, node.moment.state, watcher, place, limits)
     if (looked._tag !== "Forgotten") seen.push(...looked.seen)
     if (looked._tag !== "Seen") return { end: looked._tag as "Dropped" | "Forgotten" | "Now", seen }
     if (looked.done) return { end: "Now" as const, seen }
@@ -168,7 +168,7 @@ describe("WatchFilter", () => {
           const { place, watcher } = rebuilt
           // Let a lagging node catch up before reading from it.
           if (moment.index < place.index - 1) continue
-          const looked = WatchFilter.look(node.ring, moment.state, watcher, place, limits)
+          const looked = WatchFilter.read(node.ring, moment.state, watcher, place, limits)
           const current = collectionOf(moment, watcher.collection)
           const alive = current?.uid === watcher.uid
           if (looked._tag === "Forgotten") {
@@ -274,7 +274,7 @@ describe("WatchFilter", () => {
     const { ring } = all(moments)
     const watcher = { collection: "a", uid: 1 as LogIndex, matches: () => true }
     const place = WatchPosition.after(1 as LogIndex)
-    const looked = WatchFilter.look(ring, moments[1]!.state, watcher, place)
+    const looked = WatchFilter.read(ring, moments[1]!.state, watcher, place)
     assert.deepStrictEqual(looked, { _tag: "Seen", seen: [], next: place, done: true })
   })
 

@@ -2,7 +2,7 @@
  * Starts the calls of a client: validates each call, sets its deadline and idempotency key, and passes it to
  * `attempts.ts`, which sends and retries it. One shared timer enforces the deadlines of all calls.
  */
-import { unremembered } from "@distri/store/apply/deduplication"
+import { transientRefusals } from "@distri/store/apply/deduplication"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -213,7 +213,7 @@ const attemptErrors: ReadonlyArray<string> = [
   "Unavailable",
   "Overloaded",
   "DatabaseFull",
-  ...unremembered
+  ...transientRefusals
 ]
 
 /**

@@ -24,7 +24,7 @@ import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchSchedu
 /** The most reads per request. A node looks up this many documents in less than a millisecond. */
 const batchMax = 64
 /** If no node offers `GetDocuments`, batching is turned off for this long. */
-const oneByOneMs = 60_000
+const batchingPauseMs = 60_000
 
 type Failure = ReadError | CallError
 type ReadExit = Exit.Exit<Option.Option<Found>, Failure>
@@ -58,7 +58,7 @@ export const make = (call: Call, nowMs: () => number): Documents<CallError>["get
           onResult: resume,
           cancelRequest: undefined
         }
-        reads.begin(fiber, collection, options, read)
+        reads.enqueue(fiber, collection, options, read)
         return cancel(read)
       })
     )
@@ -75,14 +75,14 @@ class ReadQueue {
     () => this.#flush(),
     () => this.#pending.length > 0
   )
-  #oneByOneUntilMs = -Infinity
+  #batchingResumesAtMs = -Infinity
 
   constructor(call: Call, nowMs: () => number) {
     this.#call = call
     this.#nowMs = nowMs
   }
 
-  begin(
+  enqueue(
     fiber: Fiber.Fiber<unknown, unknown>,
     collection: string,
     options: ReadOptions,
@@ -118,7 +118,7 @@ class ReadQueue {
   /** Sends a subset of a batch's reads, skipping the cancelled ones. */
   #send(batch: Batch, subset: ReadonlyArray<Read>): void {
     const reads = subset.filter(isAwaited)
-    if (reads.length > 1 && this.#nowMs() >= this.#oneByOneUntilMs) this.#request(batch, reads)
+    if (reads.length > 1 && this.#nowMs() >= this.#batchingResumesAtMs) this.#request(batch, reads)
     else this.#sendEach(batch, reads)
   }
 
@@ -163,7 +163,8 @@ class ReadQueue {
     const isBatchOnly = reads.length > 1 && error !== undefined && batchOnlyErrors.has(error._tag)
     if (!isBatchOnly) for (const read of reads) read.onResult?.(Exit.failCause(exit.cause))
     else {
-      if (error._tag === "ServiceNotFound") this.#oneByOneUntilMs = this.#nowMs() + oneByOneMs
+      if (error._tag === "ServiceNotFound")
+        this.#batchingResumesAtMs = this.#nowMs() + batchingPauseMs
       this.#sendEach(batch, reads.filter(isAwaited))
     }
   }

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import { pageMax } from "@distri/store/command/Limits"
 import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
 import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
-import { checkWindow } from "@distri/store/query/invalidQuery"
+import { checkSkipAndLimit } from "@distri/store/query/invalidQuery"
 import { CursorExpired, type ReadError } from "../../database/DatabaseError.ts"
 import type { Documents, ReadOptions } from "../../database/Documents.ts"
 import {
@@ -14,6 +14,7 @@ import {
   ReadCollection
 } from "../../database/DatabaseServices.ts"
 import { Aggregate, Explain, Find } from "../../database/QueryServices.ts"
+import { pickDefined } from "../../database/internal/pickDefined.ts"
 import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
@@ -47,16 +48,16 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // A read uses a service of every release if it can, and else one that only newer nodes offer (QA10).
+  // A read prefers the services that every release offers. Only `skip` and text search need newer ones (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
-      const refused = checkWindow(skip)
+      const refused = checkSkipAndLimit(skip)
       if (refused !== undefined) return Effect.fail(new InvalidQuery(refused))
       const page = {
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
-        ...omitUndefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
+        ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       }
-      const defined = { ...omitUndefined(query), collection: query.collection }
+      const defined = { ...pickDefined(query), collection: query.collection }
       const readAt = (options: CallOptions) =>
         skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: defined, ...page }, options)
@@ -76,7 +77,7 @@ export const make = Effect.fnUntraced(function* (
     get: ReadBatcher.make(call, nowMs),
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
-      const payload = { collection, ...consistency, ...omitUndefined({ filter }) }
+      const payload = { collection, ...consistency, ...pickDefined({ filter }) }
       const count = searchesText(filter)
         ? Effect.map(
             call(
@@ -150,11 +151,3 @@ export const homeGoneErrors = [
 export const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({
   timeout
 })
-
-type DefinedFields<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
-
-/** The fields that have a value: on the wire, absent and `undefined` differ. */
-export const omitUndefined = <T extends object>(fields: T): DefinedFields<T> =>
-  Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => value !== undefined)
-  ) as DefinedFields<T>

@@ -5,9 +5,10 @@ import * as LiveQuery from "../../database/internal/liveQuery.ts"
 import * as Pacer from "../../database/internal/pacer.ts"
 import type { Queries } from "../../database/Queries.ts"
 import { Aggregate, Distinct } from "../../database/QueryServices.ts"
+import { pickDefined } from "../../database/internal/pickDefined.ts"
 import type { CallError } from "../CallError.ts"
 import { encodeConsistency } from "./readBatcher.ts"
-import { type Call, callOptions, omitUndefined, withValidFilter } from "./remoteDocuments.ts"
+import { type Call, callOptions, withValidFilter } from "./remoteDocuments.ts"
 
 export const make = (
   call: Call,
@@ -16,11 +17,11 @@ export const make = (
 ): Effect.Effect<Queries<CallError>> =>
   Effect.map(Pacer.make, (pacer) => ({
     aggregate: ({ collection, ...rest }, options = {}) => {
-      const payload = { collection, ...omitUndefined(rest), ...encodeConsistency(options) }
+      const payload = { collection, ...pickDefined(rest), ...encodeConsistency(options) }
       return withValidFilter(payload.filter, call(Aggregate, payload, callOptions(options.timeout)))
     },
     distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
-      const optional = omitUndefined({ filter, limit, skip })
+      const optional = pickDefined({ filter, limit, skip })
       const payload = { collection, path, ...optional, ...encodeConsistency(options) }
       return withValidFilter(
         payload.filter,

@@ -55,7 +55,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       return Effect.fail(upgradeNeeded(operation, outdated))
     })
 
-  /** Previews go to the leader, so the snapshot's home is asked only if that was another node. */
+  /** Sends a preview to the leader. If the leader lacks the transaction's snapshot, asks the node that has it. */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
     Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
       request.snapshot === undefined || !isConflict(error)
@@ -84,8 +84,8 @@ const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
 const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
   const random = yield* SecureRandom.SecureRandom
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
-  const { batcherFor, leftMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
-  const writeAlone = (operation: UserOperation, options: CallOptions) =>
+  const { batcherFor, remainingMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
+  const writeWithoutSession = (operation: UserOperation, options: CallOptions) =>
     call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
 
   /** The fast path: if the session has a ticket available, queues the write without waiting. */
@@ -97,17 +97,23 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       return Effect.callback((resume) => {
         const ticket = session.take()
         if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
-        const ms = leftMs(timeout, request)
-        const untilMs = nowMs() + ms
+        const ms = remainingMs(timeout, request)
+        const deadlineMs = nowMs() + ms
         const onExit = (exit: WriteBatcher.WriteExit) =>
           resume(
             session.release(ticket, exit)
-              ? slowPath(prepared, { timeout: Math.max(0, untilMs - nowMs()) })
+              ? slowPath(prepared, { timeout: Math.max(0, deadlineMs - nowMs()) })
               : exit
           )
         const key = WriteSession.keyOf(ticket)
         const command = encode(prepared, ticket)
-        const cancel = batcherFor(prepared).begin(key, command, ms, onExit, traceOf(fiber.context))
+        const cancel = batcherFor(prepared).enqueue(
+          key,
+          command,
+          ms,
+          onExit,
+          traceOf(fiber.context)
+        )
         return Effect.suspend(() => {
           session.release(ticket, Exit.interrupt())
           return cancel
@@ -123,14 +129,14 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     const refused = Validate.check(prepared)
     if (refused !== undefined) return yield* Effect.fail(toRefusal(refused))
     if (idempotencyKey === undefined)
-      return yield* session(timeout, (ticket, left) =>
+      return yield* session(timeout, (ticket, remaining) =>
         ticket === undefined
-          ? writeAlone(prepared, { timeout: left })
-          : writeInSession(prepared, ticket, left)
+          ? writeWithoutSession(prepared, { timeout: remaining })
+          : writeInSession(prepared, ticket, remaining)
       )
     const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
-      ? writeAlone(prepared, { timeout, idempotencyKey })
+      ? writeWithoutSession(prepared, { timeout, idempotencyKey })
       : writeInSession(prepared, ticket, timeout)
   })
 
@@ -153,7 +159,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
   const batcherFor = (operation: UserOperation) => (requiresLatest(operation) ? batcherV2 : batcher)
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
-  const leftMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
+  const remainingMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
     Math.min(millisOf(timeout), deadlineMs - nowMs())
 
   // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
@@ -167,7 +173,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
       batcherFor(operation)(
         WriteSession.keyOf(ticket),
         encode(operation, ticket),
-        leftMs(timeout, request)
+        remainingMs(timeout, request)
       )
     ).pipe(
       Effect.catch((error) =>
@@ -176,7 +182,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
           : Effect.fail(error)
       )
     )
-  return { batcherFor, leftMs, nowMs, writeInSession }
+  return { batcherFor, remainingMs, nowMs, writeInSession }
 })
 
 /** Whether the operation is of language 2, but has a form that earlier releases accept. */

@@ -43,7 +43,7 @@ export interface WriteBatcher {
   /** Sends one write, encoded as the log stores it (`command`), and waits for its result. */
   (key: string, command: Uint8Array, timeoutMs: number): Effect.Effect<Written, Failure>
   /** The callback form, for the hot path. Returns an effect that cancels the write. */
-  readonly begin: WriteQueue["begin"]
+  readonly enqueue: WriteQueue["enqueue"]
 }
 
 interface Write extends Operation<WriteExit> {
@@ -64,15 +64,15 @@ export const make = Effect.fnUntraced(function* (
     dispatcher.scheduleTask(task, 0)
   )
   yield* Effect.addFinalizer(() => writes.close)
-  const begin = writes.begin.bind(writes)
+  const enqueue = writes.enqueue.bind(writes)
   return Object.assign(
     (key: string, command: Uint8Array, timeoutMs: number) =>
       Effect.withFiber(({ context }) =>
         Effect.callback<Written, Failure>((resume) =>
-          begin(key, command, timeoutMs, resume, traceOf(context))
+          enqueue(key, command, timeoutMs, resume, traceOf(context))
         )
       ),
-    { begin }
+    { enqueue }
   ) satisfies WriteBatcher
 })
 
@@ -99,7 +99,7 @@ class WriteQueue {
     this.#defer = defer
   }
 
-  begin(
+  enqueue(
     key: string,
     command: Uint8Array,
     timeoutMs: number,

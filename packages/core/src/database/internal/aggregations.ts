@@ -9,14 +9,14 @@ import type { ReadOptions } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
 import { reject, type Reads } from "./reads.ts"
 
-/** Aggregations whose groups fit into this run concurrently. The others start again, one at a time. */
+/** Aggregations run concurrently up to this much memory each. Larger ones restart and run one at a time. */
 const smallMaxBytes = 128 * 1024
 
 export const make = (
   { pacer, stateFor }: Reads,
   memoryMaxBytes: number
 ): Pick<Queries, "aggregate" | "distinct"> => {
-  const large = Semaphore.makeUnsafe(1)
+  const largeAggregationLock = Semaphore.makeUnsafe(1)
 
   const run = Effect.fnUntraced(function* (
     query: GroupQuery,
@@ -24,8 +24,8 @@ export const make = (
     options: ReadOptions = {}
   ) {
     if (grouping._tag !== "Grouping") return yield* reject(grouping)
-    const attempt = Effect.fnUntraced(function* (freshness: ReadOptions, maxBytes: number) {
-      const state = yield* stateFor(freshness)
+    const attempt = Effect.fnUntraced(function* (readOptions: ReadOptions, maxBytes: number) {
+      const state = yield* stateFor(readOptions)
       const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
       return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
@@ -33,7 +33,7 @@ export const make = (
     return (
       (yield* attempt(options, smallMaxBytes)) ??
       // The first attempt has waited for a state that is recent enough.
-      (yield* large.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
+      (yield* largeAggregationLock.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
       (yield* new InvalidQuery({
         path: "",
         issue: `the groups or distinct values need more than ${Math.floor(memoryMaxBytes / 2 ** 20)} MiB of memory; narrow the filter, for example to one range of the grouped field at a time`

@@ -10,7 +10,7 @@ import type { Stored } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import { ChangeRing, defaultLimits, type RingLimits } from "@distri/store/watch/ChangeRing"
-import { Waiting, type Key } from "@distri/store/watch/Waiting"
+import { WatcherIndex, type Key } from "@distri/store/watch/WatcherIndex"
 import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import * as Work from "@distri/store/Work"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -25,7 +25,7 @@ export interface Subscription {
   /** Field values that a document must have to match the filter. Waiting watches are indexed by them. */
   readonly keys: ReadonlyArray<Key>
   /** The next change to read: change number `op` of the log entry at `index`. */
-  place: WatchPosition.WatchPosition
+  position: WatchPosition.WatchPosition
 }
 
 interface Waiter {
@@ -36,7 +36,7 @@ interface Waiter {
 /** The watches that wait for a change of one collection. */
 interface Group {
   readonly uid: LogIndex
-  readonly waiting: Waiting<Waiter>
+  readonly waiting: WatcherIndex<Waiter>
   /** The first change not yet matched against the waiting watches, if any. */
   unchecked: WatchPosition.WatchPosition | undefined
 }
@@ -49,7 +49,7 @@ export interface Changes {
   /** Empties the buffer when the replica is restored from the snapshot at `index`. */
   readonly reset: (index: LogIndex) => void
   /** Waits for a change that may match `watch`, and advances the watch up to that change. */
-  readonly changed: (watch: Subscription) => Effect.Effect<void, Unavailable>
+  readonly awaitChange: (watch: Subscription) => Effect.Effect<void, Unavailable>
   /** Fails all present and future waits. */
   readonly stop: (error: Unavailable) => void
 }
@@ -69,8 +69,8 @@ export const make = Effect.fnUntraced(function* ({
   const groups = new Map<LogIndex, Group>()
   let stopped: Unavailable | undefined
 
-  const forkMatching = (due: ReadonlyArray<Group>) => {
-    for (const group of due) fork(pacer.run(() => wakeMatching(ring, group)))
+  const forkMatching = (dirty: ReadonlyArray<Group>) => {
+    for (const group of dirty) fork(pacer.run(() => wakeMatching(ring, group)))
   }
 
   /**
@@ -80,7 +80,7 @@ export const make = Effect.fnUntraced(function* ({
   const removeWaiter = (group: Group, waiter: Waiter): boolean => {
     if (!group.waiting.delete(waiter)) return false
     if (group.waiting.size === 0) groups.delete(group.uid)
-    waiter.watch.place = WatchPosition.later(waiter.watch.place, group.unchecked ?? ring.end)
+    waiter.watch.position = WatchPosition.later(waiter.watch.position, group.unchecked ?? ring.end)
     return true
   }
 
@@ -91,27 +91,27 @@ export const make = Effect.fnUntraced(function* ({
       ring.push(index, changes)
       if (groups.size === 0) return
       // Mark all groups before waking any watch, because a woken watch may end the wait of another.
-      const due: Array<Group> = []
+      const dirty: Array<Group> = []
       for (const { op, uid } of changes) {
         const group = groups.get(uid)
         if (group === undefined || group.unchecked !== undefined) continue
         group.unchecked = { index, op }
-        due.push(group)
+        dirty.push(group)
       }
-      forkMatching(due)
+      forkMatching(dirty)
     },
     reset: (index: LogIndex) => {
-      const due = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
-      for (const group of due) group.unchecked = ring.end
+      const dirty = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
+      for (const group of dirty) group.unchecked = ring.end
       ring.reset(index)
-      forkMatching(due)
+      forkMatching(dirty)
     },
-    changed: (watch: Subscription): Effect.Effect<void, Unavailable> =>
+    awaitChange: (watch: Subscription): Effect.Effect<void, Unavailable> =>
       Effect.callback((resume) => {
         if (stopped !== undefined) return resume(Effect.fail(stopped))
-        if (WatchPosition.isBefore(watch.place, ring.end)) return resume(Effect.void)
+        if (WatchPosition.isBefore(watch.position, ring.end)) return resume(Effect.void)
         const { uid } = watch.watcher
-        const group = groups.get(uid) ?? { uid, waiting: new Waiting(), unchecked: undefined }
+        const group = groups.get(uid) ?? { uid, waiting: new WatcherIndex(), unchecked: undefined }
         const waiter: Waiter = {
           watch,
           wake: (result) => removeWaiter(group, waiter) && resume(result)
@@ -143,7 +143,7 @@ const wakeMatching = Work.fn(function* (ring: ChangeRing, group: Group): Work.St
       if (change.uid === uid) yield* wakeFor(change, next, waiting)
       group.unchecked = next
       Work.spend(Work.entryCost)
-      if (Work.isDue()) yield
+      if (Work.shouldYield()) yield
     } else break
   }
   group.unchecked = undefined
@@ -152,7 +152,7 @@ const wakeMatching = Work.fn(function* (ring: ChangeRing, group: Group): Work.St
 function* wakeFor(
   change: Change | Dropped,
   next: WatchPosition.WatchPosition,
-  waiting: Waiting<Waiter>
+  waiting: WatcherIndex<Waiter>
 ) {
   if (change.kind === "dropped") return yield* wakeBefore(next, waiting.all())
   for (const stored of [change.before, change.after])
@@ -161,24 +161,24 @@ function* wakeFor(
 }
 
 /**
- * Wakes the watches that have not reached `place`. If the document `stored` is given, wakes only those that
+ * Wakes the watches that have not reached `position`. If the document `stored` is given, wakes only those that
  * may match it.
  */
 function* wakeBefore(
-  place: WatchPosition.WatchPosition,
+  position: WatchPosition.WatchPosition,
   waiters: ReadonlyArray<Waiter>,
   stored?: Stored
 ) {
   for (const { wake, watch } of waiters) {
     Work.spend(1)
     if (
-      WatchPosition.isBefore(watch.place, place) &&
+      WatchPosition.isBefore(watch.position, position) &&
       (stored === undefined || mayMatch(watch, stored))
     ) {
       Work.spend(wakeCost + (stored?.bytes ?? 0))
       wake(Effect.void)
     }
-    if (Work.isDue()) yield
+    if (Work.shouldYield()) yield
   }
 }
 

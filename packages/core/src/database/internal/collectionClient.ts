@@ -6,7 +6,7 @@ import * as Stream from "effect/Stream"
 import type { Query } from "@distri/store/query/Query"
 import type { Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
-import type { Added, CollectionClient, Decoding, OnUndecodable } from "../CollectionClient.ts"
+import type { Added, CollectionClient, DecodeOptions, OnUndecodable } from "../CollectionClient.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { ChangeEvent, Documents, Found, PageOptions, WriteOptions } from "../Documents.ts"
 import { addAll } from "./addAll.ts"
@@ -19,7 +19,7 @@ import * as TypedQueries from "./typedQueries.ts"
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
   definition: Definition<S>,
-  { onUndecodable: defaultPolicy = "skip" }: Decoding = {}
+  { onUndecodable: defaultPolicy = "skip" }: DecodeOptions = {}
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
@@ -31,7 +31,7 @@ export const make = <S extends DocumentSchema, E>(
 
   const read = Effect.fnUntraced(function* (
     query?: Parameters<Client["read"]>[0],
-    options?: PageOptions & Decoding
+    options?: PageOptions & DecodeOptions
   ) {
     const page = yield* documents.read(untypedQuery(collection, query), options)
     const found: Array<Found<S["Type"]>> = []

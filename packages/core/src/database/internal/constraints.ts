@@ -1,9 +1,9 @@
 /**
- * Translates what a schema demands of the changed fields into filters, which the store evaluates on the updated
+ * Translates a schema's rules for the changed fields into filters, which the store evaluates on the updated
  * document: `inc: { stock: -1 }` gets `{ stock: { $gte: 0 } }`. A document that fitted the schema then still
  * fits, and concurrent updates need no retries.
  *
- * Every function here returns undefined if filters cannot express the demand, as for a custom check.
+ * Every function here returns undefined if filters cannot express a rule, as for a custom check.
  */
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
@@ -20,7 +20,7 @@ interface Change {
   readonly operand?: Value
 }
 
-/** The values that `set`, `push` and `addToSet` write, and an upserted document, are for the caller to check. */
+/** The caller must itself validate an upserted document, and the operands of `set`, `push` and `addToSet`. */
 export const constraintsOf = (document: SchemaAST.AST, update: Operators): Constraints => {
   if (update.rename !== undefined) return undefined
   const changes = operatorNames.flatMap((operator): ReadonlyArray<Change> => {
@@ -28,20 +28,20 @@ export const constraintsOf = (document: SchemaAST.AST, update: Operators): Const
     if (operator === "setOnInsert" || update[operator] === undefined) return []
     return Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
   })
-  const constraints = all(changes.map((change) => along(document, change, 0, false)))
+  const constraints = combine(changes.map((change) => constraintsAt(document, change, 0, false)))
   return constraints !== undefined && constraints.length <= constraintsMax ? constraints : undefined
 }
 
 const constraintsMax = 100
 
-const all = (parts: ReadonlyArray<Constraints>): Constraints =>
+const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
   parts.every((part) => part !== undefined) ? parts.flat() : undefined
 
-const removes = ({ operator }: Change) =>
+const isRemoval = ({ operator }: Change) =>
   operator === "unset" || operator === "pull" || operator === "pop"
 
 /** Follows the change's path from the segment at `depth`. `mayBeMissing`: the field at `ast` may not exist. */
-const along = (
+const constraintsAt = (
   ast: SchemaAST.AST,
   change: Change,
   depth: number,
@@ -52,14 +52,14 @@ const along = (
   if (name === undefined) return ofField(ast, change, mayBeMissing)
   const parent = unwrap(ast)
   if (!isUnchecked(parent)) return undefined
-  if (isAnything(parent)) return []
+  if (isAnyOrUnknown(parent)) return []
   if (parent._tag === "Union") {
     const shared = mayBeMissing ? undefined : sharedField(parent, name)
-    return shared && along(shared, change, depth + 1, isOptional(shared))
+    return shared && constraintsAt(shared, change, depth + 1, isOptional(shared))
   }
   // The store would create a missing array as an object.
   if (isList(parent))
-    return mayBeMissing ? undefined : along(parent.rest[0]!, change, depth + 1, true)
+    return mayBeMissing ? undefined : constraintsAt(parent.rest[0]!, change, depth + 1, true)
   if (parent._tag !== "Objects") return undefined
   const { indexSignatures, propertySignatures } = parent
   const [record] = indexSignatures
@@ -69,11 +69,11 @@ const along = (
     if (!isPlain) return undefined
     return change.operator === "unset" && depth === segments.length - 1
       ? []
-      : along(record.type, change, depth + 1, true)
+      : constraintsAt(record.type, change, depth + 1, true)
   }
   // If the change creates this object, the object must get all its required fields.
   const required =
-    mayBeMissing && !removes(change)
+    mayBeMissing && !isRemoval(change)
       ? propertySignatures.filter(({ type }) => !isOptional(type))
       : []
   const present = required.flatMap((sibling) => {
@@ -84,7 +84,10 @@ const along = (
   })
   const field = propertySignatures.find((property) => property.name === name)?.type
   if (field === undefined) return present
-  return all([present, along(field, change, depth + 1, mayBeMissing || isOptional(field))])
+  return combine([
+    present,
+    constraintsAt(field, change, depth + 1, mayBeMissing || isOptional(field))
+  ])
 }
 
 /** The schema of the field `name`, if all members of the union are plain objects with that same schema for it. */
@@ -105,17 +108,17 @@ const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Con
   if (operator === "unset") return isOptional(ast) ? [] : undefined
   const field = unwrap(ast)
   const checks = checksOf(field)
-  if (isAnything(field) && checks.length === 0 && field.encoding === undefined) return []
-  const isExtreme = operator === "min" || operator === "max"
-  if (operator === "currentDate" || (isExtreme && isDate(operand)))
+  if (isAnyOrUnknown(field) && checks.length === 0 && field.encoding === undefined) return []
+  const isMinOrMax = operator === "min" || operator === "max"
+  if (operator === "currentDate" || (isMinOrMax && isDate(operand)))
     return isPlainDate(field) ? [] : undefined
   if (isTransformed(field) || hasEncodingChecks(field)) return undefined
-  if (operator === "inc" || operator === "mul" || isExtreme)
+  if (operator === "inc" || operator === "mul" || isMinOrMax)
     return field._tag === "Number" && typeof operand === "number"
-      ? all(checks.map((check) => ofNumberCheck(check, change)))
+      ? combine(checks.map((check) => ofNumberCheck(check, change)))
       : undefined
-  if (!isList(field) || (checks.length > 0 && mayBeMissing && removes(change))) return undefined
-  return all(checks.map((check) => ofLengthCheck(check, change)))
+  if (!isList(field) || (checks.length > 0 && mayBeMissing && isRemoval(change))) return undefined
+  return combine(checks.map((check) => ofLengthCheck(check, change)))
 }
 
 const ofNumberCheck = (
@@ -221,7 +224,7 @@ const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>
 const isPlainString = ({ _tag, checks, encoding }: SchemaAST.AST) =>
   _tag === "String" && checks === undefined && encoding === undefined
 
-const isAnything = ({ _tag }: SchemaAST.AST) => _tag === "Unknown" || _tag === "Any"
+const isAnyOrUnknown = ({ _tag }: SchemaAST.AST) => _tag === "Unknown" || _tag === "Any"
 
 const isOptional = (ast: SchemaAST.AST) => SchemaAST.isOptional(SchemaAST.toEncoded(ast))
 

@@ -60,13 +60,15 @@ const optionDifferences = (stored: Description, defined: Description) =>
   optionNames
     .filter((name) => stored[name] !== defined[name])
     .map((name) => {
-      const [was, is] = [stored, defined].map((of) => JSON.stringify(of[name]) ?? "not set")
-      return `${name} is ${was} in the database and ${is} in the definition`
+      const [actual, expected] = [stored, defined].map(
+        (of) => JSON.stringify(of[name]) ?? "not set"
+      )
+      return `${name} is ${actual} in the database and ${expected} in the definition`
     })
 
 const indexDifference = (stored: Description | undefined, index: Index) => {
-  const was = stored?.indexes.find(({ name }) => name === index.name)
-  return `the index "${index.name}" is ${was ? formatIndex(was) : "another one"} in the database and ${formatIndex(index)} in the definition`
+  const actual = stored?.indexes.find(({ name }) => name === index.name)
+  return `the index "${index.name}" is ${actual ? formatIndex(actual) : "another one"} in the database and ${formatIndex(index)} in the definition`
 }
 
 const formatIndex = ({ keys, unique }: Index) =>

@@ -100,8 +100,8 @@ const hasIdleSession = ({ sessions }: State, before: LogTime) => {
 
 const oldestKeyTime = ({ keyOrder, keys }: State): number => {
   const first = Tree.first(keyOrder)
-  const remembered = first === undefined ? undefined : Tree.get(keys, first[1])
-  return remembered === undefined ? Infinity : remembered.time
+  const storedResult = first === undefined ? undefined : Tree.get(keys, first[1])
+  return storedResult === undefined ? Infinity : storedResult.time
 }
 
 /** One sample a minute is precise enough for the lifetimes above. */

@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { UserOperation, type UserOperation as Operation } from "@distri/store/command/Command"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { Consistency, type Found, type Page } from "../Documents.ts"
@@ -34,7 +34,7 @@ const parseValue = (data: Uint8Array): Effect.Effect<Value, string> =>
 const hasEscapedName = (parsed: Value): boolean => {
   if (Array.isArray(parsed)) return parsed.some(hasEscapedName)
   return (
-    isFields(parsed) &&
+    isObject(parsed) &&
     Object.entries(parsed).some(
       ([name, member]) => JSON.stringify(name).length > name.length + 2 || hasEscapedName(member)
     )
@@ -43,7 +43,7 @@ const hasEscapedName = (parsed: Value): boolean => {
 
 const parseObject = (data: Uint8Array): Effect.Effect<Fields, string> =>
   Effect.flatMap(parseValue(data), (parsed) =>
-    isFields(parsed) ? Effect.succeed(parsed) : Effect.fail("the data is not a JSON object")
+    isObject(parsed) ? Effect.succeed(parsed) : Effect.fail("the data is not a JSON object")
   )
 
 const collectionParam = ([collection = ""]: ReadonlyArray<string>) =>

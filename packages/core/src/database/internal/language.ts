@@ -7,7 +7,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import type { Operation } from "@distri/store/command/Command"
+import type { Command, Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
 import { InvalidCommand } from "@distri/store/command/Refusal"
@@ -28,12 +28,10 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
   const isEnabled = () => replica.current().language === Language.latest
-  const usesLatest = (operation: Operation) =>
-    Language.of(operation) > 1 || mayBeInexact(replica.current(), operation)
-  const isForLatest = ({ command }: Proposal) =>
-    command.language > 1 || mayBeInexact(replica.current(), command.operation)
+  const usesLatest = ({ language, operation }: Omit<Command, "sender">) =>
+    language > 1 || mayBeInexact(replica.current(), operation)
 
-  /** Returns the nodes that prevent it, if any. */
+  /** Tries to enable the latest language. Returns the outdated nodes that prevent that, if any. */
   const enable = Effect.fnUntraced(function* (isRequired: boolean, timeout: Duration.Duration) {
     const outdated = yield* nodes.outdated
     if (outdated.length === 0)
@@ -53,25 +51,29 @@ export const withLanguageGate = Effect.fnUntraced(function* (
         error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })
       ),
       Effect.timed,
-      Effect.map(([spent, outdated]) => ({ outdated, left: Duration.subtract(timeout, spent) }))
+      Effect.map(([elapsed, outdated]) => ({
+        outdated,
+        remaining: Duration.subtract(timeout, elapsed)
+      }))
     )
   }
 
   return {
     one: (operation, sender, id, timeout, caller) => {
-      if (isEnabled() || !usesLatest(operation))
+      if (isEnabled() || !usesLatest({ language: Language.of(operation), operation }))
         return propose.one(operation, sender, id, timeout, caller)
-      return Effect.flatMap(prepare([operation], timeout), ({ left, outdated }) =>
+      return Effect.flatMap(prepare([operation], timeout), ({ remaining, outdated }) =>
         Effect.flatMap(Effect.fromResult(adapt(operation, outdated)), (adapted) =>
-          propose.one(adapted, sender, id, left, caller)
+          propose.one(adapted, sender, id, remaining, caller)
         )
       )
     },
     all: (proposals, timeout) => {
-      if (isEnabled() || !proposals.some(isForLatest)) return propose.all(proposals, timeout)
+      if (isEnabled() || !proposals.some(({ command }) => usesLatest(command)))
+        return propose.all(proposals, timeout)
       const operations = proposals.map(({ command }) => command.operation)
-      return Effect.flatMap(prepare(operations, timeout), ({ left, outdated }) =>
-        proposeValid(propose, proposals.map(adaptProposal(outdated)), left)
+      return Effect.flatMap(prepare(operations, timeout), ({ remaining, outdated }) =>
+        proposeValid(propose, proposals.map(adaptProposal(outdated)), remaining)
       )
     }
   }
@@ -85,8 +87,8 @@ export const requiresLatest = (operation: Operation): boolean =>
   Language.of(operation) > 1 && Language.of(Language.withoutSchemaChecks(operation)) > 1
 
 /**
- * Language 2 refuses an inexact `inc`. Ordinary counters must not end the possibility of a downgrade, so only
- * an increment near the limit enables it. The margins allow for the increments that are still in flight.
+ * Language 2 refuses an `inc` that loses precision. Enabling it rules out a downgrade, so only an increment
+ * near 2^53 does so. The margins allow for the increments that are still in flight.
  */
 const mayBeInexact = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")

@@ -2,7 +2,7 @@
  * Checks a command (an operation and its sender) against the database's size and memory limits before this
  * node appends it to the log.
  */
-import { makesRoom } from "@distri/store/apply/deduplication"
+import { mayStoreResult } from "@distri/store/apply/deduplication"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
 import type { State } from "@distri/store/state/State"
@@ -52,7 +52,9 @@ export const limitError = (
   const isOverloaded =
     (sender._tag === "Key" &&
       (keys.size >= keysMax || heap.exceedsResultLimit(state, grows(operation)))) ||
-    (sender._tag === "Session" && areResultsFull && !makesRoom(state, sender, bytesPerSession)) ||
+    (sender._tag === "Session" &&
+      areResultsFull &&
+      !mayStoreResult(state, sender, bytesPerSession)) ||
     (operation._tag === "OpenSession" &&
       (areResultsFull || sessions.size >= sessionsMax || heap.exceedsResultLimit(state, false)))
   if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })

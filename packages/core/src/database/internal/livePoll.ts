@@ -1,6 +1,7 @@
 /**
- * Serves a live query to callers by name, as a long poll: replies with a page as soon as it differs from the
- * one that the caller has. The node keeps no state between polls, so any node can serve the next one.
+ * Serves a live query to untyped callers (`sendData`), as a long poll: replies with a page as soon as it
+ * differs from the one that the caller has. The node keeps no state between polls, so any node can serve the
+ * next one.
  */
 import * as Effect from "effect/Effect"
 import * as OrderKey from "@distri/store/query/OrderKey"
@@ -34,8 +35,8 @@ export const livePoll = Effect.fnUntraced(function* (
   const { projection: _, ...unprojected } = query
 
   /** Reads the page. `boundary` is its last document, if more matches follow. */
-  const readPage = Effect.fnUntraced(function* (freshness: PageOptions) {
-    const { found, next, version } = yield* read(unprojected, { ...options, ...freshness })
+  const readPage = Effect.fnUntraced(function* (readOptions: PageOptions) {
+    const { found, next, version } = yield* read(unprojected, { ...options, ...readOptions })
     const more = next !== undefined
     return yield* pacer.run(() => {
       const documents = found.map(({ document }) => project(document))

@@ -3,13 +3,13 @@
  * changes that a watch delivers. The serving node keeps no state, so any node can take over.
  *
  * The pages of the read may have different versions. Every document that changed between them has an event
- * after the first page. So the view is exact once the events have reached the version of the last page.
+ * after the first page. So the view is consistent once the events have reached the version of the last page.
  */
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
 import { InvalidQuery } from "@distri/store/command/Refusal"
-import { checkWindow } from "@distri/store/query/invalidQuery"
+import { checkSkipAndLimit } from "@distri/store/query/invalidQuery"
 import { LiveView } from "@distri/store/query/LiveView"
 import { prepare, type Prepared } from "@distri/store/query/Prepared"
 import type { Query } from "@distri/store/query/Query"
@@ -66,15 +66,15 @@ export const make =
   <E>(source: Source<E>): Queries<E>["live"] =>
   (query, { limit, skip = 0, ...options } = {}) =>
     Stream.suspend(() => {
-      const prepared = checkWindow(skip, limit) ?? prepare(query)
+      const prepared = checkSkipAndLimit(skip, limit) ?? prepare(query)
       if (prepared._tag !== "Prepared") return Stream.fromEffect(reject(prepared))
       if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLarge())
       // One more than the maximum reveals a result that is too large.
       const count = limit === undefined ? documentsMax + 1 : skip + limit
-      const follow = (freshness: ReadOptions) =>
-        Stream.unwrap(followView(source, query, prepared, count, freshness))
+      const follow = (readOptions: ReadOptions) =>
+        Stream.unwrap(followView(source, query, prepared, count, readOptions))
       return follow(options).pipe(
-        // A `session` read never goes back behind a result that was emitted.
+        // A `session` read is never older than a result that was already emitted.
         Stream.concat(Stream.forever(follow({ ...options, consistency: "session" }))),
         Stream.map(({ found, version }) => ({ found: found.slice(skip), version })),
         Stream.changesWith(isSameResult)
@@ -93,9 +93,9 @@ const followView = Effect.fnUntraced(function* <E>(
   const [firstVersion, lastVersion] = yield* fill(source, view, query, options)
   const poll = source.openChanges(query, firstVersion)
   let version = firstVersion
-  let isExact = firstVersion === lastVersion
+  let isConsistent = firstVersion === lastVersion
 
-  const current = () => (isExact ? [{ found: view.first(count), version }] : [])
+  const current = () => (isConsistent ? [{ found: view.first(count), version }] : [])
   const advance = Effect.fnUntraced(function* (wait: boolean) {
     const { events, token } = yield* poll(wait)
     yield* update(source, view, events, (event) => applyChange(view, event))
@@ -103,8 +103,8 @@ const followView = Effect.fnUntraced(function* <E>(
     const { index } = Token.decode(token)!.place
     const lastChange = events.at(-1)?.version
     version = LogIndex.make(Math.max(index - 1, version, lastChange ?? 0))
-    isExact = lastVersion <= version && version < index
-    if (!isExact && events.length === 0) yield* backOff
+    isConsistent = lastVersion <= version && version < index
+    if (!isConsistent && events.length === 0) yield* backOff
     return current()
   })
 
@@ -113,7 +113,7 @@ const followView = Effect.fnUntraced(function* <E>(
   const next = yield* Effect.exit(advance(false))
   return Stream.fromArray(initial).pipe(
     Stream.concat(Stream.fromIterableEffect(next)),
-    Stream.concat(Stream.fromIterableEffectRepeat(Effect.suspend(() => advance(isExact)))),
+    Stream.concat(Stream.fromIterableEffectRepeat(Effect.suspend(() => advance(isConsistent)))),
     Stream.takeWhile((result): result is LiveResult => result.found !== undefined),
     Stream.tap(({ found }) =>
       found.length > documentsMax ? Effect.fail(tooLarge()) : Effect.void
@@ -133,12 +133,12 @@ const fill = Effect.fnUntraced(function* <E>(
 ) {
   // The view needs the sort values, so it applies the projection itself.
   const { projection: _, ...query } = projected
-  let page = yield* source.read(query, { ...options, limit: view.room })
+  let page = yield* source.read(query, { ...options, limit: view.freeSlots })
   const firstVersion = page.version
   for (;;) {
     yield* update(source, view, page.found, (found) => view.put(found))
-    if (page.next === undefined || view.room === 0) break
-    const rest = { consistency: "session", cursor: page.next, limit: view.room } as const
+    if (page.next === undefined || view.freeSlots === 0) break
+    const rest = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
     page = yield* source.read(query, { ...options, ...rest })
   }
   if (page.next !== undefined) view.truncate()

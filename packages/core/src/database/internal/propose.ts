@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { recall, unremembered } from "@distri/store/apply/deduplication"
+import { findStoredResult, transientRefusals } from "@distri/store/apply/deduplication"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
@@ -79,7 +79,7 @@ export const make = Effect.fnUntraced(function* (
   /** The result of the entry at index `at`, which the replica has applied. */
   const resultOf = (state: State, at: LogIndex, proposal: Proposal, mayHaveRun: boolean) =>
     toResult(
-      replica.resultAt(at) ?? recall(state, proposal.command.sender),
+      replica.resultAt(at) ?? findStoredResult(state, proposal.command.sender),
       proposal.id,
       mayHaveRun
     )
@@ -238,7 +238,7 @@ const encode = (command: Command, id: string): Work.Work<Result.Result<Proposal,
 
 /** Decodes a command. Fails if the bytes are malformed or too large for the log. */
 export const decode = (data: Uint8Array): Work.Work<Result.Result<Command, WriteError>> =>
-  Work.costing(data.length, () => decodeNow(data))
+  Work.atomic(data.length, () => decodeNow(data))
 
 const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
   if (data.length > commandMaxBytes)
@@ -261,9 +261,10 @@ const toResult = (
   mayHaveRun = false
 ): Result.Result<Written, WriteError> => {
   if (outcome === undefined) return Result.fail(new Ambiguous({ id }))
-  // The `unremembered` rejections, such as `SessionExpired`, prove that this attempt did not run, but the
+  // Transient refusals, such as `SessionExpired`, prove that this attempt did not run, but the
   // earlier attempt still may have.
-  if (mayHaveRun && unremembered.includes(outcome._tag)) return Result.fail(new Ambiguous({ id }))
+  if (mayHaveRun && transientRefusals.includes(outcome._tag))
+    return Result.fail(new Ambiguous({ id }))
   return outcome._tag === "Written" ? Result.succeed(outcome) : reject(outcome)
 }
 
@@ -308,7 +309,7 @@ const makeAppender = (
   const knownResult = ({ command }: Proposal): Result.Result<Appended, WriteError> | undefined => {
     const before = replica.current()
     // A retry of an applied command gets the stored result.
-    const known = recall(before, command.sender)
+    const known = findStoredResult(before, command.sender)
     if (known !== undefined) return Result.succeed({ entry: known, mayHaveRun: false })
     const refused = limitError(before, command, limits)
     if (refused !== undefined && isExemptFromLimits(command.operation)) return undefined

@@ -1,7 +1,7 @@
 /** The options and schemas that the read services share. Earlier releases reject a changed schema. */
 import * as Schema from "effect/Schema"
-import { FieldsSchema } from "@distri/store/command/Command"
 import { pageMax } from "@distri/store/command/Limits"
+import { Found } from "@distri/store/command/Result"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { ReadError } from "../DatabaseError.ts"
 import { Consistency } from "../Documents.ts"
@@ -28,8 +28,6 @@ export const pageFields = {
   mode: Schema.optionalKey(Schema.Literals(["live", "snapshot"])),
   ...consistencyFields
 }
-
-export const Found = Schema.Struct({ document: FieldsSchema, rev: LogIndex })
 
 export const PageReply = Schema.Struct({
   found: Schema.Array(Found),

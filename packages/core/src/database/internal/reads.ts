@@ -183,8 +183,8 @@ const readToEnd = <A extends ReadResult>(
   reader: Reader.Reader<A> | ReadRefused
 ): Work.Work<A | ReadRefused> => {
   if (reader._tag !== "Reader") return reader
-  const portion = reader.next(documentsPerStep)
-  return portion._tag === "More" ? new Work.Paused(() => readToEnd(reader)) : portion
+  const progress = reader.next(documentsPerStep)
+  return progress._tag === "More" ? new Work.Paused(() => readToEnd(reader)) : progress
 }
 
 /** The most documents that a reader examines in one step. */

@@ -11,8 +11,8 @@ import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 export const serveRead = <A, E extends ReadError | WatchError | WriteError>(
   read: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
 ) =>
-  Effect.flatMap(timeLeft, (left) =>
-    read({ timeout: Duration.min(left, waitMax) }).pipe(
+  Effect.flatMap(timeLeft, (remaining) =>
+    read({ timeout: Duration.min(remaining, waitMax) }).pipe(
       Effect.tapError((error: ReadError | WatchError | WriteError) =>
         error._tag === "Unavailable" ? redirectUnavailable(error) : Effect.void
       )
@@ -42,8 +42,8 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
   }
   if (reason === "LogRegressed" || reason === "WrongCluster" || reason === "Unsupported")
     return yield* redirect(`its database replica has stopped (${reason})`, { started })
-  const left = yield* timeLeft
-  if (transientReasons.includes(reason) && Duration.isGreaterThan(left, timeLeftMin))
+  const remaining = yield* timeLeft
+  if (transientReasons.includes(reason) && Duration.isGreaterThan(remaining, timeLeftMin))
     return yield* redirect(`its replicated log is unavailable (${reason})`, { started })
 })
 
@@ -52,8 +52,8 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
  * its idempotency key or by its sequence number in a session.
  */
 export const redirectAmbiguous = Effect.gen(function* () {
-  const left = yield* timeLeft
-  if (Duration.isGreaterThan(left, timeLeftMin))
+  const remaining = yield* timeLeft
+  if (Duration.isGreaterThan(remaining, timeLeftMin))
     return yield* redirect("the outcome of a write is unknown on this node", { started: true })
 })
 

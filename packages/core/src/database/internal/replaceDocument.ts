@@ -64,12 +64,16 @@ export const make = <E>(
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
     const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined
-    if (path === undefined || !changes?.inside.includes(path)) return yield* Effect.fail(failure)
+    if (path === undefined || !changes?.mergedPaths.includes(path))
+      return yield* Effect.fail(failure)
     // The database stores the rejection under `idempotencyKey`, so the second update needs its own key. A
     // retry gets the stored rejection, and derives the same second key.
     const key = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
     if (key !== undefined && !Canonical.isId(key)) return yield* Effect.fail(failure)
-    const nextHints = { ...hints, whole: [...(hints.whole ?? []), path] }
+    const nextHints: DifferenceOptions = {
+      ...hints,
+      replacedPaths: [...(hints.replacedPaths ?? []), path]
+    }
     const nextChanges = difference(declaredFields!, document, nextHints)
     return yield* write(
       document,
@@ -81,7 +85,7 @@ export const make = <E>(
 
   return (document: Document, options: Options = {}): Effect.Effect<Written, WriteError | E> => {
     const changes = declaredFields === undefined ? undefined : difference(declaredFields, document)
-    if (changes === undefined || !changes.empties) return write(document, changes, options)
+    if (changes === undefined || !changes.hasEmptiedObject) return write(document, changes, options)
     const found = get(collection, document._id, { timeout: options.timeout })
     return Effect.flatMap(
       // A `get` cannot fail with the query and cursor errors of `ReadError`.

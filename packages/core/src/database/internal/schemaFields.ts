@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { pathMax } from "@distri/store/command/Limits"
 import { own } from "@distri/store/filter/Path"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 
 /** The schema of the field at `path`, or `undefined` if it cannot be determined. */
@@ -66,7 +66,7 @@ export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined
     const memberFields = declaredFieldsIn(type, pathMax)
     if (memberFields === undefined) return undefined
     // Two members may give one field different types, so a shared field is set as a whole.
-    for (const [name, inside] of memberFields) names.set(name, names.has(name) ? undefined : inside)
+    for (const [name, nested] of memberFields) names.set(name, names.has(name) ? undefined : nested)
   }
   return names
 }
@@ -91,31 +91,34 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
 /**
  * The update that gives every declared field its new value.
  *
- * `inside`: the paths of objects whose fields are set individually. `empties`: whether some object is set
- * to an empty one, which would erase its undeclared fields.
+ * `mergedPaths`: the paths of objects whose fields are set individually. `hasEmptiedObject`: whether some
+ * object is set to an empty one, which would erase its undeclared fields.
  */
 export interface Difference {
   readonly set: Fields
   readonly unset: ReadonlyArray<string>
-  readonly inside: ReadonlyArray<string>
-  readonly empties: boolean
+  readonly mergedPaths: ReadonlyArray<string>
+  readonly hasEmptiedObject: boolean
 }
 
-/** `stored`: the current document, if it was read. `whole`: the paths of objects to replace as a whole. */
+/**
+ * `stored`: the current document, if it was read. `replacedPaths`: the paths of objects to replace as a
+ * whole.
+ */
 export interface DifferenceOptions {
   readonly stored?: Fields | undefined
-  readonly whole?: ReadonlyArray<string>
+  readonly replacedPaths?: ReadonlyArray<string>
 }
 
 export const difference = (
   names: DeclaredFields,
   fields: Fields,
-  { stored, whole = [] }: DifferenceOptions = {}
+  { stored, replacedPaths = [] }: DifferenceOptions = {}
 ): Difference => {
   const set: Record<string, Value> = {}
   const unset: Array<string> = []
-  const inside: Array<string> = []
-  let empties = false
+  const mergedPaths: Array<string> = []
+  let hasEmptiedObject = false
   /** Collects the paths of one object. Returns whether any of its fields is set. */
   const visit = (
     declared: DeclaredFields,
@@ -133,27 +136,27 @@ export const difference = (
         continue
       }
       setsField = true
-      if (nested !== undefined && isFields(value) && !whole.includes(path)) {
+      if (nested !== undefined && isObject(value) && !replacedPaths.includes(path)) {
         const unsetCount = unset.length
         const found = own(storedFields, name)
-        const storedObject = isFields(found) ? found : noFields
+        const storedObject = isObject(found) ? found : noFields
         if (
           visit(nested, value, storedObject, `${path}.`) ||
           hasUndeclaredFields(storedObject, nested)
         ) {
-          inside.push(path)
+          mergedPaths.push(path)
           continue
         }
         // With no field to set, the update would not create the object. So set the object itself.
         unset.length = unsetCount
-        empties = true
+        hasEmptiedObject = true
       }
       set[path] = value
     }
     return setsField
   }
   visit(names, fields, stored ?? noFields, "")
-  return { set, unset, inside, empties }
+  return { set, unset, mergedPaths, hasEmptiedObject }
 }
 
 const noFields: Fields = {}

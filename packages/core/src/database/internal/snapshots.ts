@@ -56,7 +56,7 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Snapshots, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
   const scope = yield* Effect.scope
-  const oneAtATime = yield* Semaphore.make(1)
+  const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability === "disk"
   const jitter = 1 + (yield* Random.next) / 2
   /** The index of the snapshot being written. Entries after it must not be compacted. */
@@ -87,7 +87,7 @@ export const make = Effect.fnUntraced(function* (
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
       Effect.catchTag("Unavailable", warnAndBackOff),
-      oneAtATime.withPermitsIfAvailable(1),
+      writeLock.withPermitsIfAvailable(1),
       // Start immediately, so that entries that must follow the snapshot are not compacted first.
       Effect.forkIn(scope, { startImmediately: true })
     )
@@ -123,7 +123,7 @@ export const make = Effect.fnUntraced(function* (
       diskBytes += Math.max(bytes, pageBytes)
       if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes, jitter))
         return takeSnapshot(state, checkpoint)
-      if (appliedBytes < Math.min(afterBytes, twiceTheSize(state, 8, 24))) return undefined
+      if (appliedBytes < Math.min(afterBytes, thresholdBytes(state, 8, 24))) return undefined
       if (log.forget === undefined) return takeSnapshot(state, checkpoint)
       compact(state)
       return undefined
@@ -140,8 +140,8 @@ export const make = Effect.fnUntraced(function* (
 })
 
 const isSnapshotDue = (state: State, loggedBytes: number, diskBytes: number, jitter: number) =>
-  loggedBytes >= jitter * Math.max(twiceTheSize(state, 24, 128), state.bytes / 2) ||
-  diskBytes >= twiceTheSize(state, 128, 512)
+  loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, 128), state.bytes / 2) ||
+  diskBytes >= thresholdBytes(state, 128, 512)
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const writeAndCompact = Effect.fnUntraced(function* (
@@ -167,7 +167,7 @@ const warnAndBackOff = ({ message, reason }: Unavailable) =>
       )
 
 /** Twice the size of the database in bytes, clamped to a range given in MiB. */
-const twiceTheSize = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
+const thresholdBytes = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
   Math.min(Math.max(minMiB * mebibyte, 2 * bytes), maxMiB * mebibyte)
 
 /** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */

@@ -14,7 +14,7 @@ import type { InvalidDocument } from "@distri/store/command/Refusal"
 import { checkFields } from "@distri/store/command/validate"
 import { elementsOf } from "@distri/store/update/arrayOperators"
 import { update as applyUpdate } from "@distri/store/update/Update"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionWrites.ts"
@@ -42,20 +42,20 @@ export const make = <S extends DocumentSchema>(
       collection,
       ...fields,
       ...pickDefined(options, names),
-      ...pickDefined(options, mustNotBeIgnored)
+      ...pickDefined(options, alwaysForwardedOptions)
     }) as never
   const checked = (update: Update) => enforceSchema(update, schema, codec) as never
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
     checked(
       build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options, [
-        ...byFilter,
+        ...byFilterOptions,
         "upsert",
         "cursor"
       ])
     )
   const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
-    Effect.succeed(build("DeleteDocuments", { filter }, options, byFilter))
+    Effect.succeed(build("DeleteDocuments", { filter }, options, byFilterOptions))
 
   return {
     add: (document) =>
@@ -66,7 +66,10 @@ export const make = <S extends DocumentSchema>(
       })),
     update: (id, changes, options) =>
       checked(
-        build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [...byId, "upsert"])
+        build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [
+          ...byIdOptions,
+          "upsert"
+        ])
       ),
     updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
     updateAll,
@@ -76,18 +79,21 @@ export const make = <S extends DocumentSchema>(
           declaredFields === undefined ? undefined : difference(declaredFields, encoded)
         return ReplaceDocument.operation(collection, encoded, changes, options)
       }),
-    delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byId)),
-    // A sort makes this an operation of language 2, of which a batch may have several.
+    delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
+    // A batch may contain several `DeleteDocuments` only in language 2, which `sort` selects even if empty.
     deleteOne: (filter, options) =>
       deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
     deleteAll
   }
 }
 
-const byId = ["returning"]
-const byFilter = ["sort", "limit", "due", "returning"]
-/** Guards, and options of other databases. They are passed on, so that an operation that lacks one is refused. */
-const mustNotBeIgnored = [
+const byIdOptions = ["returning"]
+const byFilterOptions = ["sort", "limit", "due", "returning"]
+/**
+ * Conditions, and option names from other databases. Forwarding them makes validation reject an unsupported
+ * one, which would otherwise be ignored.
+ */
+const alwaysForwardedOptions = [
   "if",
   "ifRev",
   "where",
@@ -103,7 +109,7 @@ const operatorsOf = (changes: object): Operators => {
     ...Object.keys(changes).filter((name) => name.startsWith("$"))
   ])
   const { currentDate } = operators
-  return !isFields(currentDate)
+  return !isObject(currentDate)
     ? operators
     : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }

@@ -2,7 +2,7 @@
  * Serves watches from this node's copy of the database: as streams for local callers, as long polls for
  * remote ones.
  *
- * A watch has a position (`place`) in the buffer of recent changes (`ring`, see `changes.ts`). Its resume
+ * A watch has a position in the buffer of recent changes (`ring`, see `changes.ts`). Its resume
  * token encodes that position, the id of the log, and the collection's `uid`: the log index at which the
  * collection was created.
  */
@@ -19,7 +19,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Token from "@distri/store/watch/Token"
-import { keysOf } from "@distri/store/watch/Waiting"
+import { keysOf } from "@distri/store/watch/WatcherIndex"
 import * as WatchFilter from "@distri/store/watch/WatchFilter"
 import * as WatchPosition from "@distri/store/watch/WatchPosition"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -57,7 +57,7 @@ interface Watch extends Subscription {
   readonly watcher: WatchFilter.Watcher & Matcher.Matcher
   readonly log: string
   /** Bounds one scan of the buffer. `seenMax` is the most events that a scan returns. */
-  readonly limits: WatchFilter.LookLimits
+  readonly limits: WatchFilter.ReadLimits
 }
 
 export interface Watches {
@@ -87,11 +87,11 @@ export const make = Effect.fnUntraced(function* (
   ): Stream.Stream<ChangeEvent, WatchError> =>
     Stream.unwrap(
       Effect.map(open(collection, filter, after), (watch) => {
-        const resumedFrom = typeof after === "string" ? watch.place : undefined
+        const resumedFrom = typeof after === "string" ? watch.position : undefined
         const events = Effect.mapError(next(watch, true), (error) =>
           // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
           // consumer fell behind.
-          error._tag === "ResumeExpired" && watch.place !== resumedFrom
+          error._tag === "ResumeExpired" && watch.position !== resumedFrom
             ? new SlowConsumer({ resume: currentToken(watch) })
             : error
         )
@@ -125,8 +125,8 @@ export const make = Effect.fnUntraced(function* (
       const buffered = yield* next(watch, false)
       if (buffered.length > 0 || waitMs === 0)
         return { node: home, start, events: buffered, token: currentToken(watch) }
-      const waited = yield* Effect.timeoutOption(next(watch, true), yield* capWaitMs(waitMs))
-      const events = Option.getOrElse(waited, () => buffered)
+      const awaited = yield* Effect.timeoutOption(next(watch, true), yield* capWaitMs(waitMs))
+      const events = Option.getOrElse(awaited, () => buffered)
       return { node: home, start, events, token: currentToken(watch) }
     })
   }
@@ -177,14 +177,14 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
   ): Effect.fn.Return<Watch, WatchError> {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parseFilter(filter)))
     const session = yield* sessionPosition
-    const { place, uid } = yield* startPosition(collection, after, session)
+    const { place: position, uid } = yield* startPosition(collection, after, session)
     const limits = { ...WatchFilter.defaultLimits, seenMax }
-    return { watcher: { collection, uid, ...matcher }, keys, log: session.log, limits, place }
+    return { watcher: { collection, uid, ...matcher }, keys, log: session.log, limits, position }
   })
 }
 
 /** Returns the next events of a watch and advances it. The result is empty only if `wait` is false. */
-const makeNext = ({ changed, pacer, ring }: Changes, replica: AppliedState) => {
+const makeNext = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) => {
   /**
    * Waits for possible events after the state at `index`. If newer changes are already buffered, waits
    * until their state is published. Otherwise waits for a matching change.
@@ -192,7 +192,7 @@ const makeNext = ({ changed, pacer, ring }: Changes, replica: AppliedState) => {
   const awaitChanges = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
       const pushed = ring.end.index - 1
-      return pushed > index ? replica.applied(pushed) : changed(watch)
+      return pushed > index ? replica.applied(pushed) : awaitChange(watch)
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
@@ -201,13 +201,13 @@ const makeNext = ({ changed, pacer, ring }: Changes, replica: AppliedState) => {
       let state!: State
       const scan = yield* pacer.run(() => {
         state = replica.current()
-        return WatchFilter.lookInSteps(ring, state, watcher, watch.place, limits)
+        return WatchFilter.readInSteps(ring, state, watcher, watch.position, limits)
       })
       if (scan._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldestIndex(ring.oldest) })
       const last = scan.seen.at(-1)
-      if (scan._tag === "Seen") watch.place = scan.next
-      else if (last !== undefined) watch.place = last.next
+      if (scan._tag === "Seen") watch.position = scan.next
+      else if (last !== undefined) watch.position = last.next
       else return yield* new CollectionDropped({ collection: watcher.collection })
       if (last !== undefined) return scan.seen.map((seen) => toEvent(watch, seen))
       if (scan._tag === "Seen" && !scan.done) yield* Effect.yieldNow
@@ -232,8 +232,8 @@ const marginMs = 500
 
 /** Limits the wait of a long poll, so that the reply arrives before the deadline. */
 export const capWaitMs = (waitMs: number) =>
-  Effect.map(timeLeft, (left) =>
-    Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(left) - marginMs))
+  Effect.map(timeLeft, (remaining) =>
+    Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(remaining) - marginMs))
   )
 
 const parseFilter = (
@@ -251,12 +251,12 @@ const parseFilter = (
 
 const tokenOf = (
   { log, watcher: { collection, uid } }: Watch,
-  place: WatchPosition.WatchPosition
-) => ResumeToken.make(Token.encode({ log, collection, uid, place }))
+  position: WatchPosition.WatchPosition
+) => ResumeToken.make(Token.encode({ log, collection, uid, place: position }))
 
-const currentToken = (watch: Watch) => tokenOf(watch, watch.place)
+const currentToken = (watch: Watch) => tokenOf(watch, watch.position)
 
-const toEvent = (watch: Watch, { change, kind, next }: WatchFilter.Seen): WatchedChange => ({
+const toEvent = (watch: Watch, { change, kind, next }: WatchFilter.WatchEvent): WatchedChange => ({
   kind,
   cause: change.kind,
   id: change.id,

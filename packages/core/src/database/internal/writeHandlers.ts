@@ -23,7 +23,7 @@ export const makeWriteHandlers = ({
   openSession
 }: Database["Service"]) => ({
   execute: Effect.fnUntraced(function* (operation: Operation) {
-    const idempotencyKey = yield* keyAsSent
+    const idempotencyKey = yield* unprefixedKey
     return yield* executeFromAfar(operation, {
       idempotencyKey,
       timeout: yield* timeLeft
@@ -36,7 +36,7 @@ export const makeWriteHandlers = ({
     )
   }),
   openSession: () =>
-    Effect.flatMap(Effect.all([keyAsSent, timeLeft]), (args) => openSession(...args)).pipe(
+    Effect.flatMap(Effect.all([unprefixedKey, timeLeft]), (args) => openSession(...args)).pipe(
       Effect.tapErrorTag("Unavailable", redirectUnavailable),
       Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
     ),
@@ -56,6 +56,6 @@ export const makeWriteHandlers = ({
 })
 
 /** The idempotency key without the server's per-caller prefix. `OpenSession` uses it as the session id. */
-const keyAsSent = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
+const unprefixedKey = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
 )

@@ -74,10 +74,10 @@ export const make = Effect.fnUntraced(function* (
   const inSession = WriteSession.make((timeout) => open(undefined, timeout, "local"))
   // The caller has no key with which to retry on another node, so the write is treated as local.
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
-    inSession(timeout, (ticket, left) =>
+    inSession(timeout, (ticket, remaining) =>
       ticket === undefined
-        ? Effect.flatMap(random.ulid, (key) => write(operation, key, left, "local"))
-        : write(operation, ticket, left, "local")
+        ? Effect.flatMap(random.ulid, (key) => write(operation, key, remaining, "local"))
+        : write(operation, ticket, remaining, "local")
     )
   const executeFor =
     (caller: Caller) =>

@@ -2,7 +2,7 @@
 import type * as Collection from "@distri/core/database/Collection"
 import { jsonOf, decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
 import { operatorNames, UpdateDocument } from "@distri/store/command/Command"
-import { isFields } from "@distri/store/value/Compare"
+import { isObject } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -32,7 +32,7 @@ const updateHint = `an update looks like {"set": {"done": true}}, and may have $
 const parseObject = Effect.fnUntraced(function* (text: string) {
   const parsed = Json.fromJson(yield* jsonOf(text))
   if (parsed._tag === "Issue") return yield* Effect.fail(`${parsed.issue} at "${parsed.path}"`)
-  return isFields(parsed.value) ? parsed.value : yield* Effect.fail("it must be a JSON object")
+  return isObject(parsed.value) ? parsed.value : yield* Effect.fail("it must be a JSON object")
 })
 
 const parseBody = (body: Uint8Array) =>

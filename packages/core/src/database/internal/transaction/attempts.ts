@@ -1,4 +1,7 @@
-/** The retry loop of optimistic writes: previews on one snapshot, a commit, and a new attempt after a conflict. */
+/**
+ * The retry loop of optimistic writes: previews on one snapshot, a commit, and a new attempt after a
+ * conflict.
+ */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -58,11 +61,11 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
     }
     if (lock !== undefined) yield* beforeDeadline(Scope.provide(hold(lock), scope))
     const awaitReserved = Effect.suspend(
-      () => (conflicts === 0 && host.awaitReserved?.(coarsen(keys))) || Effect.void
+      () => (conflicts === 0 && host.awaitReserved?.(escalateKeys(keys))) || Effect.void
     )
     for (;;) {
       const preview = makePreview(host, keys, conflicts > 0, timeLeft)
-      const [spent, result] = yield* beforeDeadline(
+      const [elapsed, result] = yield* beforeDeadline(
         Effect.tap(prepare(preview), awaitReserved)
       ).pipe(
         Effect.flatMap((commit) => commit(Duration.max(timeLeft(), commitTimeoutMin))),
@@ -73,8 +76,8 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
         return yield* Effect.fromResult(result)
       conflicts += 1
       transaction ??= yield* Scope.provide(newReservation, scope)
-      const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(spent), leaseMaxMs)
-      yield* beforeDeadline(host.reserve({ transaction, keys: coarsen(keys), leaseMs }))
+      const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(elapsed), leaseMaxMs)
+      yield* beforeDeadline(host.reserve({ transaction, keys: escalateKeys(keys), leaseMs }))
     }
   })
   /** `lock` is held during all attempts. */
@@ -92,7 +95,7 @@ const commitTimeoutMin = Duration.seconds(1)
 const leaseMinMs = 250
 
 /** If there are too many keys, reserves their collections instead. */
-const coarsen = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
+const escalateKeys = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
   Array.from(keys.size <= keysMax ? keys : new Set(Array.from(keys, collectionKeyOf))).slice(
     0,
     keysMax
@@ -105,7 +108,7 @@ const makePreview = <E>(
   isReserved: boolean,
   timeLeft: () => Duration.Duration
 ) => {
-  const first = Semaphore.makeUnsafe(1)
+  const snapshotLock = Semaphore.makeUnsafe(1)
   let snapshot: SnapshotRef | undefined
 
   const send: Preview<E> = (request) =>
@@ -122,7 +125,7 @@ const makePreview = <E>(
     const sendIfFirst = Effect.suspend(() =>
       snapshot === undefined ? send(request) : Effect.undefined
     )
-    return Effect.flatMap(first.withPermits(1)(sendIfFirst), (reply) =>
+    return Effect.flatMap(snapshotLock.withPermits(1)(sendIfFirst), (reply) =>
       reply === undefined ? send(request) : Effect.succeed(reply)
     )
   }

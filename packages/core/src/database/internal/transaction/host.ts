@@ -12,8 +12,8 @@ import { keysOf, type TransactionHost } from "./protocol.ts"
 import * as Reservations from "./reservations.ts"
 
 /**
- * A transaction does not say when it ends, so a new snapshot always evicts the least recently used one. A
- * transaction that loses its snapshot runs again.
+ * The node is not notified when a transaction ends, so a new snapshot always evicts the least recently used
+ * one. A transaction that loses its snapshot runs again.
  */
 export const makeSnapshots = (staleBytesMax: number) =>
   SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })
@@ -35,7 +35,7 @@ export const make = Effect.fnUntraced(function* (
       const state =
         snapshot === undefined ? yield* stateFor({ timeout }) : snapshots.get(snapshot.id, nowMs)
       if (state === undefined) return yield* Effect.fromResult(reject(conflict))
-      // The time tells this version from the same index in a log that was started anew.
+      // The id includes the time, because a cloud that lost its data starts a new log and reuses indexes.
       const id = `${state.index}@${state.time}`
       if (read !== undefined) snapshots.open(id, state, nowMs)
       const outcome = yield* pacer.run(() =>

@@ -34,7 +34,7 @@ const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
  * A transaction's place in the queue for documents (`collection/id`) or whole collections (`collection/`).
- * Without `keys`, it gives up the place. Without `transaction`, it only waits for the present reservations.
+ * Without `keys`, it gives up the place. Without `transaction`, it only waits for the existing reservations.
  */
 export const Reservation = Schema.Struct({
   transaction: Schema.optionalKey(Name),
@@ -67,11 +67,14 @@ export interface TransactionHost<E = never> {
     request: PreviewRequest,
     timeout: Duration.Input
   ) => Effect.Effect<PreviewReply, WriteError | E>
-  /** Waits for the transaction's turn. Never fails, because reservations only serve fairness. */
+  /** Waits until the reservation is granted. Never fails, because reservations only serve fairness. */
   readonly reserve: (reservation: Reservation) => Effect.Effect<void>
 }
 
 export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
-  /** Waits for the present reservations, if they are on another node than the previews. */
+  /**
+   * Waits for the existing reservations of `keys`. Needed if previews do not run on the node that queues
+   * them.
+   */
   readonly awaitReserved?: (keys: ReadonlyArray<string>) => Effect.Effect<unknown>
 }

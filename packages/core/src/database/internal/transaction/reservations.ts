@@ -35,12 +35,15 @@ export const make = Effect.gen(function* () {
       return Effect.asVoid(entry?.released.open ?? Effect.void)
     })
 
-  /** Waits for the last of them first, so that a release wakes only its successor. */
+  /**
+   * Waits for all earlier, overlapping reservations. Starts with the latest, so that a release wakes only its
+   * successor.
+   */
   const awaitEarlier = (position: number, keys: ReadonlyArray<string>): Effect.Effect<void> =>
     Effect.suspend(() => {
-      const isAhead = overlapsWith(keys)
+      const overlaps = overlapsWith(keys)
       const last = Array.from(entries.values()).findLast(
-        (entry) => entry.position < position && isAhead(entry)
+        (entry) => entry.position < position && overlaps(entry)
       )
       return last === undefined
         ? Effect.void
@@ -51,10 +54,13 @@ export const make = Effect.gen(function* () {
   const enqueue = Effect.fnUntraced(
     function* ({ keys, leaseMs, transaction }: Required<Reservation>) {
       yield* FiberMap.remove(leases, transaction)
-      const known = entries.get(transaction)
-      if (keys.length === 0 || (known === undefined && entries.size >= entriesMax))
+      const existing = entries.get(transaction)
+      if (keys.length === 0 || (existing === undefined && entries.size >= entriesMax))
         return yield* release(transaction)
-      const { position, released } = known ?? { position: arrivals++, released: Latch.makeUnsafe() }
+      const { position, released } = existing ?? {
+        position: arrivals++,
+        released: Latch.makeUnsafe()
+      }
       entries.set(transaction, {
         position,
         released,

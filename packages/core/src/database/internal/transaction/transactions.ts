@@ -1,4 +1,7 @@
-/** Implements `RunTransaction`, and an `execute` that runs validators, for clients and nodes alike. */
+/**
+ * Implements `RunTransaction`, and an `execute` that checks updates against their schema (`validators.ts`),
+ * for clients and nodes alike.
+ */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
 import type * as Duration from "effect/Duration"
@@ -27,7 +30,7 @@ import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "./protocol.ts"
 import * as ValidatedWrites from "./validatedWrites.ts"
-import { hasValidator, upgradesBefore, validate } from "./validators.ts"
+import { hasValidator, findPendingUpgrades, validate } from "./validators.ts"
 
 type Random = SecureRandom.SecureRandom["Service"]
 
@@ -50,12 +53,12 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     // All reads saw one version, so there is nothing to validate.
     if (write.operations.length === 0) return () => Effect.succeed(value)
     if (hasValidator(write)) {
-      const outcome = yield* withoutPosition(preview({ write }))
+      const outcome = yield* unwrapBatchError(preview({ write }))
       yield* validate(write, outcome)
       write = { ...write, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
-      Effect.as(withoutPosition(backend.execute(write, { timeout })), value)
+      Effect.as(unwrapBatchError(backend.execute(write, { timeout })), value)
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
@@ -79,15 +82,15 @@ const toEffect = (result: unknown): Effect.Effect<unknown> => {
       )
 }
 
-/** To the application, a transaction is not a batch. */
-const withoutPosition = <A, E>(effect: Effect.Effect<A, E>) =>
+/** A transaction commits as a `Batch`. The application gets the failed operation's own error. */
+const unwrapBatchError = <A, E>(effect: Effect.Effect<A, E>) =>
   Effect.mapError(effect, (error) => (error instanceof BatchRefused ? error.reason : error))
 
 const decodeRead = Schema.decodeUnknownEffect(Read, { onExcessProperty: "error" })
 
 const checkRead = (query: Read) =>
   Effect.mapError(
-    decodeRead(pickDefined(query, Object.keys(query))),
+    decodeRead(pickDefined(query)),
     ({ message }) =>
       new InvalidCommand({ path: "", issue: `find takes { filter, sort, limit }: ${message}` })
   )
@@ -113,14 +116,14 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     const read = yield* checkRead(query)
     const position = operations.length
     const write = { _tag: "Batch", operations: [...operations] } as const
-    const reply = yield* withoutPosition(preview({ write, read }))
+    const reply = yield* unwrapBatchError(preview({ write, read }))
     reads.push({ ...read, position, hash: reply.hash })
     return reply
   }, orAbort)
   const find = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
 
   const tx: Transaction = {
-    collection: (collection) => typed(collection as Any, tx, find) as never,
+    collection: (collection) => typedCollection(collection as Any, tx, find) as never,
     find: (query) => Effect.map(find(query), (found) => found.map(({ document }) => document)),
     count: (collection, filter = {}) =>
       Effect.map(runRead({ collection, filter, count: true }), ({ hash }) => hash),
@@ -128,10 +131,10 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       yield* ensureOpen
       const write = (yield* withIds(random, operation)) as TransactionWrite
       const refused =
-        write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notById
+        write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notByIdError
       if (refused !== undefined) return yield* refuse(refused)
-      // The commit validates the read, so these need no revision.
-      for (const { ifRev: _, ...replacement } of yield* upgradesBefore(write, find))
+      // The commit validates the read, so the upgrades need no `ifRev`.
+      for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, find))
         operations.push(replacement)
       operations.push(write)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
@@ -144,7 +147,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   return { tx, end, aborted: Deferred.await(failure) }
 }
 
-const notById: Refused = {
+const notByIdError: Refused = {
   _tag: "InvalidCommand",
   path: "",
   issue:
@@ -156,7 +159,7 @@ const compile = memoize((definition: Any) => {
   return { codec, operations: TypedOperations.make(definition, codec) }
 })
 
-const typed = (
+const typedCollection = (
   definition: Any,
   { count, execute }: Transaction,
   findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>

@@ -19,7 +19,7 @@ import { tryReplace } from "../migration.ts"
 import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "./protocol.ts"
-import { upgradesBefore, validate } from "./validators.ts"
+import { findPendingUpgrades, validate } from "./validators.ts"
 
 /** Writes of one document share a lock, so that they do not conflict. This also bounds the writes in flight. */
 const lockCount = 128
@@ -48,7 +48,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
         { idempotencyKey, timeout }
       )
 
-    const replacements = yield* upgradesBefore(write, (read) =>
+    const replacements = yield* findPendingUpgrades(write, (read) =>
       Effect.map(preview({ read }), ({ found }) => found)
     )
     yield* Effect.forEach(replacements, (each) => tryReplace(backend.execute, each), {
@@ -59,15 +59,15 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     const outcome = yield* Effect.result(preview({ write }))
     if (outcome._tag === "Failure") {
       if (isUpgradeNeeded(outcome.failure)) return commit()
-      // The log has the last word: this may be a retry, or a document may have expired meanwhile.
+      // The preview's refusal is not final: this may be a retry, or a document may have expired meanwhile.
       return isRefusal(outcome.failure) ? commit(probeHash) : yield* Effect.fail(outcome.failure)
     }
-    const verdict = yield* Effect.result(validate(write, outcome.success))
-    if (verdict._tag === "Success") return commit(outcome.success.hash)
-    if (idempotencyKey === undefined) return yield* verdict.failure
+    const validation = yield* Effect.result(validate(write, outcome.success))
+    if (validation._tag === "Success") return commit(outcome.success.hash)
+    if (idempotencyKey === undefined) return yield* validation.failure
     return (timeout) =>
       Effect.mapError(commit(probeHash)(timeout), (error) =>
-        isConflict(error) ? verdict.failure : error
+        isConflict(error) ? validation.failure : error
       )
   })
 

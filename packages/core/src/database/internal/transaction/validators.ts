@@ -48,10 +48,10 @@ export const validate = (operation: UserOperation, { written }: Preview) => {
 }
 
 /**
- * An update must meet the fields that it was written for. So this finds the documents that `operation` would
+ * An update assumes the current schema. So this finds the documents that `operation` would
  * update, and returns the replacements of those that were stored under an earlier schema.
  */
-export const upgradesBefore = Effect.fnUntraced(function* <E>(
+export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   operation: UserOperation,
   find: (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
 ) {

@@ -5,7 +5,7 @@
  * looked up by the document's values at that path. So a change costs the same with 10 such watchers as with
  * 10,000. All other watchers are candidates for every change.
  */
-import type { Node } from "../filter/Node.ts"
+import type { Expression } from "../filter/Expression.ts"
 import { values as valuesAt, type Path } from "../filter/Path.ts"
 import type { Stored } from "../state/State.ts"
 import type { Value } from "../value/Value.ts"
@@ -18,7 +18,7 @@ export interface Key {
 }
 
 /** Returns the conditions of a filter under which its watcher can be indexed. @category constructors */
-export const keysOf = (node: Node): ReadonlyArray<Key> => {
+export const keysOf = (node: Expression): ReadonlyArray<Key> => {
   if (node._tag === "And") return node.nodes.flatMap(keysOf)
   if (node._tag !== "Field") return []
   const { path, test } = node
@@ -33,7 +33,7 @@ const valuesMax = 16
 const isPrimitive = (value: Value) => typeof value !== "object"
 
 /** @category models */
-export class Waiting<W> {
+export class WatcherIndex<W> {
   readonly #keys = new Map<W, Key | undefined>()
   readonly #unkeyed = new Set<W>()
   readonly #paths = new Map<string, { path: Path; byValue: Map<unknown, Set<W>> }>()

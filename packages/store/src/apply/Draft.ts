@@ -1,13 +1,13 @@
 /**
- * Holds the state and the list of changes while one log entry is applied.
+ * A draft is the working copy of the state while one log entry is applied, with the changes made so far.
  *
- * If the command is refused, `apply` discards the transaction. An operation can therefore fail halfway and
+ * If the command is refused, `apply` discards the draft. An operation can therefore fail halfway and
  * need not check everything in advance.
  *
  * **Gotchas**
  *
  * Tree nodes created under `edit`, an ownership token (see `tree/Tree.ts`), are mutated in place, including
- * those of earlier transactions that share the edit. An operation that can be refused after it has written
+ * those of earlier drafts that share the edit. An operation that can be refused after it has written
  * must call `savepoint` first.
  */
 import type { Command } from "../command/Command.ts"
@@ -21,10 +21,10 @@ import { next, type LogIndex, type LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
-export interface Transaction {
+export interface Draft {
   /** The state before the entry. It stays intact only after a `savepoint`. */
   readonly before: State
-  /** A shallow copy owned by this transaction, so its fields can be assigned. */
+  /** A shallow copy owned by this draft, so its fields can be assigned. */
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
@@ -41,7 +41,7 @@ export interface Transaction {
 /** The result of one operation. @category models */
 export type Outcome = Written | OperationRefused
 
-/** Begins the transaction for the entry that directly follows `state`. @category constructors */
+/** Begins the draft for the entry that directly follows `state`. @category constructors */
 export const make = (
   state: State,
   {
@@ -50,7 +50,7 @@ export const make = (
     time
   }: { readonly index: LogIndex; readonly time: LogTime; readonly command?: Command | undefined },
   edit: Tree.Edit
-): Transaction => {
+): Draft => {
   invariant(index === next(state.index), "ST4: entries are applied in order, without gaps")
   invariant(time >= state.time, "ST4: the time of the log never goes back")
   return {
@@ -70,21 +70,21 @@ export const make = (
  *
  * @category combinators
  */
-export const savepoint = (tx: Transaction): void => {
-  tx.edit = Tree.makeEdit()
+export const savepoint = (draft: Draft): void => {
+  draft.edit = Tree.makeEdit()
 }
 
 /** @category getters */
-export const getCollection = ({ state }: Transaction, name: string): Collection | undefined =>
+export const getCollection = ({ state }: Draft, name: string): Collection | undefined =>
   Tree.get(state.collections, name)
 
 /** Replaces `before` with `changed`, and updates the totals of the state. @category combinators */
 export const putCollection = (
-  tx: Transaction,
+  draft: Draft,
   before: Collection | undefined,
   changed: Collection
 ): void => {
-  const { edit, state } = tx
+  const { edit, state } = draft
   const versioned = { ...changed, version: state.index }
   state.collections = Tree.set(state.collections, changed.name, versioned, edit)
   state.documents += changed.documents.size - (before?.documents.size ?? 0)
@@ -93,9 +93,9 @@ export const putCollection = (
 }
 
 /** Removes a collection with its documents and indexes. @category combinators */
-export const drop = (tx: Transaction, dropped: Collection): void => {
+export const drop = (draft: Draft, dropped: Collection): void => {
   const { bytes, documents, name, uid } = dropped
-  const { changes, edit, state } = tx
+  const { changes, edit, state } = draft
   state.collections = Tree.remove(state.collections, name, edit)
   state.documents -= documents.size
   state.bytes -= bytes
@@ -105,7 +105,7 @@ export const drop = (tx: Transaction, dropped: Collection): void => {
 
 /** Records a change to one document, for watchers. @category combinators */
 export const recordChange = (
-  { changes, state: { index } }: Transaction,
+  { changes, state: { index } }: Draft,
   { name: collection, uid }: Collection,
   { after, before, kind }: Pick<Change, "kind" | "before" | "after">
 ): void => {
@@ -119,7 +119,7 @@ export const recordChange = (
 
 /** The result of a successful operation. `command/Result.ts` explains the counts. @category constructors */
 export const writtenResult = (
-  { state: { index } }: Transaction,
+  { state: { index } }: Draft,
   matched: number,
   modified: number,
   id?: string

@@ -8,8 +8,8 @@ import type { Path } from "./Path.ts"
  *
  * @category models
  */
-export type Node =
-  | { readonly _tag: "And" | "Or" | "Nor"; readonly nodes: ReadonlyArray<Node> }
+export type Expression =
+  | { readonly _tag: "And" | "Or" | "Nor"; readonly nodes: ReadonlyArray<Expression> }
   | Field
 
 /** @category models */
@@ -37,7 +37,7 @@ export type Test =
   | { readonly _tag: "Size"; readonly size: number }
   | { readonly _tag: "Exists"; readonly exists: boolean }
   | { readonly _tag: "Type"; readonly types: ReadonlyArray<TypeName> }
-  | { readonly _tag: "ElemMatch"; readonly node: Node }
+  | { readonly _tag: "ElemMatch"; readonly node: Expression }
   | { readonly _tag: "ElemMatch"; readonly tests: ReadonlyArray<Test> }
   | { readonly _tag: "Not"; readonly tests: ReadonlyArray<Test> }
 
