@@ -138,7 +138,7 @@ const checkSingle = (
   scope: Scope,
   language?: number
 ): Work.Work<OperationRefused | undefined> => {
-  const malformed = scope === "all" ? checkFields(operation) : undefined
+  const malformed = checkFields(operation)
   if (malformed !== undefined) return malformed
   if (!Canonical.isName(operation.collection))
     return invalid(
