@@ -8,6 +8,7 @@
 import type { Result } from "../command/Result.ts"
 import { isDate } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import { isWide } from "./KeyText.ts"
 import type { Collection, State } from "./State.ts"
 
 const pointerBytes = 8
@@ -40,10 +41,7 @@ const ofValue = (value: Value): number => {
 }
 
 /** If one character is outside Latin-1, all take two bytes. */
-const ofText = (text: string) => 20 + (outsideLatin1.test(text) ? 2 : 1) * text.length
-
-/** V8 answers this without reading a string that it stores with one byte per character. */
-const outsideLatin1 = /[\u0100-\uffff]/
+const ofText = (text: string) => 20 + (isWide(text) ? 2 : 1) * text.length
 
 /** V8 stores the elements of an all-number array unboxed. */
 const ofList = (items: ReadonlyArray<Value>) => {
