@@ -45,7 +45,7 @@ import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
 import * as DiskStorage from "../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../log/storage/MemoryStorage.ts"
 import type { StorageOpenError } from "../log/storage/StorageOpenError.ts"
-import { memoryShares } from "../memoryShares.ts"
+import { memoryBudgets } from "../memoryBudgets.ts"
 import { ConnectionPool } from "../nodes/ConnectionPool.ts"
 import { NameRegistry, type NamesNotKnown, type NameTaken } from "../nodes/NameRegistry.ts"
 import { NodeTable } from "../nodes/NodeTable.ts"
@@ -245,9 +245,8 @@ const assemble = Effect.fnUntraced(function* (
   )
   const Connections = ConnectionPool.layer({ seeds: otherSeeds, hello: { cluster, node } })
   const { memory } = yield* Load
-  const memoryBudgets = memoryShares(memory?.heapBytes)
-  const { retainedMaxBytes = memoryBudgets.log, segmentBytes = memoryBudgets.log } =
-    options.log ?? {}
+  const budgets = memoryBudgets(memory?.heapBytes)
+  const { retainedMaxBytes = budgets.log, segmentBytes = budgets.log } = options.log ?? {}
   const Log = Effect.map(initialState(options.restore), (initial) =>
     RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node, initial })
   ).pipe(
@@ -283,9 +282,7 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provide(Connections),
     Layer.provide(Table),
     Layer.provide(Layer.succeed(CurrentDenyList, new DenyList())),
-    Layer.provide(
-      Layer.succeed(ServiceLimits, Admission.limitsFor(memoryBudgets.bodies, options.limits))
-    )
+    Layer.provide(Layer.succeed(ServiceLimits, Admission.limitsFor(budgets.bodies, options.limits)))
   )
 })
 

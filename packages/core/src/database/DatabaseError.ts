@@ -53,7 +53,7 @@ export class CursorElsewhere extends Schema.TaggedError<CursorElsewhere>()("Curs
 
 /**
  * The changes after a watch's `ResumeToken` are no longer buffered: this node's buffer starts at version
- * `oldest`. Watch from the start.
+ * `oldest`. Watch with `from: "start"`, which sends the current documents and then their changes.
  *
  * @category errors
  * @since 0.1.0

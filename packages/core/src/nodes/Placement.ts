@@ -153,7 +153,7 @@ export class Placement extends Context.Service<
             Effect.ignoreCause
           )
         yield* Effect.all(choice.nodes.map(probeAndRecord), { concurrency: 2, discard: true })
-        const node = Algorithm.chooseAfterProbe(state, {
+        const node = Algorithm.chooseByScore(state, {
           service,
           nowMs: now(),
           random,

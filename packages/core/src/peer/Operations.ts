@@ -61,7 +61,7 @@ export interface GrantOptions {
 
 /** A change to a grant. Omitted fields stay unchanged. @category models @since 0.1.0 */
 export interface GrantChange extends GrantOptions {
-  /** The new total, including the views already used. If that many are used, the grant ends. */
+  /** How many views the grant allows in all, including those already used. If none remain, the grant ends. */
   readonly views?: number | undefined
   readonly revoke?: boolean | undefined
 }

@@ -19,7 +19,7 @@ import * as ServerTelemetry from "./internal/serverTelemetry.ts"
 import { Load } from "./Load.ts"
 import type { ServiceInfo } from "./UpdateInfo.ts"
 import { Halt } from "../Halt.ts"
-import { memoryShares } from "../memoryShares.ts"
+import { memoryBudgets } from "../memoryBudgets.ts"
 import { coarseSleep } from "../sharedTimer.ts"
 import * as Endpoint from "./Endpoint.ts"
 import {
@@ -275,7 +275,7 @@ const bulkheadOptionsOf = (
       concurrency: concurrency === "cores" ? cores : concurrency,
       isSheddable: !always,
       decodingBytesMax:
-        access === "database" ? memoryShares(memory?.heapBytes).decoding : undefined,
+        access === "database" ? memoryBudgets(memory?.heapBytes).decoding : undefined,
       isLongLived: waits || streamKind !== undefined,
       isStream: streamKind !== undefined,
       bodyBytesMax

@@ -100,7 +100,7 @@ export const measure = (herd: Herd): Measured => {
         Placement.recordLoad(state, { node: info.node, service: "Work", nowMs, load, meanMs })
       }
     }
-    return Placement.chooseAfterProbe(state, { ...request, nodes: choice.nodes })
+    return Placement.chooseByScore(state, { ...request, nodes: choice.nodes })
   }
 
   for (let job = 0; job < jobs; job++) {

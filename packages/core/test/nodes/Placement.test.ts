@@ -28,8 +28,8 @@ const world = (seed = 1) => {
     at: (nowMs: number) => (common.nowMs = nowMs),
     choose: (candidates: ReadonlyArray<NodeView>, exclude: ReadonlySet<NodeId> = never) =>
       Placement.choose(state, { ...common, random, candidates, exclude }),
-    chooseAfterProbe: (nodes: Placement.Pair) =>
-      Placement.chooseAfterProbe(state, { ...common, random, nodes }),
+    chooseByScore: (nodes: Placement.Pair) =>
+      Placement.chooseByScore(state, { ...common, random, nodes }),
     start: (node: NodeId) => Placement.recordStart(state, { ...common, node }),
     finish: (
       node: NodeId,
@@ -204,7 +204,7 @@ describe("old reports", () => {
     assert.strictEqual(choice.waitMs, 15)
     w.observe(A, 1)
     w.observe(B, 2)
-    assert.strictEqual(w.chooseAfterProbe(choice.nodes), A)
+    assert.strictEqual(w.chooseByScore(choice.nodes), A)
     assert.strictEqual(nodeOf(w.choose(pair())), A, "the answers count as reports")
   })
 
@@ -220,9 +220,9 @@ describe("old reports", () => {
     w.at(1_000)
     w.start(A)
     w.observe(B, 50)
-    assert.strictEqual(w.chooseAfterProbe(pair()), B)
+    assert.strictEqual(w.chooseByScore(pair()), B)
     const [a, b] = pair()
-    assert.strictEqual(w.chooseAfterProbe([b, a]), B, "whichever of them is silent")
+    assert.strictEqual(w.chooseByScore([b, a]), B, "whichever of them is silent")
   })
 
   it("[CL3] never probes for a service faster than 5 ms", () => {

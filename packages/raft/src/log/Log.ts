@@ -130,12 +130,12 @@ export class Log extends EntryBuffer implements LogView {
     return true
   }
 
-  hasCommits(beforePersist: boolean): boolean {
+  hasCommittedEntries(beforePersist: boolean): boolean {
     return this.lastReadyIndex(beforePersist) > this.handedOut
   }
 
   /** The next entries to apply. Each is returned once. With `beforePersist`, they need not be durable yet. */
-  takeCommits(beforePersist: boolean): ReadonlyArray<Entry> {
+  takeCommittedEntries(beforePersist: boolean): ReadonlyArray<Entry> {
     const to = this.lastReadyIndex(beforePersist)
     if (to <= this.handedOut) return noEntries
     const commits = this.range(this.handedOut + 1, to)

@@ -34,7 +34,7 @@ export const propose = (
   for (const item of data) {
     invariant(
       item.length <= state.config.entryMaxBytes,
-      "RA15: the shell refuses entries over the limit"
+      "RA15: the caller must refuse entries over the limit"
     )
     bytes += entryHeaderBytes + item.length
   }

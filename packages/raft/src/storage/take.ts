@@ -21,13 +21,13 @@ export const hasOutput = (state: State): boolean =>
   needsBatch(state) ||
   hasStatusChanged(state) ||
   state.reads.needsHeartbeat ||
-  state.log.hasCommits(state.config.commitBeforePersist)
+  state.log.hasCommittedEntries(state.config.commitBeforePersist)
 
 export const take = (state: State): Output => {
   startReadRound(state)
   const { outbox } = state
   const persist = needsBatch(state) ? takeBatch(state) : undefined
-  const commits = state.log.takeCommits(state.config.commitBeforePersist)
+  const commits = state.log.takeCommittedEntries(state.config.commitBeforePersist)
   return {
     messages: outbox.messages.take(),
     persist,

@@ -89,16 +89,16 @@ describe("Log, commits", () => {
       const log = logOf(snapshot(3, 1), 1)
       log.append(entries(5, 1, 1))
       log.commitTo(handedOut)
-      log.takeCommits(true)
+      log.takeCommittedEntries(true)
       log.commitTo(5)
-      assert.strictEqual(log.hasCommits(beforePersist), expected.length > 0)
-      const given = log.takeCommits(beforePersist)
+      assert.strictEqual(log.hasCommittedEntries(beforePersist), expected.length > 0)
+      const given = log.takeCommittedEntries(beforePersist)
       assert.deepStrictEqual(
         given.map(({ index }) => index),
         expected
       )
-      assert.isFalse(log.hasCommits(beforePersist))
-      assert.deepStrictEqual(log.takeCommits(beforePersist), [])
+      assert.isFalse(log.hasCommittedEntries(beforePersist))
+      assert.deepStrictEqual(log.takeCommittedEntries(beforePersist), [])
     }
   })
 
@@ -106,7 +106,7 @@ describe("Log, commits", () => {
     const log = logOf(fresh, 1, 1, 1)
     log.commitTo(3)
     assert.throws(() => log.appliedTo(1), InvariantViolation, "RA7")
-    log.takeCommits(false)
+    log.takeCommittedEntries(false)
     log.appliedTo(2)
     assert.throws(() => log.appliedTo(1), InvariantViolation, "RA7")
     log.appliedTo(3)
@@ -119,7 +119,7 @@ describe("Log, commits", () => {
     assert.isFalse(log.hasUnappliedConfChange())
     log.commitTo(5)
     assert.isTrue(log.hasUnappliedConfChange())
-    log.takeCommits(false)
+    log.takeCommittedEntries(false)
     log.appliedTo(3)
     assert.isTrue(log.hasUnappliedConfChange())
     log.appliedTo(4)

@@ -115,8 +115,8 @@ export class LogModel {
     take: () => {
       const to = Math.min(this.commit, this.log.durable)
       const expected = this.pending === undefined ? this.plain.slice(this.handedOut, to) : []
-      assert.strictEqual(this.log.hasCommits(false), expected.length > 0)
-      assert.deepStrictEqual(this.log.takeCommits(false), expected)
+      assert.strictEqual(this.log.hasCommittedEntries(false), expected.length > 0)
+      assert.deepStrictEqual(this.log.takeCommittedEntries(false), expected)
       this.handedOut += expected.length
     },
 

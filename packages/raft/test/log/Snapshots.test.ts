@@ -10,7 +10,7 @@ describe("Log, snapshots", () => {
     const log = logOf(fresh, ...Array.from({ length: 1000 }, (_, at) => at + 1))
     log.append(entries(1001, 1001))
     log.commitTo(1000)
-    log.takeCommits(false)
+    log.takeCommittedEntries(false)
     log.appliedTo(900)
     log.compact(snapshot(800, 800), 501)
     assert.deepStrictEqual([log.firstIndex, log.lastIndex, log.lastTime], [501, 1001, 11_011])
@@ -28,7 +28,7 @@ describe("Log, snapshots", () => {
   it("[RA14] a local snapshot must be applied and match the log", () => {
     const log = logOf(fresh, 1, 1, 2)
     log.commitTo(3)
-    log.takeCommits(false)
+    log.takeCommittedEntries(false)
     log.appliedTo(2)
     assert.throws(() => log.compact(snapshot(3, 2), 1), InvariantViolation, "RA14")
     assert.throws(() => log.compact(snapshot(2, 2), 1), InvariantViolation, "RA14")
@@ -40,7 +40,7 @@ describe("Log, snapshots", () => {
   it("a received snapshot replaces the log, and nothing is handed out until it is durable", () => {
     const log = logOf(fresh, 1, 1, 1)
     log.commitTo(2)
-    log.takeCommits(false)
+    log.takeCommittedEntries(false)
     const received = snapshot(8, 2)
     log.restore(received)
     assert.deepStrictEqual(
@@ -51,7 +51,7 @@ describe("Log, snapshots", () => {
     log.commitTo(10)
     // Two were handed out before, and all that is committed is still on the disk.
     assert.deepStrictEqual([log.handedOut, log.durable, log.hasPendingSnapshot], [2, 2, true])
-    assert.isFalse(log.hasCommits(true))
+    assert.isFalse(log.hasCommittedEntries(true))
     assert.deepStrictEqual(log.submitBatch(1), {
       truncateFrom: undefined,
       entries: entries(9, 2, 2),
@@ -61,7 +61,7 @@ describe("Log, snapshots", () => {
     assert.strictEqual(log.onPersisted(1), received)
     assert.deepStrictEqual([log.handedOut, log.applied, log.durable], [8, 8, 10])
     assert.isFalse(log.hasPendingSnapshot)
-    assert.deepStrictEqual(log.takeCommits(false), entries(9, 2, 2))
+    assert.deepStrictEqual(log.takeCommittedEntries(false), entries(9, 2, 2))
     // The state machine may report earlier entries as applied after the snapshot has arrived.
     log.appliedTo(1)
     assert.strictEqual(log.applied, 8)
@@ -99,7 +99,7 @@ describe("Log, after a restart", () => {
       [6, 7, 6, 5, 7]
     )
     assert.isUndefined(log.unpersisted())
-    assert.deepStrictEqual(log.takeCommits(false), entries(6, 2))
+    assert.deepStrictEqual(log.takeCommittedEntries(false), entries(6, 2))
   })
 
   it("the snapshot is committed, even if the stored commit index is lower", () => {
@@ -114,7 +114,7 @@ describe("Log, after a restart", () => {
     )
     assert.deepStrictEqual([log.firstIndex, log.term(3), log.term(2)], [4, 1, undefined])
     assert.deepStrictEqual(log.slice(4, Infinity), entries(4, 1, 2, 3))
-    assert.deepStrictEqual([log.applied, log.hasCommits(false)], [5, false])
+    assert.deepStrictEqual([log.applied, log.hasCommittedEntries(false)], [5, false])
   })
 
   it("[RA3] the snapshot must match the entries", () => {

@@ -39,10 +39,7 @@ export interface World<Input, Output> {
  * @since 0.1.0
  */
 export interface Check<in Input, in Output> {
-  /**
-   * The name in reports. The search for a smaller failing run treats failures with the same name as the same
-   * failure.
-   */
+  /** The name in reports. Shrinking treats failures with the same name as the same failure. */
   readonly rule: string
   /** Returns a description of the violation, or undefined. */
   readonly problem: (world: World<Input, Output>) => string | undefined

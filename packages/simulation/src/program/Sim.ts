@@ -86,6 +86,7 @@ export const run = <Input, Output, Extra = never>(
     return withExternalWakeups(report, externalWakeups())
   })
 
+/** Adds a `Stray` violation if a real promise, timer or I/O woke a fiber of the simulation. */
 const withExternalWakeups = (
   report: Report<any, any>,
   externalWakeups: ReadonlyArray<string>
@@ -97,12 +98,13 @@ const withExternalWakeups = (
 
 const addViolation = (report: Report<any, any>, rule: string, detail: string): Report<any, any> => {
   const violations = [...report.violations, { rule, detail, atMs: report.simulatedMs }]
+  // `broken` is the deprecated alias of `violations`.
   return { ...report, violations, broken: violations }
 }
 
 /**
- * A failed run and its shrunk version: the same failure with as few faults, machines and operations as the
- * search could reach. `smallest` is undefined if the cause was outside the simulation.
+ * A failed run and its shrunk version: the same failure with as few faults, machines and operations as
+ * shrinking could reach. `smallest` is undefined if the cause was outside the simulation.
  *
  * @category models
  * @since 0.1.0

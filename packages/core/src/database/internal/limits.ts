@@ -7,7 +7,7 @@ import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { memoryShares } from "../../memoryShares.ts"
+import { memoryBudgets } from "../../memoryBudgets.ts"
 import type { Memory } from "../../rpc/Load.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import { DatabaseFull } from "../DatabaseError.ts"
@@ -118,7 +118,7 @@ export interface HeapLimit {
 }
 
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
-  const budgetBytes = memoryShares(heapBytes).database
+  const budgetBytes = memoryBudgets(heapBytes).database
   let measured: ReturnType<typeof spare> | undefined
   let ceiling = Infinity
   const observe = (state: State) => {

@@ -45,16 +45,15 @@ export const livePoll = Effect.fnUntraced(function* (
     })
   })
 
-  const awaitChange = (version: Page["version"], boundary: Fields | undefined) =>
-    openChanges(
-      query,
-      version
-    )(true).pipe(
+  const awaitChange = (version: Page["version"], boundary: Fields | undefined) => {
+    const poll = openChanges(query, version)
+    return poll(/* wait */ true).pipe(
       Effect.repeat({
         until: ({ events }) => pacer.run(() => touchesPage(sort, boundary, events))
       }),
       Effect.catchTag("ResumeExpired", () => Effect.void)
     )
+  }
 
   let page = yield* readPage({})
   const awaitNewPage = Effect.gen(function* () {
@@ -67,6 +66,7 @@ export const livePoll = Effect.fnUntraced(function* (
   return page.reply
 })
 
+/** Hashes the content of the documents: `measure` returns a fingerprint of each, as well as its size. */
 const etagOf = (documents: ReadonlyArray<Fields>) =>
   Fingerprint.of(JSON.stringify(documents.map(measure))).toString(36)
 

@@ -24,9 +24,15 @@ export interface Pacer {
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
   /** How many times `slice` was called. */
   readonly slices: () => number
-  /** Runs work round-robin with other work in shared slices. Starts at once if the slice has time left. */
+  /**
+   * Runs work round-robin with other work in shared slices. The first step runs when the Effect does, or is
+   * queued if the current slice is used up.
+   */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
-  /** Like `run`, but runs the first step synchronously, so short jobs finish in call order. */
+  /**
+   * Like `run`, but the first step is never queued or charged to a slice: it runs in this call, before the
+   * Effect does. Jobs of one step therefore finish in call order.
+   */
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }
 
@@ -40,8 +46,8 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   let usedMs = 0
   let isScheduled = false
 
-  const charge = (startMs: number, isFullStep: boolean) => {
-    usedMs += Math.max(nowMs() - startMs, isFullStep ? stepMinMs : resultMinMs)
+  const charge = (startMs: number, isPaused: boolean) => {
+    usedMs += Math.max(nowMs() - startMs, isPaused ? stepMinMs : resultMinMs)
   }
 
   const schedule = () => {
@@ -56,7 +62,8 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
         charge(startMs, jobs.has(job))
         if (usedMs >= sliceMs) break
       }
-      // New work gets a slice of its own: a small read does not queue behind large ones.
+      // Reset the budget, so that `run` can start new work before the next tick. Otherwise a small read
+      // would queue behind the large ones that used up this slice.
       usedMs = 0
       isScheduled = false
       schedule()

@@ -56,6 +56,6 @@ const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> 
   Effect.suspend(() => {
     if (!raftNode.isLeader) return Effect.void
     raftNode.enqueue({ _tag: "TransferRequested", to })
-    const isDone = pollUntil(() => !raftNode.isLeader)
-    return Effect.asVoid(Effect.timeoutOption(isDone, transferTimeout))
+    const awaitStepDown = pollUntil(() => !raftNode.isLeader)
+    return Effect.asVoid(Effect.timeoutOption(awaitStepDown, transferTimeout))
   })

@@ -85,8 +85,9 @@ export class LogStorage extends Context.Service<
     readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void, StorageFailed>
 
     /**
-     * Stores Raft's batches (entries, term and vote) in order, with as few syncs as possible. They are
-     * durable when this returns.
+     * Stores Raft's batches (entries, term and vote) in order, with as few syncs as possible. A batch with
+     * `mustSync`, and every batch before it, is durable when this returns. Any other batch only advances the
+     * commit index, and a crash may lose it.
      */
     readonly write: (batches: ReadonlyArray<Batch>) => Effect.Effect<void, StorageFailed>
 

@@ -25,8 +25,8 @@ export { recordReply, startRequest, recordEnd, make, recordLoad, recordStart } f
 export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
 
 /** For a service faster than this, a probe costs more time than it saves. */
-const probeFromMeanMs = 5
-const probeMaxMs = 20
+const probeThresholdMs = 5
+const probeWaitMaxMs = 20
 
 /** Two distinct candidates. @category models */
 export type Pair = readonly [NodeView, NodeView]
@@ -39,8 +39,9 @@ export interface SkippedNode {
 
 /**
  * - `Probe`: probe both nodes for at most `waitMs`, pass the replies to `recordLoad`, then call
- *   `chooseAfterProbe`.
- * - `None`: `retryAfterMs` is the time until the first overloaded node has room, if there is such a node.
+ *   `chooseByScore`.
+ * - `None`: `tried` says why each candidate was skipped. `retryAfterMs` is the time until the first
+ *   overloaded node has room, if there is such a node.
  *
  * @category models
  */
@@ -83,17 +84,17 @@ export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice =
   const hasFreshLoads = nodes.every(
     (view) => NodeStats.reportedRequests(state, view, service, nowMs) !== undefined
   )
-  if (!hasFreshLoads && meanMs >= probeFromMeanMs) {
-    return { _tag: "Probe", nodes, waitMs: Math.min(meanMs / 2, probeMaxMs) }
+  if (!hasFreshLoads && meanMs >= probeThresholdMs) {
+    return { _tag: "Probe", nodes, waitMs: Math.min(meanMs / 2, probeWaitMaxMs) }
   }
-  return { _tag: "Chosen", node: chooseAfterProbe(state, { service, nowMs, random, nodes }) }
+  return { _tag: "Chosen", node: chooseByScore(state, { service, nowMs, random, nodes }) }
 }
 
 /**
  * Returns the node with the lower score. If either node has no recent load report, only this client's
  * requests count for both: otherwise the node without a report would look idle.
  */
-export const chooseAfterProbe = (
+export const chooseByScore = (
   state: NodeStats.State,
   { nodes: [a, b], nowMs, random, service }: Request & { readonly nodes: Pair }
 ): NodeId => {
@@ -126,7 +127,7 @@ const usableCandidates = (
   return up.length > 0 ? up : notSkipped
 }
 
-type SkipReason = "excluded" | "state" | "down" | "service" | "full"
+type SkipReason = "excluded" | "notReady" | "down" | "serviceNotOffered" | "overloaded"
 
 const skipReason = (
   state: NodeStats.State,
@@ -134,11 +135,11 @@ const skipReason = (
   { info, status }: NodeView
 ): SkipReason | undefined => {
   if (exclude.has(info.node)) return "excluded"
-  if (info.state !== "ready") return "state"
+  if (info.state !== "ready") return "notReady"
   if (status === "down") return "down"
-  if (NodeStats.findService(info.services, service) === undefined) return "service"
+  if (NodeStats.findService(info.services, service) === undefined) return "serviceNotOffered"
   const stats = NodeStats.statsOf(state, info.node, service)
-  return stats !== undefined && nowMs < stats.overloadedUntilMs ? "full" : undefined
+  return stats !== undefined && nowMs < stats.overloadedUntilMs ? "overloaded" : undefined
 }
 
 /**
@@ -188,20 +189,20 @@ const explainNoChoice = (state: NodeStats.State, request: ChoiceRequest): Choice
     switch (skipReason(state, request, view)!) {
       case "excluded":
         return "was tried already"
-      case "state":
+      case "notReady":
         return `is ${view.info.state}`
       case "down":
         return `is silent for ${Math.round((nowMs - view.heardAtMs) / 1_000)} s`
-      case "service":
+      case "serviceNotOffered":
         return "does not offer it"
-      case "full":
+      case "overloaded":
         return `is full for another ${Math.ceil(freeInMs(view))} ms`
     }
   }
-  const full = candidates.filter((view) => skipReason(state, request, view) === "full")
+  const overloaded = candidates.filter((view) => skipReason(state, request, view) === "overloaded")
   return {
     _tag: "None",
     tried: candidates.map((view) => ({ node: view.info.node, why: explain(view) })),
-    retryAfterMs: full.length === 0 ? undefined : Math.min(...full.map(freeInMs))
+    retryAfterMs: overloaded.length === 0 ? undefined : Math.min(...overloaded.map(freeInMs))
   }
 }

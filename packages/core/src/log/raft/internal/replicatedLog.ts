@@ -134,6 +134,7 @@ const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
     if (current?.hasLeader !== false || target === undefined) return Effect.succeed(localRef)
     return Effect.flatMap(remote.latestSnapshot(target), (remoteRef) => {
       if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
+      // The database may load this snapshot, so the node no longer counts as empty.
       if (Option.isSome(remoteRef)) current.markHasReplicaData()
       return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })
@@ -312,10 +313,10 @@ const writeSnapshot = Effect.fnUntraced(function* (
   at: LogIndex,
   data: Stream.Stream<Uint8Array>
 ) {
-  const newest = raftNode.latestSnapshot
-  if (newest !== undefined && newest.index >= at) return toRef(newest)
+  const existing = raftNode.latestSnapshot
+  if (existing !== undefined && existing.index >= at) return toRef(existing)
   const { configurations, committed, view } = raftNode
-  // On a replica, the database pulls entries from other nodes and is ahead of the local log.
+  // `NotWriter` means a replica: its database pulls entries from other nodes and is ahead of the local log.
   if (at > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
   const reference = `${at}-${storage.incarnation}`
   const stored = yield* storage.snapshots
@@ -323,6 +324,7 @@ const writeSnapshot = Effect.fnUntraced(function* (
     .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
   const term = view.log.term(at)
   const configuration = configurations.at(at)
+  // Another snapshot may have been recorded during the write.
   const latest = raftNode.latestSnapshot
   if (latest !== undefined && (latest.index >= at || term === undefined)) return toRef(latest)
   if (term === undefined || configuration === undefined)

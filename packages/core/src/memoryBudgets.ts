@@ -7,7 +7,7 @@ const mebibyte = 1024 * 1024
 /** The heap usage of a node without data. */
 const baselineHeapBytes = 32 * mebibyte
 
-export const memoryShares = (heapBytes = Infinity) => {
+export const memoryBudgets = (heapBytes = Infinity) => {
   const heapDividedBy = (divisor: number, mebibytesMax = Infinity) =>
     Math.min(Math.ceil(heapBytes / divisor / mebibyte), mebibytesMax) * mebibyte
   return {
@@ -27,8 +27,9 @@ export const memoryShares = (heapBytes = Infinity) => {
     /** Request bodies that one database service processes at once. Decoding can make them fifty times larger. */
     decoding: heapDividedBy(256),
     /**
-     * The default for both the retained Raft log and one log file on disk. The second term raises it in a
-     * small heap: with a shorter log, a follower would need a snapshot after a short pause.
+     * The default for both the retained Raft log and one log file on disk. A small heap gives it a larger
+     * fraction (1/8, up to 16 MiB): with a shorter log, a follower would need
+     * a snapshot after a short pause.
      */
     log: Math.max(heapDividedBy(16, 64), heapDividedBy(8, 16)),
     /** Bodies of requests and replies. They live outside the heap, but their budget scales with it. */
