@@ -152,7 +152,7 @@ export interface RestoreOptions extends LoadOptions {
  * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
  *
  * With `onConflict: "fail"`, nothing is written if any of the collections has a document. The restore is not
- * atomic; to continue an interrupted one, repeat it with `keep`.
+ * atomic; to continue an interrupted one, repeat it, with `keep` in place of `fail`.
  *
  * @category combinators
  * @since 0.1.0

@@ -19,7 +19,7 @@ import {
   TakeBackup
 } from "../../src/index.ts"
 import { Disk } from "../../src/log/storage/Disk.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import { isSegment, isSnapshot, replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import { inspectFolder } from "../../src/log/storage/Recovery.ts"
 import { simulated } from "../simulated.ts"
 import { clientAs, cloudKey, keyOf, local, nothing } from "./callers.ts"
@@ -101,6 +101,36 @@ simulated(
 
       assert.include(yield* failure(startNode(7401, [7400], onDisk(7401))), "is from before that")
       assert.deepStrictEqual(yield* contents(yield* startClient([7400])), { a: 1, b: 2 })
+    }).pipe(withPlatform)
+)
+
+simulated.each(["rename", "remove"] as const)(
+  "[BK8] a founder that crashes at a %s restores at its next start, but not after losing its log",
+  (step) =>
+    Effect.gen(function* () {
+      yield* Effect.scoped(original)
+      const disk = yield* Disk
+      const start = startNode(7411, [], { restore, ...onDisk(7411) })
+      const crashing: typeof disk = {
+        ...disk,
+        ...(step === "rename"
+          ? {
+              rename: (from, to) =>
+                to.endsWith(".wal") ? Effect.die("crash") : disk.rename(from, to)
+            }
+          : {
+              remove: (path) =>
+                path.endsWith("initializing") ? Effect.die("crash") : disk.remove(path)
+            })
+      }
+      assert.include(yield* failure(Effect.provideService(start, Disk, crashing)), "crash")
+      assert.isTrue((yield* disk.list("/7411")).some(isSnapshot))
+
+      const restored = start.pipe(Effect.andThen(startClient([7411])), Effect.flatMap(contents))
+      assert.deepStrictEqual(yield* Effect.scoped(restored), { a: 1, b: 2 })
+      for (const name of (yield* disk.list("/7411")).filter(isSegment))
+        yield* disk.remove(`/7411/${name}`)
+      assert.include(yield* failure(start), "the log segments are missing")
     }).pipe(withPlatform)
 )
 

@@ -7,6 +7,7 @@
  * <first record>.wal          segments of the write-ahead log
  * snapshot-<reference>.snap   complete snapshots; `.part` while being written
  * restore.backup              the backup that a new cloud starts from; ignored once the folder has a log
+ * initializing                exists while a restore has stored its snapshot but not its first record
  * damaged-<n>/                the files of a damaged log, kept for inspection
  * ```
  *
@@ -25,10 +26,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
-import { pathOf } from "./internal/dataFolder.ts"
+import { initializingName, pathOf, replaceFile } from "./internal/dataFolder.ts"
 import { injectDiskBugs, type InjectedBugs } from "./internal/injectedBugs.ts"
-import { openFolder } from "./Recovery.ts"
-import { LogStorage } from "./LogStorage.ts"
+import { clearInitializing, openFolder } from "./Recovery.ts"
+import { LogStorage, StorageFailed } from "./LogStorage.ts"
 import * as LogWriter from "./LogWriter.ts"
 import * as SnapshotFiles from "./SnapshotFiles.ts"
 import type { StorageOpenError } from "./StorageOpenError.ts"
@@ -89,12 +90,30 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
   const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
+  let phase: "empty" | "initializing" | "begun" = recovered === undefined ? "empty" : "begun"
+  const beforeSnapshot = Effect.gen(function* () {
+    if (phase !== "empty") return
+    yield* replaceFile(folder, initializingName, new Uint8Array())
+    phase = "initializing"
+  }).pipe(Effect.mapError(toInitializeError))
+  const afterBegin = Effect.gen(function* () {
+    if (phase === "initializing") yield* clearInitializing(folder)
+    phase = "begun"
+  }).pipe(Effect.mapError(toInitializeError))
   return LogStorage.of({
     durability: "disk",
     incarnation,
     begun: recovered && { log: LogId.make(recovered.state.log), restored: recovered.restored },
     backupFile: names.includes(backupName) ? pathOf(folder, backupName) : undefined,
     ...log,
-    snapshots: { write: snapshots.write, read: snapshots.read }
+    begin: (id, restored) => Effect.andThen(log.begin(id, restored), afterBegin),
+    snapshots: {
+      write: (reference, data, expected) =>
+        Effect.andThen(beforeSnapshot, snapshots.write(reference, data, expected)),
+      read: snapshots.read
+    }
   })
 })
+
+const toInitializeError = (cause: DiskFailed) =>
+  new StorageFailed({ what: "the log could not be initialized", cause })

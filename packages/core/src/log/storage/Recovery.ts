@@ -12,6 +12,7 @@ import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
 import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import {
+  initializingName,
   isTempFile,
   isSegment,
   isSnapshot,
@@ -173,6 +174,7 @@ const replaySegments = Effect.fnUntraced(function* (
     if (segment.isLastReadable) break
   }
   if (active === undefined || replay.state === undefined) {
+    if (names.includes(initializingName)) return undefined
     // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A node
     // that has lost the record of its votes must not vote again under the same incarnation.
     const snapshot = names.find(isSnapshot)
@@ -217,7 +219,12 @@ const removeLeftovers = Effect.fnUntraced(function* (
     if (isLogFile && !inUse.includes(name)) yield* removeFile(folder, name)
   }
   yield* folder.disk.syncDirectory(folder.directory)
+  if (names.includes(initializingName)) yield* clearInitializing(folder)
 })
+
+/** Durably removes the marker, so that a snapshot without segments counts as damage again. */
+export const clearInitializing = (folder: Folder) =>
+  Effect.andThen(removeFile(folder, initializingName), folder.disk.syncDirectory(folder.directory))
 
 /** Replaces the active segment with a synced copy, and opens the copy for appending (WA8). */
 const rewriteActiveSegment = Effect.fnUntraced(function* (

@@ -14,6 +14,9 @@ export const pathOf = ({ directory }: Folder, name: string): string => `${direct
 export const segmentName = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
+/** The marker file of a folder that stores a snapshot before its first record, as a restore does (BK8). */
+export const initializingName = "initializing"
+
 export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)
 export const isSnapshot = (name: string): boolean => /^snapshot-.*\.snap$/.test(name)
 
