@@ -55,6 +55,13 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     `_id,a.b,tags\nObjectId(${oid}),TRUE,"[""x""]"`,
     { _id: oid, a: { b: true }, tags: ["x"] }
   ],
+  ["an export of ids that contain a delimiter", "_id\r\nuser|a\r\n", { _id: "user|a" }],
+  ["text below a title", "Stock\na,b\nx,y", { a: "x", b: "y" }, "--header-line 2"],
+  [
+    "a UUID of Extended JSON version 1",
+    '{"u":{"$binary":"AAECAwQFBgcICQoLDA0ODw==","$type":"04"}}',
+    { u: "00010203-0405-0607-0809-0a0b0c0d0e0f" }
+  ],
   ["an indented array", `\uFEFF${JSON.stringify([lamp], undefined, 2)}`],
   [
     "JSON of mongoexport",
@@ -67,7 +74,7 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
   )
 )
 
-it.live.each<readonly [says: string, input: Input]>([
+it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ['line 2, column "a": "01/02/2026" is ambiguous; add --date-order', "a\n01/02/2026"],
   ['"1.234" is ambiguous; add --decimal', "a;b\n1.234;x"],
   ['line 5, column "a": "N/A" does not fit', 'a,b\n1,"x\ny"\n2,x\nN/A,x'],
@@ -78,6 +85,16 @@ it.live.each<readonly [says: string, input: Input]>([
   ["--encoding windows-1252", Buffer.from(csv, "latin1")],
   ["save it as CSV", "PK\x03\x04"],
   ["skip it with --last-line 2", "a,b\nx,1\nTotal,1"],
+  ["--last-line 2, or import it with --last-line 4", "a,b\nx,1\nTotal,1\nAll in euros"],
+  ["line 1 may be a title or the header", "city\nParis, France\nRome, Italy"],
+  ['line 5: "z" has no column name', "_id,a\nu,v\nw,v\n\nx,y,z"],
+  ['"9007199254740993.00" does not fit', "a\n1.5\n2.5\n9007199254740993.00"],
+  ['13:00 AM" does not fit', "a.date()\n2026-01-31 13:00 AM"],
+  ['09:00-17:00" does not fit', "a.date()\n2026-01-31 09:00-17:00"],
+  ["is invalid", '{"a":{"$date":"2026-02-30T00:00:00Z"}}'],
+  ["would have no effect", '{"zip":1}', "--type zip=string"],
+  ["would add all of them as new", csv, "--on-conflict replace"],
+  ["convert it with --type FIELD=number", "a\n1.5\n2\n(4.25)"],
   ["Markdown", "```csv\na\nx\n```"],
   ["is empty", ""],
   ["at line 3, column 5", '{}\n{\n"a":}'],
@@ -85,6 +102,8 @@ it.live.each<readonly [says: string, input: Input]>([
   ["cannot be stored exactly", '{"n":{"$numberLong":"9007199254740993"}}'],
   ["is also in line 1", '{"_id":1}\n{"_id":"1"}'],
   ['with a list "data"', '{"data":[{}]}']
-])("[CM6] rejects a file with: %s", ([says, stdin]) =>
-  Effect.map(error("db import items", { stdin }), (message) => assert.include(message, says))
+])("[CM6] rejects a file with: %s", ([says, stdin, flags = ""]) =>
+  Effect.map(error(`db import items ${flags}`.trim(), { stdin }), (message) =>
+    assert.include(message, says)
+  )
 )

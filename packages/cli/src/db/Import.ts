@@ -74,12 +74,25 @@ export const importCommand = Command.make(
     if (start.trimStart().startsWith("```"))
       return yield* unusable("the input is a Markdown code block; remove the lines with ```")
     const isCsv = format ? format === "csv" : looksLikeCsv(file, start)
+    if (
+      !isCsv &&
+      Object.values(csv)
+        .flat()
+        .some((flag) => flag !== undefined)
+    )
+      return yield* unusable(
+        "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
+      )
     const parsed = isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text)
     const records = Stream.mapArrayEffect(parsed, (batch) =>
       Effect.forEach(batch, (one) => withId(one, idField))
     )
     const checked = yield* check(records, onConflict === "fail")
     if (checked.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
+    if (onConflict !== "fail" && checked.total > 0 && checked.withoutId === checked.total)
+      return yield* unusable(
+        `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
+      )
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
     const counts = yield* load(collection, records, checked, onConflict)
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
@@ -134,7 +147,8 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
       )
     counts.total += 1
     if (_id === undefined) counts.withoutId += 1
-    else if (needsUniqueIds) lineOfId.set(_id, line)
+    // A substring keeps the whole text that it was cut from in memory, so the id is copied.
+    else if (needsUniqueIds) lineOfId.set(Buffer.from(String(_id)).toString(), line)
     return Effect.void
   })
   return counts
@@ -183,7 +197,7 @@ const load = Effect.fnUntraced(
           const next =
             withoutId > 0
               ? `the rest begins in line ${yield* lineAt(added)}`
-              : "to continue, repeat the import with --on-conflict keep or replace"
+              : `to continue, repeat the import with --on-conflict ${onConflict === "fail" ? "keep or replace" : onConflict}`
           return yield* unusable(`${where}${reason.message}\n${done}; ${next}`)
         })
       )

@@ -60,7 +60,7 @@ export const fromCsv = Effect.fnUntraced(function* (
   options: Options,
   idField = "_id"
 ) {
-  const { delimiter, header, rows: raw } = yield* openTable(text, start, options)
+  const { delimiter, header, rows: raw, title } = yield* openTable(text, start, options)
   const columns = yield* readHeader(header, options, idField)
   // Spaces belong to a cell, unless the header shows that the file pads its cells.
   const isPadded = header.cells.some((cell) => cell !== cell.trim())
@@ -68,9 +68,12 @@ export const fromCsv = Effect.fnUntraced(function* (
     options.empty.includes(cell.trim()) ? "" : isPadded ? cell.trim() : cell
   const rows = Stream.map(raw, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
 
-  let last: Row | undefined
+  const looksLikeFooter = footerTest(header)
+  /** The lines at the end of the table that do not look like data. */
+  let footer: { readonly first: number; readonly last: number } | undefined
   yield* Stream.runForEach(Progress.ofItems(rows, "reading"), (row) => {
-    const { cells, line } = (last = row)
+    const { cells, line } = row
+    footer = looksLikeFooter(row) ? { first: footer?.first ?? line, last: line } : undefined
     for (const { at, profile } of columns) {
       const text = cells[at]?.trim()
       if (text) profile.add({ text, line })
@@ -82,9 +85,9 @@ export const fromCsv = Effect.fnUntraced(function* (
           `line ${line}: "${extra.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
         )
   })
-  if (options.lastLine === undefined && last !== undefined && looksLikeFooter(last, header))
+  if (options.lastLine === undefined && footer !== undefined)
     return yield* unusable(
-      `line ${last.line} looks like a total or a footnote, or is cut short; skip it with --last-line ${last.line - 1}, or import it with --last-line ${last.line}`
+      `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
     )
 
   const known = new Set(
@@ -94,6 +97,11 @@ export const fromCsv = Effect.fnUntraced(function* (
     const parser = profile.resolve(known, delimiter)
     return typeof parser === "string" ? unusable(parser) : Effect.succeed({ ...column, parser })
   })
+  // A header differs from the rows below it only in a column that is not text.
+  if (title !== undefined && typed.every(({ parser }) => parser.type === "string"))
+    return yield* unusable(
+      `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
+    )
   yield* note(
     `columns in line ${header.line}: ${typed.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
   )
@@ -103,12 +111,12 @@ export const fromCsv = Effect.fnUntraced(function* (
 })
 
 /** A table with an `_id` column is an export, which has no totals or footnotes. */
-const looksLikeFooter = (row: Row, header: Row) => {
-  const isTotal = /^\s*(grand )?(totals?|sum)\b/i.test(row.cells.join(" "))
-  const isFootnote = filled(row) === 1 && filled(header) > 2
-  return (
-    row.cells.length < filled(header) || (!header.cells.includes("_id") && (isTotal || isFootnote))
-  )
+const footerTest = (header: Row) => {
+  const width = filled(header)
+  const isExport = header.cells.includes("_id")
+  const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" "))
+  const isFootnote = (row: Row) => width > 2 && filled(row) === 1
+  return (row: Row) => row.cells.length < width || (!isExport && (isTotal(row) || isFootnote(row)))
 }
 
 /** A heading may declare its type as in `zip.string()`, the notation of mongoimport. */

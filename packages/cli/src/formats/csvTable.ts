@@ -13,7 +13,10 @@ export interface Row {
 
 const sampleRows = 50
 
-/** `start` is the beginning of `text`. The rows leave out empty ones, and repetitions of the header. */
+/**
+ * `start` is the beginning of `text`. The rows leave out empty ones, and repetitions of the header. `title` is
+ * the first row that the detection of the header has skipped.
+ */
 export const openTable = Effect.fnUntraced(function* (
   text: Text,
   start: string,
@@ -42,11 +45,18 @@ export const openTable = Effect.fnUntraced(function* (
     all,
     (row) => row.line > header.line && filled(row) > 0 && !isHeader(row)
   )
-  return { delimiter, header, rows }
+  const title = sample.find(
+    (row) => row.line < header.line && filled(row) > 0 && !/^(sep=|# )/.test(row.cells[0]!)
+  )
+  return { delimiter, header, rows, title }
 })
 
-/** Follows Excel's line `sep=;`. Otherwise takes the character that occurs equally often in the most lines. */
+/**
+ * Follows Excel's line `sep=;`, or the header of an export, which begins with `_id`. Otherwise takes the
+ * character that occurs equally often in the most lines.
+ */
 const detectDelimiter = (start: string): string => {
+  if (/^_id[,\r\n]/.test(start)) return ","
   const lines = start.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
   const score = (delimiter: string) => {
     const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
@@ -77,6 +87,7 @@ export const filled = ({ cells }: Row) => cells.filter((cell) => cell.trim() !==
 
 /** Skips a title: comments, single cells above a wider table, and narrower rows above an empty one. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
+  if (sample[0]?.cells.includes("_id")) return sample[0]
   const widths = sample.map(filled)
   const width = Math.max(...widths)
   const gap = widths.slice(0, widths.indexOf(width)).lastIndexOf(0)

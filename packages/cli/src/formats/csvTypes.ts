@@ -56,6 +56,8 @@ const numberPatterns = {
 /** Digits that name something: postal codes, phone numbers, IP addresses. */
 const code = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
 
+const smallInteger = /^-?[1-9]\d{0,12}$/
+
 /** `(4.25)` and `4.25-`. */
 const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
 
@@ -63,7 +65,8 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
   type: "number",
   flag: `--decimal ${decimal}`,
   parse: (cell) => {
-    if (!isDeclared && code.test(cell)) return undefined
+    if (smallInteger.test(cell)) return Number(cell)
+    if (!isDeclared && (/^[a-z[{]/i.test(cell) || code.test(cell))) return undefined
     const amount = isDeclared
       ? cell.replaceAll(/\s?\p{Sc}\s?/gu, "").replace(accountingNegative, "-$1$2")
       : cell
@@ -72,7 +75,8 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
     const plain = text
       .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")
       .replace(",", ".")
-    return plain.length > 15 && !plain.includes(".") ? exactNumber(plain) : finiteNumber(plain)
+    // A long fraction may be rounded. From 14 digits before the point, rounding could change cents or units.
+    return /^-?\d{14}/.test(plain) ? exactNumber(plain) : finiteNumber(plain)
   }
 })
 
@@ -170,8 +174,14 @@ export class ColumnProfile {
     if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
     const isText =
       this.#declared === undefined && (this.#hasCodes || best.parsed * 2 <= this.#cells)
-    return isText
-      ? stringParser
-      : `${locate(best.firstFailure)} does not fit the column's type, ${best.parser.type}; correct it, treat it as empty with --empty TEXT, or keep the column as text with --type FIELD=string`
+    if (isText) return stringParser
+    const { firstFailure, parser } = best
+    const fitsIfDeclared =
+      this.#declared === undefined &&
+      parsersFor({}, parser.type).some(
+        ({ flag, parse }) => flag === parser.flag && parse(firstFailure.text) !== undefined
+      )
+    const fix = fitsIfDeclared ? `convert it with --type FIELD=${parser.type}` : "correct it"
+    return `${locate(firstFailure)} does not fit the column's type, ${parser.type}; ${fix}, treat it as empty with --empty TEXT, or keep the column as text with --type FIELD=string`
   }
 }

@@ -5,7 +5,7 @@ const months =
   "january february march april may june july august september october november december".split(" ")
 
 const weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?"
-const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<half>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?`
+const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<half>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?`
 
 /** `first` and `next` are day and month, in an order that the text does not show. */
 const patterns = [
@@ -17,12 +17,19 @@ const patterns = [
   /(?<name>[a-z]{3,9})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})/
 ].map(({ source }) => new RegExp(`^${weekday}${source}${time}$`, "i"))
 
+/** The form that exports use. `Date` reads it much faster than the patterns do. */
+const isoUtc = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{3})?Z$/
+
 /** Without `order`, a text such as 01/02/2026 is not a date. A time without an offset is in `timeZone`, or UTC. */
 export const parseDate = (
   text: string,
   order?: "dmy" | "mdy",
   timeZone?: DateTime.TimeZone
 ): Date | undefined => {
+  if (isoUtc.test(text)) {
+    const date = new Date(text)
+    return date.getUTCDate() === Number(text.slice(8, 10)) ? date : undefined
+  }
   const parts = patterns.find((pattern) => pattern.test(text))?.exec(text)?.groups
   if (parts === undefined || ("first" in parts && order === undefined)) return undefined
   const {
@@ -42,6 +49,7 @@ export const parseDate = (
     ? 1 + months.findIndex((full) => full.startsWith(name.toLowerCase()))
     : (parts["month"] ?? (order === "dmy" ? next : first))
   const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
+  if (half && Number(hour) > (/p/i.test(half) ? 23 : 12)) return undefined
   const hours = half ? (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0) : hour
   const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hours)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
   const asUtc = new Date(iso)

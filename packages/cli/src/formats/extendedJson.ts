@@ -81,7 +81,9 @@ const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value =>
     ([name, member]) => [revealName(name), fromJson(member, [...path, name])] as const
   )
   // Version 1 has the subtype of `$binary` in a second field.
-  const [first, ...others] = entries.filter(([name]) => name !== "$type" || !("$binary" in json))
+  if (entries.length === 2 && "$binary" in json && "$type" in json)
+    return fromJson({ $binary: { base64: json.$binary, subType: json.$type } }, path)
+  const [first, ...others] = entries
   const convert = others.length === 0 && first !== undefined ? types.get(first[0]) : undefined
   if (convert === undefined) return Object.fromEntries(entries)
   const value = convert(first![1])
