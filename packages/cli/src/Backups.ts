@@ -102,6 +102,10 @@ export const restore = Command.make(
       return yield* unusable(
         "--drop and --on-conflict are for a running cloud; leave them out with --data"
       )
+    if (options.drop && options.onConflict)
+      return yield* unusable(
+        "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
+      )
     const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
     if (data !== undefined) return yield* prepareFolder(data, bytes, file)
 
@@ -176,7 +180,7 @@ const intoRunningCloud = Effect.fnUntraced(function* (
         unusable(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
       AddAllFailed: ({ reason }) =>
         unusable(
-          `the restore is incomplete: ${reason.message}\nfix that, then repeat it with --on-conflict keep or replace`
+          `the restore is incomplete: ${reason.message}\nfix that, then repeat the command${options.drop || options.onConflict === "replace" ? "" : " with --on-conflict keep"}`
         )
     })
   )

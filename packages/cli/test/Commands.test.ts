@@ -99,6 +99,29 @@ it.live("[CM2] [CM8] reads and changes documents, and deletes many only when con
   })
 )
 
+it.live("[CM8] updates each match of a filter once, also if that takes several writes", () =>
+  Effect.gen(function* () {
+    const { error, json, text } = yield* startNode()
+    const before = Array.from({ length: 24 }, (_, n) => ({ _id: `a${10 + n}`, n }))
+    yield* text("db import items", { stdin: JSON.stringify(before) })
+    // The operands count towards the 4 MiB of a write once per document.
+    const stdin = JSON.stringify({ $inc: { n: 1 }, $pull: { none: "x".repeat(200_000) } })
+    const update = 'db update items - --filter {"n":{"$gt":0}}'
+    assert.include(yield* error(update, { stdin }), "would update 23 documents")
+    assert.include(yield* error(`${update} --yes --replace`), "need an ID")
+    assert.include(yield* error('db update items {"n":1} {"n":2} --upsert'), "--filter FILTER")
+    assert.deepStrictEqual(yield* json(`${update} --yes`, { stdin }), [
+      { matched: 23, modified: 23 }
+    ])
+    assert.deepStrictEqual(
+      yield* json("db find items"),
+      before.map(({ _id, n }) => ({ _id, n: n > 0 ? n + 1 : n }))
+    )
+    yield* text(`db add items {"_id":"z","n":1,"none":0}`)
+    assert.match(yield* error(`${update} --yes`, { stdin }), /21 documents already got[^]*in "z"/)
+  })
+)
+
 const documents = [
   {
     _id: "007",
@@ -176,6 +199,7 @@ it.live("[CM3] [BK2] [BK7] backs up, restores in both ways, and recovers from a 
     yield* error(`db export items --sort a..b --out ${file} --force`)
     assert.deepStrictEqual(yield* offline.json(`restore ${file} --check`), [saved])
     assert.include(yield* error(`restore ${file} --all`), "already has documents in items")
+    assert.include(yield* error(`restore ${file} --all --drop --on-conflict keep`), "only one")
     assert.match(yield* text(`restore ${file} --collection items --as copy`), /copy +3 +0 +0/)
     assert.include(yield* text(`recover ${folder}/running.backup`), "alpha still leads a majority")
 

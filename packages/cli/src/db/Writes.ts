@@ -4,9 +4,11 @@ import {
   operatorNames,
   type SingleOperation,
   UpdateDocument,
+  UpdateDocuments,
   type UserOperation
 } from "@distri/store/command/Command"
 import { matchesMax } from "@distri/store/command/Limits"
+import type { Written } from "@distri/store/command/Result"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import * as Command from "effect/cli/Command"
@@ -22,10 +24,10 @@ import {
   splitList,
   textFlag
 } from "../Flags.ts"
-import { describe, note, notFound, plural, report, reportAll } from "../Output.ts"
+import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
 import { unusable } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { collection, createIfMissing, id, readObject, suggestCollection } from "./Arguments.ts"
+import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
@@ -41,7 +43,7 @@ const guard = countFlag(
 
 const yes = booleanFlag(
   "yes",
-  "Confirms the deletion. Without it, the command only counts the documents"
+  "Confirms a change to many documents. Without it, the command only counts the documents"
 )
 
 export const add = Command.make(
@@ -86,17 +88,33 @@ export const update = Command.make(
   "update",
   {
     collection,
-    id,
-    changes: argument(
+    id: optionalArgument("ID", "The _id of the document. Leave it out with --filter"),
+    changes: optionalArgument(
       "CHANGES",
       "Fields to set, or update operators: JSON, @FILE, or - for standard input"
     ),
+    filter: textFlag("filter", "FILTER", "Updates all documents that match, instead of one"),
+    yes,
     replace: booleanFlag("replace", "Replaces the whole document with CHANGES"),
     upsert: booleanFlag("upsert", "Adds the document if it is missing"),
     condition: textFlag("if", "FILTER", "Fails unless the document matches this filter"),
     guard
   },
-  Effect.fnUntraced(function* ({ changes, condition, guard, replace, ...target }) {
+  Effect.fnUntraced(function* ({ changes, condition, filter, guard, replace, yes, ...target }) {
+    if (filter !== undefined && target.id !== undefined && changes === undefined) {
+      if (replace || target.upsert || condition !== undefined || "ifRev" in guard)
+        return yield* unusable(
+          "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
+        )
+      // Without an ID, CHANGES is in its position.
+      const counts = yield* updateAll(target.collection, filter, target.id, yes)
+      return yield* report(
+        counts,
+        `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
+      )
+    }
+    if (filter !== undefined || changes === undefined || looksLikeFilter(target.id))
+      return yield* unusable("give either ID and CHANGES, or CHANGES and --filter FILTER")
     const given = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: given } : yield* changesOf(given)
     const written = yield* execute(
@@ -114,12 +132,56 @@ export const update = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    `Changes one document. The operators are ${operators.join(", ")}`,
+    `Changes one document, or all that match a filter. Each 10,000 documents or 4 MiB are one atomic write. The operators are ${operators.join(", ")}`,
     `distri db update users u1 '{"address.city":"Cairo"}'`,
-    `distri db update products lamp '{"$inc":{"stock":-1}}' --if '{"stock":{"$gt":0}}'`
+    `distri db update products lamp '{"$inc":{"stock":-1}}' --if '{"stock":{"$gt":0}}'`,
+    `distri db update orders '{"status":"open"}' --filter '{"status":"new"}' --yes`
   ),
   withClient
 )
+
+/** MongoDB's shell takes a filter where these commands take an id. */
+const looksLikeFilter = (id = "") => /^\{(\s*\}|.*:)/s.test(id)
+
+/** Follows the cursor, so that a document that still matches after its update is not updated again. */
+const updateAll = Effect.fnUntraced(function* (
+  collection: string,
+  filterArgument: string,
+  changesArgument: string,
+  yes: boolean
+) {
+  const filter = yield* readObject("--filter", filterArgument)
+  const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
+    _tag: "UpdateDocuments",
+    collection,
+    filter,
+    limit: matchesMax,
+    ...(yield* changesOf(yield* readObject("CHANGES", changesArgument)))
+  })
+  const progress = yield* Progress.counter(
+    "updating",
+    yield* confirm("update", collection, filter, yes)
+  )
+  const counts = { matched: 0, modified: 0 }
+  const noteIfPartial = () =>
+    counts.matched === 0
+      ? Effect.void
+      : note(
+          `at least ${plural(counts.matched, "document")} already got the update, in the order of _id; exclude them if you repeat it`
+        )
+  let position: { readonly cursor?: string } = {}
+  while (true) {
+    const { matched, modified, next }: Omit<Written, "_tag"> = yield* Effect.onError(
+      execute({ ...operation, ...position }),
+      noteIfPartial
+    )
+    counts.matched += matched
+    counts.modified += modified
+    if (next === undefined) return counts
+    position = { cursor: next }
+    yield* progress(matched)
+  }
+}, Effect.scoped)
 
 export const deleteCommand = Command.make(
   "delete",
@@ -131,7 +193,7 @@ export const deleteCommand = Command.make(
     guard
   },
   Effect.fnUntraced(function* ({ collection, filter, guard, id, yes }) {
-    if (id !== undefined && filter === undefined)
+    if (id !== undefined && filter === undefined && !looksLikeFilter(id))
       return yield* report(
         yield* execute({ _tag: "DeleteDocument", collection, id, ...guard }),
         `deleted ${id}`
@@ -150,18 +212,26 @@ export const deleteCommand = Command.make(
   withClient
 )
 
-/** Counts the documents to delete, and fails unless the deletion is confirmed. */
-const confirm = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
+/** Counts the documents that match, and fails unless the action is confirmed. */
+const confirm = Effect.fnUntraced(function* (
+  action: "update" | "delete",
+  collection: string,
+  filter: Fields,
+  yes: boolean
+) {
   const count = yield* (yield* Client).documents.count(collection, filter)
   return yes
     ? count
     : yield* unusable(
-        `this would delete ${plural(count, "document")} of ${collection}; confirm with --yes`
+        `this would ${action} ${plural(count, "document")} of ${collection}; confirm with --yes`
       )
 })
 
 const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
-  const progress = yield* Progress.counter("deleting", yield* confirm(collection, filter, yes))
+  const progress = yield* Progress.counter(
+    "deleting",
+    yield* confirm("delete", collection, filter, yes)
+  )
   for (let deleted = 0; ; deleted += matchesMax) {
     const { modified } = yield* execute({
       _tag: "DeleteDocuments",
@@ -178,7 +248,7 @@ export const drop = Command.make(
   "drop",
   { collection, yes },
   Effect.fnUntraced(function* ({ collection, yes }) {
-    yield* confirm(collection, {}, yes)
+    yield* confirm("delete", collection, {}, yes)
     const written = yield* execute({ _tag: "DeleteCollection", collection })
     yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
   }, suggestCollection)
