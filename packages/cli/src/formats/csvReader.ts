@@ -110,11 +110,12 @@ export const fromCsv = Effect.fnUntraced(function* (
   )
 })
 
+const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" "))
+
 /** A table with an `_id` column is an export, which has no totals or footnotes. */
 const footerTest = (header: Row) => {
   const width = filled(header)
   const isExport = header.cells.includes("_id")
-  const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" "))
   const isFootnote = (row: Row) => width > 2 && filled(row) === 1
   return (row: Row) => row.cells.length < width || (!isExport && (isTotal(row) || isFootnote(row)))
 }
