@@ -69,6 +69,7 @@ import * as NodeList from "./internal/nodeList.ts"
 import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validation.ts"
 import { layerRaftTransport } from "./NodeCall.ts"
 import * as NodeReport from "./NodeReport.ts"
+import { NodeRequest, NodeRequests } from "./NodeRequests.ts"
 import { PublicServices } from "./PublicServices.ts"
 import type { Stats } from "./Stats.ts"
 
@@ -197,7 +198,7 @@ export class CloudNode extends Context.Service<
     group: RpcGroup.RpcGroup<Rpcs>,
     options: CloudNodeOptions
   ): Layer.Layer<
-    CloudNode | Database,
+    CloudNode | Database | NodeRequests,
     | Address.InvalidAddress
     | ListenFailed
     | DiskFailed
@@ -212,6 +213,7 @@ export class CloudNode extends Context.Service<
 
 const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
   BackupService.TakeBackup,
+  NodeRequest,
   NodeList.ListNodes
 )
 
@@ -273,6 +275,7 @@ const assemble = Effect.fnUntraced(function* (
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(RpcServer),
     Layer.provide(Handlers),
+    Layer.provideMerge(NodeRequests.layer),
     Layer.provideMerge(
       Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory })
     ),

@@ -12,6 +12,10 @@ export const systemPrefix = "distri--"
 export const isSystemCollection = (collection: string): boolean =>
   collection.startsWith(systemPrefix)
 
+/** Whether `Stats` shows the size. The collections of `@distri/cluster` grow with the application's work. */
+export const isListed = (collection: string): boolean =>
+  !isSystemCollection(collection) || collection.startsWith(`${systemPrefix}cluster-`)
+
 /** Hides system collections from the reads of remote callers. Writes use `systemWriteError`. */
 export const hideSystemCollections = (database: Database["Service"]): Database["Service"] => {
   const { documents, getAll, getNow, poll } = database
