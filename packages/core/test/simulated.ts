@@ -14,6 +14,7 @@ import { defaultBudget } from "../../simulation/src/kernel/Budget.ts"
 import { SimKernel } from "../../simulation/src/kernel/SimKernel.ts"
 import { SimProcess } from "../../simulation/src/kernel/SimProcess.ts"
 import { simRandom } from "../../simulation/src/kernel/simRandom.ts"
+import { withSynchronousDigest } from "../../simulation/src/kernel/synchronousDigest.ts"
 import { Random } from "../../simulation/src/random/Random.ts"
 
 type Test = Effect.Effect<unknown, unknown, Scope.Scope>
@@ -52,7 +53,7 @@ const run = Effect.fnUntraced(function* (test: Test) {
     if (nowMs >= testMaxMs) assert.fail(`the test still waits after ${nowMs} simulated ms`)
     // `MemoryTransport` sends in microtasks. All of them run before time goes on.
     yield* Effect.yieldNow
-    kernel.runUntil(testMaxMs, () => kernel.eventCount > eventCount)
+    withSynchronousDigest(() => kernel.runUntil(testMaxMs, () => kernel.eventCount > eventCount))
   }
   yield* Fiber.join(fiber)
 })

@@ -10,6 +10,7 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
+import { withSynchronousDigest } from "../kernel/synchronousDigest.ts"
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { collectDigests } from "./digests.ts"
@@ -27,7 +28,10 @@ export interface RunResult {
   readonly externalWakeups: () => ReadonlyArray<string>
 }
 
-export const simulate = (options: AnyOptions): RunResult => {
+export const simulate = (options: AnyOptions): RunResult =>
+  withSynchronousDigest(() => runWorld(options))
+
+const runWorld = (options: AnyOptions): RunResult => {
   const { check: checks = [noStalls] } = options
   const world = new World(options)
   const { kernel, journal, recorder, nodes, clients, violations } = world

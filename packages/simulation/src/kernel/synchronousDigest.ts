@@ -1,0 +1,23 @@
+/**
+ * Effect's workflows hash their ids through a promise of Web Crypto, which never resolves in simulated time.
+ * No service can replace that promise, but Effect prefers an algorithm's `implementation` to Web Crypto.
+ */
+import * as Sha256 from "@distri/core/sha256"
+import * as Digest from "effect/crypto/Digest"
+
+/** Makes Effect's SHA-256 synchronous while `run` runs. The digests are the same. */
+export const withSynchronousDigest = <A>(run: () => A): A => {
+  const { implementation } = Digest.sha256
+  Object.assign(Digest.sha256, { implementation: sha256 })
+  try {
+    return run()
+  } finally {
+    Object.assign(Digest.sha256, { implementation })
+  }
+}
+
+const sha256 = (data: Uint8Array) => {
+  const hash = Sha256.make()
+  hash.update(data)
+  return hash.digest()
+}
