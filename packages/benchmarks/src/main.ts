@@ -1,6 +1,7 @@
 /** `pnpm bench`: compares Distri with similar systems and with raw baselines. See `--help`. */
 import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
+import { cluster } from "./cluster/cluster.ts"
 import { contention } from "./contention/contention.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
@@ -109,6 +110,7 @@ const benchmarks = [
   ...query,
   ...raft,
   ...contention,
+  cluster,
   ...log
 ]
 

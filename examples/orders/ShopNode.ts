@@ -1,0 +1,24 @@
+/** A node of the shop. Real processes and the simulator run the same layer. */
+import { ClusterDistri } from "@distri/cluster"
+import { CloudNode, type CloudNodeOptions } from "@distri/core"
+import { Effect, Layer } from "effect"
+import * as Orders from "./Fulfil.ts"
+import * as Mails from "./Mails.ts"
+import { Ledger, PlaceOrder, Products, SentMails, Services } from "./shop.ts"
+import * as Warehouse from "./Warehouse.ts"
+
+const placeOrder = PlaceOrder.toLayer((order) =>
+  Orders.Fulfil.execute(order).pipe(
+    Effect.match({ onSuccess: () => "shipped" as const, onFailure: (reason) => reason }),
+    ClusterDistri.provide
+  )
+)
+
+const collections = [Products, Ledger, SentMails]
+
+export const layer = (node: CloudNodeOptions, options?: ClusterDistri.Options, isBroken = false) =>
+  Layer.mergeAll(Orders.layer(isBroken), Warehouse.layer, Mails.layer).pipe(
+    Layer.provide(ClusterDistri.layer(options)),
+    Layer.provideMerge(CloudNode.layer(Services, { ...node, collections })),
+    Layer.provide(placeOrder)
+  )

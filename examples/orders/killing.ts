@@ -1,0 +1,92 @@
+/** Places orders on three processes, and kills one after the other with SIGKILL. */
+import { Client } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { Array, Console, Duration, Effect, Layer } from "effect"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+import * as FreePorts from "../image-cloud/FreePorts.ts"
+import { audit, orderOf, place, stockUp } from "./customers.ts"
+
+const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
+  const folder = mkdtempSync(join(tmpdir(), "distri-orders-"))
+  const start = (index: number) => {
+    const env = {
+      NODE_COMPILE_CACHE: join(folder, "cache"),
+      DISTRI_NODES: seeds.join(),
+      DISTRI_SELF: seeds[index],
+      DISTRI_DATA: join(folder, String(index))
+    }
+    const child = spawn(
+      process.execPath,
+      [...process.execArgv, join(import.meta.dirname, "node.ts")],
+      {
+        env,
+        stdio: ["ignore", "pipe", "inherit"]
+      }
+    )
+    const exited = once(child, "exit")
+    const ready = new Promise<void>((resolve, reject) => {
+      child.once("exit", (status) => status !== null && reject(new Error("a node did not start")))
+      createInterface(child.stdout).on("line", (line) =>
+        line.startsWith("ready on") ? resolve() : process.stderr.write(`${line}\n`)
+      )
+    })
+    const kill = Effect.promise(() => {
+      child.kill("SIGKILL")
+      return exited
+    })
+    return { kill, ready: Effect.promise(() => ready) }
+  }
+  const nodes = seeds.map((_, index) => start(index))
+  yield* Effect.addFinalizer(() =>
+    Effect.map(
+      Effect.forEach(nodes, ({ kill }) => kill),
+      () => rmSync(folder, { recursive: true })
+    )
+  )
+  yield* Effect.forEach(nodes, ({ ready }) => ready, { concurrency: "unbounded" })
+  return Effect.fnUntraced(function* (index: number) {
+    yield* nodes[index]!.kill
+    nodes[index] = start(index)
+    yield* nodes[index].ready
+  })
+})
+
+export const run = Effect.fnUntraced(function* (count: number, everySeconds: number) {
+  const seeds = yield* FreePorts.find(3)
+  yield* Console.log(`starting nodes on ${seeds.join(", ")}`)
+  const restart = yield* startNodes(seeds)
+  const products = 49
+  const stock = Math.ceil((0.75 * count) / products)
+  let [done, kills] = [0, 0]
+
+  const killing = Effect.gen(function* () {
+    const index = kills++ % seeds.length
+    yield* Console.log(`${done} of ${count} orders have ended; kill -9 ${seeds[index]}`)
+    // On a slow machine the next kill waits for this node, so that a majority keeps running.
+    yield* Effect.all([restart(index), Effect.sleep(everySeconds * 1000)], { concurrency: 2 })
+  }).pipe(Effect.forever, Effect.delay(everySeconds * 1000))
+
+  const ordering = Effect.forEach(
+    Array.makeBy(count, (number) => orderOf(number, products)),
+    (order) => Effect.map(place(order), (outcome) => (done++, [order, outcome] as const)),
+    { concurrency: 200 }
+  )
+
+  yield* Effect.gen(function* () {
+    yield* stockUp(stock, products)
+    const [time, ended] = yield* Effect.timed(Effect.raceFirst(ordering, killing))
+    const seconds = Math.round(Duration.toSeconds(time))
+    const totals = Object.entries(Array.groupBy(ended, ([, outcome]) => outcome))
+    const summary = totals.map(([outcome, { length }]) => `${length} ${outcome}`).join(", ")
+    yield* Console.log(
+      `${count} orders have ended after ${seconds} s and ${kills} kills: ${summary}`
+    )
+    yield* audit(ended, stock)
+    yield* Console.log("each payment was made once, the stock adds up, and all mails were sent")
+  }).pipe(Effect.provide(Layer.provide(Client.layer({ seeds }), DistriNode.layer)))
+}, Effect.scoped)

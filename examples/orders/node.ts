@@ -1,0 +1,18 @@
+/** One node of the shop, configured by `DISTRI_NODES`, `DISTRI_SELF` and `DISTRI_DATA`. */
+import { CloudNode } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { Console, Effect, Layer } from "effect"
+import { flushCompileCache } from "node:module"
+import * as ShopNode from "./ShopNode.ts"
+
+const Node = Layer.provide(ShopNode.layer(await DistriNode.settings()), DistriNode.layer)
+
+const program = Effect.gen(function* () {
+  const { address, halted } = yield* CloudNode
+  // Shortens the next start. Node.js would write its cache on exit, which SIGKILL skips.
+  flushCompileCache()
+  yield* Console.log(`ready on ${address}`)
+  return yield* halted
+})
+
+DistriNode.runMain(Effect.provide(program, Node))

@@ -1,0 +1,50 @@
+/** Runs three runners, of which this process is one, and sends the load from here. */
+import { Array, Effect, ManagedRuntime } from "effect"
+import { join } from "node:path"
+import type { Contender } from "../Benchmark.ts"
+import { loopEffect } from "../closedLoop.ts"
+import { freePorts } from "../freePorts.ts"
+import * as Postgres from "../postgres.ts"
+import * as Programs from "../programs.ts"
+import { layer, Nap, Probe } from "./runner.ts"
+
+const isPostgres = new URL(import.meta.url).searchParams.get("storage") === "postgres"
+
+export const serve = isPostgres ? () => Postgres.servePostgres("disk") : undefined
+export const version = isPostgres ? Postgres.version : undefined
+
+export const connect: Contender["connect"] = async (serverPort) => {
+  const ports = await freePorts(3)
+  const [own, ...others] = ports.map((port) => ({
+    port,
+    ports,
+    storage: isPostgres ? serverPort : Programs.makeTempFolder("cluster", "disk")
+  }))
+  for (const settings of others) {
+    const args = [join(import.meta.dirname, "runner.ts"), JSON.stringify(settings)]
+    await Programs.start(process.execPath, args, {
+      name: `runner ${settings.port}`,
+      stopSignal: "SIGKILL"
+    })
+  }
+  const runtime = ManagedRuntime.make(layer(own!))
+  const probes = Array.makeBy(256, String).map(await runtime.runPromise(Probe.client))
+  const text = "x".repeat(100)
+  let count = 0
+  const ask = Effect.suspend(() => probes[count++ % probes.length]!.Ask({ text }))
+  await Effect.replicateEffect(ask, probes.length, { concurrency: 64 }).pipe(
+    Effect.repeat({ until: (processes) => new Set(processes).size === ports.length }),
+    Effect.runPromise
+  )
+
+  const naps = Effect.forEach(
+    Array.range(0, 4),
+    (index) => Effect.delay(Nap.execute({ id: count++ }), index * 100),
+    { concurrency: "unbounded" }
+  )
+  return async (load) => {
+    const run = await loopEffect(ask)(load)
+    const lateMs = (await runtime.runPromise(naps)).toSorted((a, b) => a - b)[2]!
+    return { ...run, extraMetrics: { lateMs } }
+  }
+}

@@ -1,0 +1,89 @@
+/** One runner of the benchmark, on either storage. As a program, it takes its `Settings` as JSON. */
+import { ClusterDistri } from "@distri/cluster"
+import { CloudNode } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import * as NodeClusterSocket from "@effect/platform-node/NodeClusterSocket"
+import * as PgClient from "@effect/sql-pg/PgClient"
+import { Clock, Effect, Layer, Option, References, Schema } from "effect"
+import {
+  ClusterSchema,
+  ClusterWorkflowEngine,
+  Entity,
+  RunnerAddress,
+  type Sharding
+} from "effect/cluster"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Activity, DurableClock, Workflow, type WorkflowEngine } from "effect/workflow"
+
+export interface Settings {
+  readonly port: number
+  readonly ports: ReadonlyArray<number>
+  /** A data folder for Distri, or the port of PostgreSQL. */
+  readonly storage: string | number
+}
+
+/** Replies with the id of its process. */
+export const Probe = Entity.make("Probe", [
+  Rpc.make("Ask", { payload: { text: Schema.String }, success: Schema.Number })
+]).annotateRpcs(ClusterSchema.Persisted, true)
+
+/** Sleeps, and returns by how many milliseconds its next activity started late. */
+export const Nap = Workflow.make("Nap", {
+  payload: { id: Schema.Number },
+  success: Schema.Number,
+  idempotencyKey: ({ id }) => String(id)
+})
+
+const now = (name: string) =>
+  Activity.make({ name, success: Schema.Number, execute: Clock.currentTimeMillis })
+
+const Handlers = Layer.merge(
+  Probe.toLayer({ Ask: () => Effect.succeed(process.pid) }),
+  Nap.toLayer(
+    Effect.fnUntraced(function* ({ id }) {
+      // Varies, so that the deadlines are not in step with a poll.
+      const duration = 200 + ((id * 37) % 100)
+      const beforeMs = yield* now("before")
+      yield* DurableClock.sleep({ name: "nap", duration, inMemoryThreshold: 0 })
+      return (yield* now("after")) - beforeMs - duration
+    })
+  )
+)
+
+const host = "127.0.0.1"
+
+const onDistri = ({ port, ports }: Settings, data: string) => {
+  const options = { listen: `${host}:${port}`, seeds: ports.map((each) => `${host}:${each}`), data }
+  return ClusterDistri.layer().pipe(
+    Layer.provide(CloudNode.layer(RpcGroup.make(), options)),
+    Layer.provide(DistriNode.layer),
+    Layer.orDie
+  )
+}
+
+const onPostgres = ({ port }: Settings, serverPort: number) => {
+  const shardingConfig = {
+    runnerAddress: Option.some(RunnerAddress.make(host, port)),
+    // With the default, a workflow would wake up to 10 s late.
+    entityMessagePollInterval: 100
+  }
+  const server = { host, port: serverPort, username: "benchmark", database: "postgres" }
+  return ClusterWorkflowEngine.layer.pipe(
+    Layer.provideMerge(NodeClusterSocket.layer({ shardingConfig })),
+    Layer.provide(PgClient.layer({ ...server, maxConnections: 20 })),
+    Layer.orDie
+  )
+}
+
+export const layer = (settings: Settings) => {
+  const { storage } = settings
+  const Cluster: Layer.Layer<Sharding.Sharding | WorkflowEngine.WorkflowEngine> =
+    typeof storage === "string" ? onDistri(settings, storage) : onPostgres(settings, storage)
+  return Handlers.pipe(
+    Layer.provideMerge(Cluster),
+    Layer.provide(Layer.succeed(References.MinimumLogLevel, "Error"))
+  )
+}
+
+if (process.argv[1] === import.meta.filename)
+  DistriNode.runMain(Layer.launch(layer(JSON.parse(process.argv[2]!))))

@@ -1,0 +1,203 @@
+/**
+ * Runs Effect's entities, workflows, cron jobs, singletons and queues on a CloudNode, without another server.
+ *
+ * ```ts
+ * Workflows.pipe(
+ *   Layer.provideMerge(ClusterDistri.layer()),
+ *   Layer.provideMerge(CloudNode.layer(Services, settings)),
+ *   Layer.provide(DistriNode.layer)
+ * )
+ * ```
+ *
+ * **Gotchas**: the messages of finished workflows stay in the memory of every node. See `Options.bytesMax`.
+ */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import type { NodeRequests } from "@distri/core/cloud/NodeRequests"
+import { Database } from "@distri/core/database/Database"
+import type { WriteError } from "@distri/core/database/DatabaseError"
+import { redirect } from "@distri/core/rpc/RequestContext"
+import type { SingleOperation } from "@distri/store/command/Command"
+import * as Cause from "effect/Cause"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as RunnerAddress from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as RunnerServer from "effect/cluster/RunnerServer"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import { Sharding } from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Snowflake from "effect/cluster/Snowflake"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
+import * as Collections from "./internal/collections.ts"
+import * as Messages from "./internal/messageStorage.ts"
+import * as Queues from "./internal/queueStore.ts"
+import * as Runners from "./internal/runnerStorage.ts"
+import * as Transaction from "./internal/transaction.ts"
+import * as Transport from "./internal/transport.ts"
+
+/** Give all nodes the same options. @category configuration */
+export interface Options {
+  /**
+   * How long a node that has died or hangs keeps its shards and jobs. Default 10 s, at least 1 s. A runner
+   * stops its entities if the log has no leader for a third of this time.
+   */
+  readonly lease?: Duration.Input | undefined
+  /** The size of stored messages and queue elements from which new ones are refused. Default 256 MiB. */
+  readonly bytesMax?: number | undefined
+  /** Effect's own settings, such as `shardsPerGroup` or `entityMaxIdleTime`. */
+  readonly sharding?:
+    | Partial<
+        Omit<
+          ShardingConfig.ShardingConfig["Service"],
+          "runnerAddress" | "runnerListenAddress" | "shardLockExpiration"
+        >
+      >
+    | undefined
+}
+
+/** What `layer` provides. @category models */
+export type Services =
+  | Sharding
+  | WorkflowEngine
+  | MessageStorage
+  | PersistedQueue.PersistedQueueFactory
+  | PersistedQueue.PersistedQueueStore
+
+/**
+ * Makes this node a runner. Building waits until the log has a leader and the runner is registered. When the
+ * scope closes, the runner hands its shards to the other nodes.
+ *
+ * @category layers
+ */
+export const layer = (
+  options: Options = {}
+): Layer.Layer<Services, WriteError, CloudNode | Database | NodeRequests | SecureRandom> =>
+  // `Layer.fresh`, so that two nodes in one program share nothing.
+  Layer.fresh(Layer.provide(Layer.unwrap(assemble(options)), Snowflake.layerGenerator))
+
+const assemble = Effect.fnUntraced(function* (options: Options) {
+  const { bytesMax = 256 * 1024 * 1024, lease = "10 seconds" } = options
+  const leaseMs = Math.ceil(Duration.toMillis(lease))
+  if (!(leaseMs >= 1000 && leaseMs < Infinity))
+    return yield* invalid(`lease must be finite and at least "1 second", but is ${leaseMs} ms`)
+  if (!(bytesMax > 0)) return yield* invalid(`bytesMax must be above 0, but is ${bytesMax}`)
+
+  yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
+  const checkRoom = yield* Collections.makeCheckRoom(bytesMax)
+  const runners = yield* Runners.make(leaseMs)
+  const { hasWork, storage } = yield* Messages.make(runners.fence, checkRoom)
+  // Effect lists the runners once it has registered, and has the machine id that makes message ids unique.
+  const registered = Latch.makeUnsafe()
+  const getRunners = Effect.tap(runners.storage.getRunners, registered.open)
+
+  const start = Effect.gen(function* () {
+    const { pollStorage } = yield* Sharding
+    const wake = Effect.all([hasWork.await, hasWork.close, pollStorage])
+    yield* Effect.forkScoped(Effect.forever(wake))
+    yield* Effect.raceFirst(registered.await, warnWhileWaiting)
+    yield* exposeToHandlers
+  })
+  return Layer.effectDiscard(start).pipe(
+    Layer.provideMerge([ClusterWorkflowEngine.layer, PersistedQueue.layer]),
+    Layer.provideMerge(RunnerServer.layerWithClients),
+    Layer.provideMerge([
+      Layer.succeed(MessageStorage, storage),
+      Layer.effect(PersistedQueue.PersistedQueueStore, Queues.make(leaseMs, checkRoom))
+    ]),
+    Layer.provide([
+      Layer.succeed(RunnerStorage, { ...runners.storage, getRunners }),
+      // The lease is the health check: no other runner could take a shard before it has ended.
+      RunnerHealth.layerNoop,
+      Transport.layer,
+      ShardingConfig.layer({
+        // These three read only this node's memory.
+        refreshAssignmentsInterval: "250 millis",
+        entityMessagePollInterval: "1 second",
+        entityReplyPollInterval: "25 millis",
+        ...options.sharding,
+        runnerAddress: Option.some(RunnerAddress.make((yield* CloudNode).node, 0)),
+        shardLockExpiration: leaseMs
+      })
+    ])
+  )
+})
+
+const invalid = (issue: string) => Effect.die(new Error(`ClusterDistri.layer: ${issue}`))
+
+const warnWhileWaiting = Effect.logWarning(
+  "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
+).pipe(Effect.delay("10 seconds"), Effect.forever)
+
+/** The running cluster of each node. A handler finds it through the `Database` that its node gives it. */
+const clusters = new WeakMap<
+  Database["Service"],
+  { readonly services: Context.Context<Services>; readonly stopped: Latch.Latch }
+>()
+
+const exposeToHandlers = Effect.gen(function* () {
+  const database = yield* Database
+  const services = (yield* Effect.context<Services>()).pipe(
+    Context.pick(
+      Sharding,
+      WorkflowEngine,
+      MessageStorage,
+      PersistedQueue.PersistedQueueFactory,
+      PersistedQueue.PersistedQueueStore
+    )
+  )
+  const stopped = Latch.makeUnsafe()
+  clusters.set(database, { services, stopped })
+  yield* Effect.addFinalizer(() => stopped.open)
+})
+
+/**
+ * Provides the cluster to the handler of a Distri service. Handlers cannot depend on `layer`, because they are
+ * built before the node. If this runner is starting, stopping or cut off from the leader, the client tries
+ * another node, as far as the service's `repeat` allows.
+ *
+ * @category combinators
+ */
+export const provide = Effect.fnUntraced(function* <A, E, R>(
+  handler: Effect.Effect<A, E, R>
+): Effect.fn.Return<A, E, Database | Exclude<R, Services>> {
+  const cluster = clusters.get(yield* Database)
+  if (cluster === undefined || (yield* Context.get(cluster.services, Sharding).isShutdown))
+    return yield* redirect("not a runner: it is starting, stopping, or lacks ClusterDistri.layer()")
+  const retryElsewhere = redirect("stopping, or cut off from the leader", { started: true })
+  return yield* handler.pipe(
+    Effect.provideContext(cluster.services),
+    Effect.raceFirst(Effect.andThen(cluster.stopped.await, Effect.interrupt)),
+    Effect.catchCause((cause) => (isCausedByNode(cause) ? retryElsewhere : Effect.failCause(cause)))
+  )
+})
+
+/** A stopping runner interrupts the callers that wait for its replies. */
+const isCausedByNode = (cause: Cause.Cause<unknown>): boolean => {
+  const error = Cause.squash(cause)
+  return (
+    Cause.hasInterruptsOnly(cause) ||
+    (error instanceof PersistenceError && Collections.isTransient(error.cause))
+  )
+}
+
+/**
+ * Writes to your collections, with operations such as `orders.operations.add(order)`. In an activity or entity
+ * handler that has `ClusterSchema.WithTransaction`, they are committed together with its result, and so take
+ * effect exactly once (WF4). Anywhere else they are executed immediately, as one batch.
+ *
+ * @category writing
+ */
+export const write = Effect.fnUntraced(function* <E>(
+  ...operations: ReadonlyArray<Effect.Effect<SingleOperation, E>>
+): Effect.fn.Return<void, E | WriteError, Database> {
+  yield* Transaction.write((yield* Database).documents, yield* Effect.all(operations))
+})

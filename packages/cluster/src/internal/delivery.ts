@@ -1,0 +1,121 @@
+/** Keeps the `Inbox` equal to the pending requests in this node's replica, and hands them to the runner. */
+import { Database } from "@distri/core/database/Database"
+import type { WatchPoll } from "@distri/core/database/WatchPoll"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import type * as Envelope from "effect/cluster/Envelope"
+import type * as MessageStorage from "effect/cluster/MessageStorage"
+import * as Effect from "effect/Effect"
+import * as FiberHandle from "effect/FiberHandle"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
+import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
+import { local, open, type Request, Requests, retryTransient } from "./collections.ts"
+import { entityOf, envelopeOf, type MessageReads } from "./messageReads.ts"
+import { type Delivery, Inbox } from "./pure/Inbox.ts"
+import type { Fence } from "./runnerStorage.ts"
+
+const pending = { collection: Requests.collection, filter: { isPending: true } }
+
+export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
+  const { documents } = yield* Database
+  const inbox = new Inbox()
+  const synchronize = yield* makeSynchronize(inbox)
+  /** Opens when the runner should read again. */
+  const hasWork = Latch.makeUnsafe()
+  const timer = yield* FiberHandle.make()
+  const interrupts: Array<Delivery> = []
+
+  yield* documents.watch(pending).pipe(
+    Stream.runForEach((event) =>
+      (event.kind === "entered" || event.kind === "changed") &&
+      fence((event.after as Request).shard)
+        ? hasWork.open
+        : Effect.void
+    ),
+    Effect.retry(Schedule.spaced("1 second")),
+    Effect.forkScoped
+  )
+
+  const operations = {
+    unprocessedMessages: Effect.fnUntraced(function* (shards, nowMs, options) {
+      yield* synchronize
+      const entities = options?.addresses && new Set(options.addresses.map(entityOf))
+      const claimed = inbox.claim(shards, nowMs, options?.limit ?? Infinity, entities)
+      const waitMs = inbox.nextDueMs(shards, nowMs) - nowMs
+      if (waitMs < Infinity) yield* FiberHandle.run(timer, Effect.delay(hasWork.open, waitMs))
+      return yield* Effect.forEach([...claimed, ...interrupts.splice(0)], ({ kind, request }) =>
+        kind === "Request"
+          ? reads.withLastReply(request)
+          : Effect.succeed({ envelope: controlOf(kind, request), lastSentReply: Option.none() })
+      )
+    }, PersistenceError.refail),
+    resetRequests: (ids) =>
+      Effect.suspend(() => {
+        for (const id of ids) inbox.release(String(id))
+        return hasWork.open
+      }),
+    resetAddresses: (addresses) =>
+      Effect.sync(() => {
+        const shards = addresses.map(({ shardId }) => shardId.toString())
+        inbox.releaseShards(shards, new Set(addresses.map(entityOf)))
+      }),
+    resetShards: (shards) => Effect.sync(() => inbox.releaseShards(shards))
+  } satisfies Partial<MessageStorage.Encoded>
+
+  /** Stops the handler of a request that is no longer pending. */
+  const interrupt = (request: Request) =>
+    Effect.suspend(() => {
+      interrupts.push({ kind: "Interrupt", request })
+      return hasWork.open
+    })
+  return { operations, hasWork, interrupt }
+})
+
+const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.Encoded => {
+  const { address, requestId } = envelopeOf(request)
+  return _tag === "AckChunk"
+    ? { _tag, address, requestId, id: request.ack!.id, replyId: request.ack!.replyId }
+    : { _tag, address, requestId, id: request.interrupt ?? requestId }
+}
+
+/** Polls instead of following the watch, because a read must see everything that this node has applied. */
+const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
+  const { poll, version } = yield* Database
+  const requests = yield* open(Requests)
+  let position: WatchPoll["after"]
+
+  const load = Effect.gen(function* () {
+    const start = { version: yield* version }
+    inbox.clear()
+    const sort = [
+      ["entityType", 1],
+      ["finishedAt", 1]
+    ] as const
+    yield* Stream.runForEach(
+      requests.stream({ filter: pending.filter, sort }, { ...local, limit: 1000 }),
+      ({ document, rev }) => Effect.sync(() => inbox.put(document, rev))
+    )
+    return start
+  })
+
+  return Effect.gen(function* () {
+    let after = position ?? (yield* load)
+    // After a failure, the next call loads everything again.
+    position = undefined
+    while (true) {
+      const { events, token } = yield* poll({ ...pending, after })
+      for (const event of events)
+        if (event.kind === "left") inbox.remove(event.id)
+        else inbox.put(event.after as Request, event.version)
+      after = token
+      if (events.length === 0) break
+    }
+    position = after
+  }).pipe(
+    Effect.retry({ while: ({ _tag }) => _tag === "ResumeExpired" }),
+    retryTransient,
+    Semaphore.makeUnsafe(1).withPermits(1)
+  )
+})

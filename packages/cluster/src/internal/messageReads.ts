@@ -1,0 +1,91 @@
+/** The lookups of `MessageStorage`. */
+import { Database } from "@distri/core/database/Database"
+import type { Found } from "@distri/core/database/Documents"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import type * as Envelope from "effect/cluster/Envelope"
+import type * as MessageStorage from "effect/cluster/MessageStorage"
+import type * as Reply from "effect/cluster/Reply"
+import { Snowflake } from "effect/cluster/Snowflake"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { hashOf, local, open, Replies, type Request, Requests } from "./collections.ts"
+import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
+
+export const entityOf = (address: { readonly entityType: string; readonly entityId: string }) =>
+  hashOf(address.entityType, address.entityId)
+
+export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
+  JSON.parse(request.envelope)
+
+const replyOf = ({ document }: { readonly document: { readonly reply: string } }): Reply.Encoded =>
+  JSON.parse(document.reply)
+
+export type MessageReads = Effect.Success<typeof make>
+
+export const make = Effect.gen(function* () {
+  const { barrier, getAll: getPage } = yield* Database
+  const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
+
+  // Untyped, because waiting callers repeat this often.
+  const getAll = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
+    const all: Array<Found | null> = []
+    while (all.length < ids.length) {
+      const next = ids.slice(all.length, all.length + 1000).map(String)
+      all.push(...(yield* getPage(Requests.collection, next, local)))
+    }
+    return all.filter((found) => found !== null).map(({ document }) => document as Request)
+  })
+  const byPrimaryKey = (key: string) =>
+    Effect.map(requests.read({ filter: { primaryKey: hashOf(key) } }), ({ found }) =>
+      Option.fromNullishOr(found[0]?.document)
+    )
+  const lastReplyOf = ({ lastReply }: Request) =>
+    lastReply === undefined
+      ? Effect.succeedNone
+      : Effect.map(replies.get(lastReply, local), Option.map(replyOf))
+  const withLastReply = (request: Request) =>
+    Effect.map(lastReplyOf(request), (lastSentReply) => ({
+      envelope: envelopeOf(request) as Envelope.Encoded,
+      lastSentReply
+    }))
+  const repliesAfter = (request: Request, sequence = -1) => {
+    if (request.sent === undefined) return Effect.map(lastReplyOf(request), Option.toArray)
+    const filter = { request: request._id, sequence: { $gt: sequence } }
+    return replies
+      .stream({ filter, sort: [["sequence", 1]] }, local)
+      .pipe(Stream.map(replyOf), Stream.runCollect)
+  }
+
+  const operations = {
+    requestIdForPrimaryKey: (key) =>
+      byPrimaryKey(key).pipe(
+        Effect.map(Option.map(({ _id }) => Snowflake(_id))),
+        PersistenceError.refail
+      ),
+    requestsForAddress: ({ address, tag }) =>
+      requests.stream({ filter: { entity: entityOf(address) } }).pipe(
+        Stream.map(({ document }) => envelopeOf(document)),
+        Stream.filter((envelope) => envelope.tag === tag),
+        Stream.runCollect,
+        PersistenceError.refail
+      ),
+    // Effect repeats this until there is a reply, so it need not ask the leader.
+    repliesFor: Effect.fnUntraced(function* (ids) {
+      const all = (yield* getAll(ids)).filter(({ lastReply }) => lastReply !== undefined)
+      return (yield* Effect.forEach(all, (each) => repliesAfter(each, each.ack?.sequence))).flat()
+    }, PersistenceError.refail),
+    repliesForUnfiltered: Effect.fnUntraced(function* (ids) {
+      yield* barrier
+      return (yield* Effect.forEach(yield* getAll(ids), (each) => repliesAfter(each))).flat()
+    }, PersistenceError.refail),
+    unprocessedMessagesById: Effect.fnUntraced(function* (ids, nowMs) {
+      yield* barrier
+      const due = (yield* getAll(ids)).filter(
+        (each) => each.isPending && each.deliverAt <= nowMs && !hasUnacknowledgedChunk(each)
+      )
+      return yield* Effect.forEach(due, withLastReply)
+    }, PersistenceError.refail)
+  } satisfies Partial<MessageStorage.Encoded>
+  return { operations, getAll, byPrimaryKey, lastReplyOf, withLastReply }
+})

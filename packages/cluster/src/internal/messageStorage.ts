@@ -1,0 +1,266 @@
+/** The `MessageStorage` of one runner: its writes, joined with `messageReads.ts` and `delivery.ts`. */
+import { Database } from "@distri/core/database/Database"
+import type { Found } from "@distri/core/database/Documents"
+import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import type * as Envelope from "effect/cluster/Envelope"
+import * as MessageStorage from "effect/cluster/MessageStorage"
+import * as Reply from "effect/cluster/Reply"
+import * as ShardId from "effect/cluster/ShardId"
+import * as Snowflake from "effect/cluster/Snowflake"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { MessageTooLarge, ShardLost } from "../ClusterError.ts"
+import {
+  type CheckRoom,
+  hashOf,
+  ignoreObsolete,
+  local,
+  open,
+  reasonOf,
+  Replies,
+  type Request,
+  Requests,
+  toJson
+} from "./collections.ts"
+import * as Delivery from "./delivery.ts"
+import * as MessageReads from "./messageReads.ts"
+import type { Fence } from "./runnerStorage.ts"
+import * as Transaction from "./transaction.ts"
+
+const { Duplicate, Success } = MessageStorage.SaveResultEncoded
+
+export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckRoom) {
+  const { documents } = yield* Database
+  const reads = yield* MessageReads.make
+  const delivery = yield* Delivery.make(reads, fence)
+  const saveRequest = yield* makeSaveRequest(reads, checkRoom)
+  const saveControl = yield* makeSaveControl
+  const { clearReplies, deleteRequests } = yield* makeDeletes
+
+  const base = yield* MessageStorage.makeEncoded({
+    ...reads.operations,
+    ...delivery.operations,
+    saveEnvelope: ({ deliverAt, envelope, primaryKey }) =>
+      envelope._tag === "Request"
+        ? saveRequest(envelope, primaryKey, deliverAt)
+        : Effect.as(saveControl(envelope), Success()),
+    saveReply: yield* makeSaveReply(fence),
+    clearReplies: Effect.fnUntraced(function* (id, options) {
+      yield* clearReplies(String(id), options?.expectedReplyId?.toString())
+      if (options?.expectedReplyId === undefined) yield* delivery.operations.resetRequests([id])
+    }),
+    clearAddress: (address) =>
+      deleteRequests({ filter: { entity: MessageReads.entityOf(address) } }, Infinity),
+    deleteProcessed: ({ completedBefore, entityType, limit }) => {
+      if (!(completedBefore > -Infinity)) return Effect.succeed(0)
+      const finishedAt = { $lt: Math.min(completedBefore, Number.MAX_VALUE) }
+      const filter = { isPending: false, entityType, finishedAt }
+      return deleteRequests({ filter, sort: [["finishedAt", 1]] }, limit)
+    },
+    withTransaction: (effect) => Transaction.run(documents, effect)
+  })
+
+  // Effect would run the handler again and again. Instead the request ends with the error (WF6).
+  const refuse = Effect.fnUntraced(function* (reply: Reply.Reply<any>, defect: MessageTooLarge) {
+    const { id, requestId } = reply
+    const collected = yield* Transaction.collected
+    collected?.splice(0)
+    yield* base.saveReply(Reply.ReplyWithContext.fromDefect({ id, requestId, defect }))
+    if (reply._tag === "WithExit") return
+    yield* Effect.forEach(yield* Effect.orDie(reads.getAll([requestId])), delivery.interrupt)
+  })
+  const storage = MessageStorage.MessageStorage.of({
+    ...base,
+    saveReply: (reply) =>
+      Effect.catchDefect(base.saveReply(reply), (defect) =>
+        defect instanceof MessageTooLarge ? refuse(reply.reply, defect) : Effect.die(defect)
+      )
+  })
+  return { storage, hasWork: delivery.hasWork }
+})
+
+/** Unlike `PersistenceError.refail`, leaves defects as they are, so that Effect does not retry them. */
+const toPersistenceError = <A, E>(effect: Effect.Effect<A, E>) =>
+  Effect.mapError(effect, (cause) => new PersistenceError({ cause }))
+
+/** An update that preserves the request's position in its mailbox. */
+const updateOf = (
+  { document, rev }: Found<Request>,
+  changes: Pick<typeof UpdateDocument.Type, "set" | "unset" | "if">
+): SingleOperation => ({
+  _tag: "UpdateDocument",
+  collection: Requests.collection,
+  id: document._id,
+  min: { position: rev },
+  ...changes
+})
+
+const makeSaveRequest = Effect.fnUntraced(function* (
+  reads: MessageReads.MessageReads,
+  checkRoom: CheckRoom
+) {
+  const { documents } = yield* Database
+  const { collection } = Requests
+
+  const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
+    if (key === null) return (yield* reads.getAll([request._id]))[0]
+    for (const each of (yield* Transaction.collected) ?? [])
+      if (each._tag === "AddDocument" && each.document["primaryKey"] === request.primaryKey)
+        return each.document as Request
+    return Option.getOrUndefined(yield* reads.byPrimaryKey(key))
+  })
+
+  return Effect.fnUntraced(function* (
+    envelope: Envelope.PartialRequestEncoded,
+    key: string | null,
+    deliverAt: number | null
+  ) {
+    const { address, requestId, tag } = envelope
+    const document: Request = {
+      _id: requestId,
+      envelope: yield* Effect.orDie(toJson(`the request ${address.entityType}.${tag}`, envelope)),
+      shard: ShardId.toString(address.shardId),
+      entityType: address.entityType,
+      entity: MessageReads.entityOf(address),
+      primaryKey: key === null ? null : hashOf(key),
+      deliverAt: deliverAt ?? 0,
+      isPending: true
+    }
+    // Usually the unique index finds a duplicate. That is too late in a transaction, and needs room.
+    const room = yield* Effect.result(checkRoom)
+    let looksFirst = room._tag === "Failure" || (yield* Transaction.collected) !== undefined
+    for (; ; looksFirst = true) {
+      const original = looksFirst ? yield* findOriginal(document, key) : undefined
+      if (original !== undefined) {
+        const lastReceivedReply = yield* reads.lastReplyOf(original)
+        return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
+      }
+      yield* Effect.fromResult(room)
+      const added = yield* Effect.result(
+        Transaction.write(documents, [{ _tag: "AddDocument", collection, document }])
+      )
+      if (added._tag === "Success") return Success()
+      if (looksFirst || reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
+    }
+  }, toPersistenceError)
+})
+
+const makeSaveControl = Effect.gen(function* () {
+  const { documents } = yield* Database
+  const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
+  return Effect.fnUntraced(function* (
+    envelope: Envelope.AckChunkEncoded | Envelope.InterruptEncoded
+  ) {
+    const request = yield* requests.get(envelope.requestId)
+    if (Option.isNone(request)) return
+    const update = (changes: Parameters<typeof updateOf>[1]) =>
+      ignoreObsolete(documents.execute(updateOf(request.value, changes)))
+    if (envelope._tag === "Interrupt") return yield* update({ set: { interrupt: envelope.id } })
+    const { id, replyId } = envelope
+    const chunk = yield* replies.get(replyId, local)
+    if (Option.isNone(chunk)) return
+    const { sequence } = chunk.value.document
+    yield* update({
+      set: { ack: { id, replyId, sequence } },
+      if: { sent: { $gte: sequence }, "ack.sequence": { $not: { $gt: sequence } } }
+    })
+  }, toPersistenceError)
+})
+
+const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
+  const { documents } = yield* Database
+  const requests = yield* open(Requests)
+  return Effect.fnUntraced(function* (reply: Reply.Encoded) {
+    const { id, requestId } = reply
+    const request = yield* requests.get(requestId, local)
+    if (Option.isNone(request)) return
+    const { entityType, shard } = request.value.document
+    const text = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
+    const guards = fence(shard)
+    if (guards === undefined) return yield* new ShardLost({ shard })
+    const sequence = reply._tag === "Chunk" ? reply.sequence : Number.MAX_SAFE_INTEGER
+    const document = { _id: id, request: requestId, sequence, reply: text }
+    const add = { _tag: "AddDocument", collection: Replies.collection, document } as const
+    if (reply._tag === "Chunk") {
+      const advance = updateOf(request.value, {
+        set: { lastReply: id, sent: sequence },
+        if: { isPending: true, sent: { $not: { $gte: sequence } } }
+      })
+      // Also in a transaction, because the handler waits for the acknowledgement.
+      yield* documents.execute({ _tag: "Batch", operations: [...guards, advance, add] })
+    } else {
+      const finishedAt = Snowflake.timestamp(Snowflake.Snowflake(id))
+      const finish = updateOf(request.value, {
+        set: { lastReply: id, isPending: false, finishedAt },
+        unset: ["interrupt"],
+        if: { isPending: true }
+      })
+      yield* Transaction.write(documents, [...guards, finish, add])
+    }
+  }, toPersistenceError)
+})
+
+/** The most documents that one write deletes. */
+const matchesMax = 10_000
+
+const deleteReplies = (ids: ReadonlyArray<string>) =>
+  ({
+    _tag: "DeleteDocuments",
+    collection: Replies.collection,
+    filter: { request: { $in: ids } }
+  }) as const
+
+const makeDeletes = Effect.gen(function* () {
+  const { documents } = yield* Database
+  const requests = yield* open(Requests)
+
+  const clearReplies = Effect.fnUntraced(function* (id: string, expected: string | undefined) {
+    const request = yield* requests.get(id)
+    if (Option.isNone(request)) return
+    const unset = ["lastReply", "sent", "ack", "finishedAt"]
+    const reopen = updateOf(request.value, {
+      set: { isPending: true },
+      // An interrupt that followed the expected reply is meant for the next run.
+      ...(expected === undefined
+        ? { unset: [...unset, "interrupt"] }
+        : { unset, if: { lastReply: expected } })
+    })
+    const operations = [reopen, deleteReplies([id])]
+    yield* ignoreObsolete(documents.execute({ _tag: "Batch", operations }))
+  }, toPersistenceError)
+
+  /** Returns how many were deleted: none, if one of them has changed since it was read. */
+  const deletePage = Effect.fnUntraced(
+    function* (found: ReadonlyArray<Found<Request>>) {
+      const own = yield* Effect.forEach(found, ({ document, rev }) =>
+        requests.operations.delete(document._id, { ifRev: rev })
+      )
+      const replies = {
+        ...deleteReplies(found.map(({ document }) => document._id)),
+        limit: matchesMax
+      }
+      let written = yield* documents.execute({ _tag: "Batch", operations: [...own, replies] })
+      while (written.matched >= matchesMax) written = yield* documents.execute(replies)
+      return found.length
+    },
+    Effect.catchIf(
+      (error) => ["RevisionMismatch", "DocumentNotFound"].includes(reasonOf(error)._tag),
+      () => Effect.succeed(0)
+    )
+  )
+
+  const deleteRequests = Effect.fnUntraced(function* (
+    query: Parameters<typeof requests.read>[0],
+    limit: number
+  ) {
+    let deleted = 0
+    while (deleted < limit) {
+      const { found } = yield* requests.read(query, { limit: Math.min(99, limit - deleted) })
+      if (found.length === 0) break
+      deleted += yield* deletePage(found)
+    }
+    return deleted
+  }, toPersistenceError)
+  return { clearReplies, deleteRequests }
+})

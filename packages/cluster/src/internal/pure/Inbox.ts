@@ -1,0 +1,126 @@
+/**
+ * Decides which pending requests to deliver next, and remembers which were delivered (claimed).
+ *
+ * Claims are not stored: only the owner of a shard reads its requests, and a crash frees all its claims.
+ */
+import type { Request } from "../collections.ts"
+
+export interface Delivery {
+  readonly kind: "Request" | "AckChunk" | "Interrupt"
+  readonly request: Request
+}
+
+interface Entry {
+  readonly request: Request
+  readonly position: number
+  /** The id of the last delivered message of each kind. */
+  claims: { [Kind in Delivery["kind"]]?: string | undefined }
+}
+
+interface Shard {
+  readonly entries: Map<string, Entry>
+  /** No entry has anything to deliver before this time, so reads skip the shard. */
+  dueMs: number
+}
+
+export const hasUnacknowledgedChunk = ({ ack, sent }: Request): boolean => sent !== ack?.sequence
+
+export class Inbox {
+  readonly #shards = new Map<string, Shard>()
+  readonly #entries = new Map<string, Entry>()
+
+  put(request: Request, rev: number): void {
+    const claims = this.#entries.get(request._id)?.claims ?? {}
+    const entry = { request, position: request.position ?? rev, claims }
+    const entries = this.#shards.get(request.shard)?.entries ?? new Map<string, Entry>()
+    this.#shards.set(request.shard, { entries: entries.set(request._id, entry), dueMs: -Infinity })
+    this.#entries.set(request._id, entry)
+  }
+
+  remove(id: string): void {
+    const entry = this.#entries.get(id)
+    if (entry !== undefined) this.#shards.get(entry.request.shard)!.entries.delete(id)
+    this.#entries.delete(id)
+  }
+
+  clear(): void {
+    this.#shards.clear()
+    this.#entries.clear()
+  }
+
+  /** Claims up to `limit` messages that are due, in log order. */
+  claim(
+    shards: ReadonlyArray<string>,
+    nowMs: number,
+    limit: number,
+    entities?: ReadonlySet<string>
+  ): Array<Delivery> {
+    return shards
+      .flatMap((shard) => this.#due(shard, nowMs))
+      .filter(({ request }) => entities?.has(request.entity) ?? true)
+      .toSorted((a, b) => a.position - b.position)
+      .slice(0, limit)
+      .flatMap((entry) => unclaimed(entry).map((kind) => ({ entry, kind })))
+      .slice(0, limit)
+      .map(({ entry: { claims, request }, kind }) => {
+        claims[kind] = idsOf(request)[kind]
+        return { kind, request }
+      })
+  }
+
+  /** The next time after `nowMs` at which a delayed request becomes due. */
+  nextDueMs(shards: ReadonlyArray<string>, nowMs: number): number {
+    let nextMs = Infinity
+    for (const name of shards) {
+      this.#due(name, nowMs)
+      const dueMs = this.#shards.get(name)?.dueMs ?? Infinity
+      if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
+    }
+    return nextMs
+  }
+
+  release(id: string): void {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return
+    entry.claims = {}
+    this.#shards.get(entry.request.shard)!.dueMs = -Infinity
+  }
+
+  releaseShards(shards: Iterable<string>, entities?: ReadonlySet<string>): void {
+    for (const shard of new Set(shards))
+      for (const { request } of this.#shards.get(shard)?.entries.values() ?? [])
+        if (entities?.has(request.entity) ?? true) this.release(request._id)
+  }
+
+  /** Also updates the shard's `dueMs`. */
+  #due(name: string, nowMs: number): ReadonlyArray<Entry> {
+    const shard = this.#shards.get(name)
+    if (shard === undefined || shard.dueMs > nowMs) return []
+    const due: Array<Entry> = []
+    shard.dueMs = Infinity
+    for (const entry of shard.entries.values()) {
+      const { deliverAt } = entry.request
+      if (deliverAt <= nowMs) {
+        if (unclaimed(entry).length === 0) continue
+        due.push(entry)
+      }
+      shard.dueMs = Math.min(shard.dueMs, deliverAt)
+    }
+    return due
+  }
+}
+
+const kinds = ["Request", "AckChunk", "Interrupt"] as const
+
+const idsOf = ({ _id, ack, interrupt }: Request) => ({
+  Request: _id,
+  AckChunk: ack?.id,
+  Interrupt: interrupt
+})
+
+/** A stream continues only when its caller has acknowledged the last chunk, or has given up. */
+const unclaimed = ({ claims, request }: Entry) => {
+  if (hasUnacknowledgedChunk(request) && request.interrupt === undefined) return []
+  const ids = idsOf(request)
+  return kinds.filter((kind) => ids[kind] !== undefined && ids[kind] !== claims[kind])
+}

@@ -1,0 +1,192 @@
+/**
+ * The `PersistedQueueStore`. Taking a job moves its date one lease into the future, and the worker keeps moving
+ * it. If the worker dies, the job becomes due again.
+ */
+import { Database } from "@distri/core/database/Database"
+import type { Operators, SingleOperation } from "@distri/store/command/Command"
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as RcMap from "effect/RcMap"
+import * as Semaphore from "effect/Semaphore"
+import {
+  type CheckRoom,
+  hashOf,
+  ignoreObsolete,
+  type Job,
+  Jobs,
+  local,
+  open,
+  reasonOf,
+  retryTransient,
+  toJson
+} from "./collections.ts"
+
+type Store = PersistedQueue.PersistedQueueStore["Service"]
+type TakeOptions = Parameters<Store["take"]>[0]
+
+const { collection } = Jobs
+const sort = [
+  ["at", 1],
+  ["position", 1]
+] as const
+const deletesMax = 1000
+
+const toQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
+  Effect.mapError(
+    effect,
+    (cause) => new PersistedQueue.PersistedQueueError({ message: cause.message, cause })
+  )
+
+export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: CheckRoom) {
+  const { documents, version } = yield* Database
+  const jobs = yield* open(Jobs)
+
+  const deleteOlder = Effect.fnUntraced(function* (state: Job["state"], age?: Duration.Duration) {
+    if (age === undefined || !Duration.isFinite(age)) return
+    const at = { $lte: DateTime.toDate(DateTime.subtractDuration(yield* DateTime.now, age)) }
+    yield* Effect.repeat(jobs.deleteAll({ state, at }, { limit: deletesMax }), {
+      while: ({ matched }) => matched === deletesMax
+    })
+  })
+
+  return PersistedQueue.PersistedQueueStore.of({
+    offer: Effect.fnUntraced(function* ({ deduplicate, delay, element, id, name }) {
+      const item = yield* toJson(`an element of the queue ${name}`, { id, element })
+      yield* checkRoom
+      const _id = hashOf(name, id)
+      const position = yield* version
+      const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
+      const operations: Array<SingleOperation> = [
+        { _tag: "AddDocument", collection, document },
+        { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
+      ]
+      const ended = { _id, state: { $ne: "pending" } }
+      if (deduplicate === "untilExecuted")
+        operations.unshift({ _tag: "DeleteDocuments", collection, filter: ended })
+      yield* Effect.catchIf(
+        documents.execute({ _tag: "Batch", operations }),
+        (error) => reasonOf(error)._tag === "DuplicateKey",
+        () => Effect.void
+      )
+    }, toQueueError),
+    take: yield* makeTake(leaseMs),
+    cleanup: ({ failedTimeToLive, timeToLive }) =>
+      toQueueError(
+        Effect.andThen(
+          deleteOlder("completed", timeToLive),
+          deleteOlder("failed", failedTimeToLive)
+        )
+      )
+  })
+})
+
+const dueIn = (delay: Duration.Input) => ({
+  currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
+})
+
+/** A completed job only keeps its id reserved. */
+const completed = { set: { state: "completed", item: "" }, ...dueIn(0) }
+const failed = { set: { state: "failed" }, ...dueIn(0) }
+
+/** An interrupted attempt does not count. */
+const outcomeOf = (
+  exit: Exit.Exit<unknown, unknown>,
+  { attempts }: Job,
+  { maxAttempts, retryDelay }: TakeOptions
+): Effect.Effect<Operators> => {
+  if (exit._tag === "Success") return Effect.succeed(completed)
+  if (Cause.hasInterruptsOnly(exit.cause))
+    return Effect.succeed({ inc: { attempts: -1 }, ...dueIn(0) })
+  return PersistedQueue.isDeadLetterCause(exit.cause) || attempts >= maxAttempts
+    ? Effect.succeed(failed)
+    : Effect.map(retryDelay(attempts), dueIn)
+}
+
+const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
+  const { documents } = yield* Database
+  const random = yield* SecureRandom
+  const awaitDue = yield* makeAwaitDue
+  // The workers of a queue take turns, so that one job causes one write on each node.
+  const turns = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
+
+  const update = ({ _id: id, claim }: Job, changes: Operators) =>
+    documents
+      .execute({ _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes })
+      .pipe(ignoreObsolete)
+  const settle = (job: Job, outcome: Operators) =>
+    update(job, { ...outcome, unset: ["claim"] }).pipe(
+      Effect.catch(({ message }) =>
+        Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
+      )
+    )
+
+  const claimNext = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
+    const { found } = yield* documents.execute({
+      _tag: "UpdateDocuments",
+      collection,
+      filter: { state: "pending", queue },
+      sort,
+      due: "at",
+      limit: 1,
+      set: { claim: yield* random.ulid },
+      inc: { attempts: 1 },
+      ...dueIn(leaseMs),
+      returning: "after"
+    })
+    const job = found?.[0]?.document as Job | undefined
+    if (job === undefined) return Option.none()
+    // The worker of the last attempt has died.
+    if (job.attempts > options.maxAttempts)
+      return yield* Effect.as(settle(job, failed), Option.none())
+    yield* Effect.addFinalizer((exit) =>
+      Effect.flatMap(outcomeOf(exit, job, options), (outcome) => settle(job, outcome))
+    )
+    return Option.some(job)
+  }, Effect.uninterruptible)
+
+  const next = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
+    while (true) {
+      yield* awaitDue(queue)
+      const job = yield* claimNext(queue, options)
+      if (Option.isSome(job)) return job.value
+      // Another node was faster, or this node's clock is ahead of the log's.
+      yield* Effect.sleep("50 millis")
+    }
+  }, retryTransient)
+
+  return Effect.fnUntraced(function* (options: TakeOptions) {
+    const queue = hashOf(options.name)
+    const turn = yield* RcMap.get(turns, queue)
+    const job = yield* turn.withPermits(1)(next(queue, options))
+    const extend = Effect.ignore(update(job, dueIn(leaseMs)))
+    yield* extend.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
+    const { element, id } = JSON.parse(job.item) as { element: unknown; id: string }
+    return { id, element, attempts: job.attempts }
+  }, toQueueError)
+})
+
+/** Waits without writing, until this node's replica has a job that seems due. */
+const makeAwaitDue = Effect.gen(function* () {
+  const { poll, time = Clock.currentTimeMillis } = yield* Database
+  const jobs = yield* open(Jobs)
+  return Effect.fnUntraced(function* (queue: string) {
+    const filter = { state: "pending", queue } as const
+    while (true) {
+      const { found, version } = yield* jobs.read({ filter, sort }, { ...local, limit: 1 })
+      const nowMs = Math.max(yield* Clock.currentTimeMillis, yield* time)
+      const leftMs = (found[0]?.document.at.getTime() ?? Infinity) - nowMs
+      if (leftMs <= 0) return
+      const waitMs = Math.ceil(Math.min(leftMs, 5000))
+      yield* poll({ collection, filter, after: { version }, limit: 1, waitMs }).pipe(
+        Effect.catchTag("ResumeExpired", () => Effect.void)
+      )
+    }
+  })
+})

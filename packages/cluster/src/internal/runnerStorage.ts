@@ -1,0 +1,193 @@
+/**
+ * The `RunnerStorage` of one runner.
+ *
+ * The runner has one lease, which expires in the log's time. A lock names the lease of its owner, and is free
+ * once that lease has ended. So one write renews all locks of a runner.
+ */
+import { Database } from "@distri/core/database/Database"
+import type { SingleOperation } from "@distri/store/command/Command"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import * as RunnerStorage from "effect/cluster/RunnerStorage"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
+import { ignoreObsolete, Leases, local, Locks, open, reasonOf } from "./collections.ts"
+
+/**
+ * Returns operations that change nothing, but refuse their batch unless this runner still owns the shard
+ * (WF3). Returns `undefined` if the runner knows that it does not.
+ */
+export type Fence = (shard: string) => ReadonlyArray<SingleOperation> | undefined
+
+interface Lease {
+  readonly id: string
+  /** The revisions of its locks, by shard. */
+  readonly held: Map<string, LogIndex>
+  /** When the runner last tried to acquire or refresh each shard. */
+  readonly wantedMs: Map<string, number>
+  renewedMs: number
+}
+
+const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
+const machineIds = 1024
+/** A stopping runner does not wait long for a leader, because its lease expires anyway. */
+const briefly = { timeout: "2 seconds" } as const
+
+export const make = Effect.fnUntraced(function* (leaseMs: number) {
+  const leases = yield* open(Leases)
+  const grant = yield* makeGrant(leaseMs)
+  const locks = yield* makeLocks(leaseMs)
+  const renewal = Semaphore.makeUnsafe(1)
+  let current: Lease | undefined
+
+  const withLease = <A, E>(otherwise: A, use: (lease: Lease) => Effect.Effect<A, E>) =>
+    PersistenceError.refail(
+      Effect.suspend(() => (current === undefined ? Effect.succeed(otherwise) : use(current)))
+    )
+
+  // Effect refreshes before each reply. The fence makes that safe without a write each time.
+  const renewIfDue = Effect.fnUntraced(function* (lease: Lease) {
+    const nowMs = yield* monotonicMs
+    if (nowMs - lease.renewedMs < leaseMs / 4) return
+    const { matched } = yield* leases.updateOne(
+      { _id: lease.id },
+      { currentDate: { until: leaseMs } }
+    )
+    if (matched === 0) return lease.held.clear()
+    lease.renewedMs = nowMs
+    yield* locks.reconcile(lease, nowMs)
+  }, renewal.withPermits(1))
+
+  const storage = RunnerStorage.makeEncoded({
+    getRunners: leases.stream({ filter: { isListed: true } }, local).pipe(
+      Stream.map(({ document }) => [document.runner, document.isHealthy] as const),
+      Stream.runCollect,
+      PersistenceError.refail
+    ),
+    register: Effect.fnUntraced(function* (address, runner, isHealthy) {
+      const renewedMs = yield* monotonicMs
+      const { id, machineId } = yield* grant(address, runner, isHealthy)
+      current = { id, renewedMs, held: new Map(), wantedMs: new Map() }
+      return machineId
+    }, PersistenceError.refail),
+    unregister: () =>
+      withLease(undefined, ({ id }) =>
+        ignoreObsolete(leases.update(id, { set: { isListed: false } }, briefly))
+      ),
+    setRunnerHealth: (address, isHealthy) =>
+      PersistenceError.refail(leases.updateAll({ address }, { set: { isHealthy } })),
+    acquire: (_, shards) =>
+      withLease([], (lease) => heldAfter(lease, shards, locks.acquire(lease, shards))),
+    refresh: (_, shards) => withLease([], (lease) => heldAfter(lease, shards, renewIfDue(lease))),
+    release: (_, shard) => withLease(undefined, (lease) => locks.release(lease, shard)),
+    releaseAll: () => withLease(undefined, locks.releaseAll)
+  })
+  const fence: Fence = (shard) => current && fenceOf(current, shard)
+  return { storage, fence }
+})
+
+const heldAfter = Effect.fnUntraced(function* <E>(
+  lease: Lease,
+  shards: ReadonlyArray<string>,
+  update: Effect.Effect<void, E>
+) {
+  const nowMs = yield* monotonicMs
+  for (const shard of shards) lease.wantedMs.set(shard, nowMs)
+  yield* update
+  return shards.filter((shard) => lease.held.has(shard))
+})
+
+const fenceOf = ({ held, id }: Lease, shard: string): ReturnType<Fence> => {
+  const ifRev = held.get(shard)
+  if (ifRev === undefined) return undefined
+  return [
+    { _tag: "UpdateDocument", collection: Leases.collection, id, max: { machineId: 0 } },
+    { _tag: "UpdateDocument", collection: Locks.collection, id: shard, set: { lease: id }, ifRev }
+  ]
+}
+
+/** A new lease ends the earlier one of its address, so a restarted node gets its shards back at once. */
+const makeGrant = Effect.fnUntraced(function* (leaseMs: number) {
+  const { documents } = yield* Database
+  const random = yield* SecureRandom
+  const { collection } = Leases
+  return (address: string, runner: string, isHealthy: boolean) =>
+    Effect.gen(function* () {
+      const id = yield* random.ulid
+      const machineId = Math.floor((yield* Random.next) * machineIds)
+      const set = { address, runner, machineId, isHealthy, isListed: true }
+      const currentDate = { until: leaseMs }
+      yield* documents.execute({
+        _tag: "Batch",
+        operations: [
+          { _tag: "DeleteDocuments", collection, filter: { address } },
+          { _tag: "UpdateDocument", collection, id, set, currentDate, upsert: true }
+        ]
+      })
+      return { id, machineId }
+    }).pipe(
+      Effect.retry({ while: (error) => reasonOf(error)._tag === "DuplicateKey" }),
+      // Effect logs this only at the debug level.
+      Effect.tapError(({ message }) =>
+        Effect.logWarning(`this node could not register as a runner, and tries again: ${message}`)
+      )
+    )
+})
+
+const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
+  const { documents } = yield* Database
+  const [leases, locks] = [yield* open(Leases), yield* open(Locks)]
+  const { collection } = Locks
+
+  const readHeld = Effect.fnUntraced(function* ({ held, id }: Lease) {
+    const found = yield* Stream.runCollect(locks.stream({ filter: { lease: id } }, local))
+    held.clear()
+    for (const { document, rev } of found) held.set(document._id, rev)
+  }, Semaphore.makeUnsafe(1).withPermits(1))
+
+  const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {
+    // Locks are read first: a lease that a lock names, and that a later read lacks, has ended.
+    const found = yield* Stream.runCollect(locks.stream({}, { limit: 1000 }))
+    const owners = new Map(found.map(({ document }) => [document._id, document.lease]))
+    const running = yield* Stream.runCollect(leases.stream({}, local))
+    const live = new Set(running.map(({ document }) => document._id))
+    if (!live.has(lease.id)) return lease.held.clear()
+    const set = { lease: lease.id }
+    const takes = shards.flatMap((id): Array<SingleOperation> => {
+      const owner = owners.get(id)
+      if (owner === undefined)
+        return [{ _tag: "UpdateDocument", collection, id, setOnInsert: set, upsert: true }]
+      if (live.has(owner)) return []
+      return [{ _tag: "UpdateDocuments", collection, filter: { _id: id, lease: owner }, set }]
+    })
+    for (const operations of Arr.chunksOf(takes, 100))
+      yield* documents.execute({ _tag: "Batch", operations })
+    yield* readHeld(lease)
+  })
+
+  const release = ({ held, id }: Lease, shard: string) =>
+    Effect.suspend(() => {
+      held.delete(shard)
+      return ignoreObsolete(locks.delete(shard, { if: { lease: id } }))
+    })
+
+  return {
+    acquire,
+    release,
+    releaseAll: ({ held, id }: Lease) =>
+      Effect.map(locks.deleteAll({ lease: id }, briefly), () => held.clear()),
+    /** An `acquire` that timed out may still have taken locks. The lease would keep them forever. */
+    reconcile: Effect.fnUntraced(function* (lease: Lease, nowMs: number) {
+      yield* readHeld(lease)
+      const unwanted = [...lease.held.keys()].filter(
+        (shard) => nowMs - lease.wantedMs.get(shard)! > leaseMs
+      )
+      yield* Effect.forEach(unwanted, (shard) => release(lease, shard), { concurrency: 100 })
+    })
+  }
+})

@@ -1,0 +1,241 @@
+/**
+ * Carries Effect's RPC between runners over the nodes' own connections.
+ *
+ * The caller opens a channel, sends its messages one batch at a time, and long-polls for the responses. Any
+ * failure ends the channel and fails its requests, as a broken socket would. The next request opens a new one.
+ */
+import { NodeRequests } from "@distri/core/cloud/NodeRequests"
+import { Database } from "@distri/core/database/Database"
+import { CallFailed } from "@distri/core/log/RaftTransport"
+import { RpcClientProtocol } from "effect/cluster/Runners"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Queue from "effect/Queue"
+import * as RpcClient from "effect/rpc/RpcClient"
+import { RpcClientDefect, RpcClientError } from "effect/rpc/RpcClientError"
+import * as RpcMessage from "effect/rpc/RpcMessage"
+import type { CodecFor } from "effect/rpc/RpcSerialization"
+import * as RpcServer from "effect/rpc/RpcServer"
+import * as Schema from "effect/Schema"
+import { toJson } from "./collections.ts"
+
+const topics = { open: "cluster/open", send: "cluster/send", receive: "cluster/receive" }
+const pollMs = 2000
+/** Either side gives a channel up after this long without a sign of the other. */
+const silenceMs = 6000
+/** A batch ends with the message that passes `batchLength`, and so stays below 2 MiB. */
+const messageBytesMax = 1024 * 1024
+const batchLength = 256 * 1024
+
+const codecFor = Schema.toCodecJson as CodecFor
+const features = { codecFor, supportsAck: true, supportsTransferables: false }
+
+class Outbox {
+  readonly #messages: Array<string> = []
+  readonly hasMessages = Latch.makeUnsafe()
+
+  push(message: string): void {
+    this.#messages.push(message)
+    this.hasMessages.openUnsafe()
+  }
+
+  takeBatch(): ReadonlyArray<string> {
+    let length = 0
+    const last = this.#messages.findIndex((message) => (length += message.length) > batchLength)
+    const batch = this.#messages.splice(0, last === -1 ? Infinity : last + 1)
+    if (this.#messages.length === 0) this.hasMessages.closeUnsafe()
+    return batch
+  }
+}
+
+const makeServer = RpcServer.Protocol.make(
+  Effect.fnUntraced(function* (deliver) {
+    const { serve } = yield* NodeRequests
+    const { barrier, version } = yield* Database
+    // Distinguishes the channels of this process from those before a restart.
+    const incarnation = yield* (yield* SecureRandom).ulid
+    const disconnects = yield* Queue.make<number>()
+    const channels = new Map<number, { readonly outbox: Outbox; isActive: boolean }>()
+    const context = yield* Effect.context<never>()
+    let lastId = 0
+
+    const find = ([owner, id]: ReadonlyArray<string>) => {
+      const channel = owner === incarnation ? channels.get(Number(id)) : undefined
+      if (channel === undefined) return Effect.fail(new CallFailed({ started: false }))
+      channel.isActive = true
+      return Effect.succeed({ id: Number(id), outbox: channel.outbox })
+    }
+    const open = Effect.sync(() => {
+      channels.set(++lastId, { outbox: new Outbox(), isActive: true })
+      return [incarnation, String(lastId)]
+    })
+    const send = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
+      const { id } = yield* find(body)
+      const [, , senderVersion, ...messages] = body
+      // A message may announce a stored request, which the runner then looks for in its replica.
+      if ((yield* version) < Number(senderVersion))
+        yield* Effect.ignore(Effect.timeout(barrier, "1 second"))
+      for (const message of messages) yield* deliver(id, JSON.parse(message))
+      return []
+    }, Effect.setContext(context))
+    const receive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
+      const { outbox } = yield* find(body)
+      yield* Effect.timeoutOption(outbox.hasMessages.await, pollMs)
+      return outbox.takeBatch()
+    })
+    yield* serve(topics.send, send)
+    yield* serve(topics.receive, receive)
+    yield* serve(topics.open, () => open)
+
+    yield* Effect.sync(() => {
+      for (const [id, channel] of channels) {
+        if (!channel.isActive && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
+        channel.isActive = false
+      }
+    }).pipe(Effect.delay(silenceMs), Effect.forever, Effect.forkScoped)
+
+    return {
+      ...features,
+      disconnects,
+      send: (id: number, response: RpcMessage.FromServerEncoded) =>
+        Effect.map(
+          encodeResponse(response, (requestId) => deliver(id, { _tag: "Interrupt", requestId })),
+          (text) => channels.get(id)?.outbox.push(text)
+        ),
+      end: () => Effect.void,
+      clientIds: Effect.sync(() => new Set(channels.keys())),
+      initialMessage: Effect.succeedNone,
+      supportsSpanPropagation: false,
+      supportsNotifications: false
+    }
+  })
+)
+
+/** A response that is too large ends its request with a defect, and stops a handler that still streams. */
+const encodeResponse = (
+  response: RpcMessage.FromServerEncoded,
+  interrupt: (requestId: RequestId) => Effect.Effect<void>
+) =>
+  Effect.catchTag(
+    toJson("a result", withoutFiberIds(response), messageBytesMax),
+    "MessageTooLarge",
+    ({ message, name }) => {
+      const encodedDefect = { name, message }
+      if (!("requestId" in response))
+        return Effect.succeed(JSON.stringify(RpcMessage.ResponseDefectEncoded(encodedDefect)))
+      const requestId = RpcMessage.RequestId(response.requestId)
+      const refusal = RpcMessage.ResponseExitDieEncoded({ requestId, encodedDefect })
+      return Effect.as(Effect.forkDetach(interrupt(requestId)), JSON.stringify(refusal))
+    }
+  )
+
+/** Effect numbers fibers across the whole process, so their ids would differ between two runs of a seed. */
+const withoutFiberIds = (response: RpcMessage.FromServerEncoded): RpcMessage.FromServerEncoded => {
+  if (response._tag !== "Exit" || response.exit._tag === "Success") return response
+  const cause = response.exit.cause.map((reason) =>
+    reason._tag === "Interrupt" ? { ...reason, fiberId: null } : reason
+  )
+  return { ...response, exit: { _tag: "Failure", cause } }
+}
+
+type RequestId = string | number
+
+/** The open requests of a channel. It numbers them itself, for the same reason as in `withoutFiberIds`. */
+class Channel {
+  readonly outbox = new Outbox()
+  readonly numbers = new Map<RequestId, number>()
+  readonly requests = new Map<RequestId, { readonly clientId: number; readonly id: RequestId }>()
+  lastNumber = 0
+
+  send(clientId: number, message: RpcMessage.FromClientEncoded): Effect.Effect<void> {
+    if (message._tag === "Request") {
+      const number = ++this.lastNumber
+      const encoded = toJson("a request", { ...message, id: number }, messageBytesMax)
+      // Eager, so that the channel cannot end in between.
+      return Effect.orDie(
+        Effect.mapEager(encoded, (text) => {
+          this.numbers.set(message.id, number)
+          this.requests.set(number, { clientId, id: message.id })
+          this.outbox.push(text)
+        })
+      )
+    }
+    const requestId = "requestId" in message ? this.numbers.get(message.requestId) : undefined
+    if (requestId === undefined) return Effect.void
+    if (message._tag === "Interrupt") this.forget(requestId)
+    this.outbox.push(JSON.stringify({ ...message, requestId }))
+    return Effect.void
+  }
+
+  forget(number: RequestId): void {
+    const request = this.requests.get(number)
+    if (request !== undefined) this.numbers.delete(request.id)
+    this.requests.delete(number)
+  }
+}
+
+const makeClient = (node: string) =>
+  RpcClient.Protocol.make(
+    Effect.fnUntraced(function* (deliver) {
+      const nodes = yield* NodeRequests
+      const { version } = yield* Database
+      const call = (topic: string, body: ReadonlyArray<string>) =>
+        Effect.timeout(nodes.call(node, topic, body), silenceMs)
+      let channel = new Channel()
+
+      const send = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
+        yield* channel.outbox.hasMessages.await
+        const batch = channel.outbox.takeBatch()
+        yield* call(topics.send, [...key, String(yield* version), ...batch])
+      })
+      const receive = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
+        for (const text of yield* call(topics.receive, key)) {
+          const response: RpcMessage.FromServerEncoded = JSON.parse(text)
+          if (!("requestId" in response)) return yield* new CallFailed({ started: true })
+          const request = channel.requests.get(response.requestId)
+          if (request === undefined) continue
+          yield* deliver(request.clientId, { ...response, requestId: request.id })
+          if (response._tag === "Exit") channel.forget(response.requestId)
+        }
+      })
+      const failRequests = (cause: unknown) => {
+        const { requests } = channel
+        channel = new Channel()
+        const reason = new RpcClientDefect({ message: `the runner ${node} did not answer`, cause })
+        const error = new RpcClientError({ reason })
+        return Effect.forEach(requests.values(), ({ clientId, id }) =>
+          deliver(clientId, { _tag: "ClientProtocolError", error, requestIds: [id] })
+        )
+      }
+
+      yield* Effect.gen(function* () {
+        yield* channel.outbox.hasMessages.await
+        const key = yield* call(topics.open, [])
+        return yield* Effect.raceFirst(Effect.forever(send(key)), Effect.forever(receive(key)))
+      }).pipe(Effect.catch(failRequests), Effect.forever, Effect.forkScoped)
+
+      return {
+        ...features,
+        send: (clientId: number, message: RpcMessage.FromClientEncoded) =>
+          Effect.suspend(() => channel.send(clientId, message))
+      }
+    })
+  )
+
+/** The `host` of a runner's address is the name of its node. */
+export const layer = Layer.merge(
+  Layer.effect(RpcServer.Protocol, makeServer),
+  Layer.effect(
+    RpcClientProtocol,
+    Effect.map(Effect.all([NodeRequests, Database]), ([nodes, database]) => ({
+      codecFor,
+      make: ({ host }) =>
+        makeClient(host).pipe(
+          Effect.provideService(NodeRequests, nodes),
+          Effect.provideService(Database, database)
+        )
+    }))
+  )
+)
