@@ -74,7 +74,7 @@ export const run = Effect.fnUntraced(function* (count: number, everySeconds: num
   const ordering = Effect.forEach(
     Array.makeBy(count, (number) => orderOf(number, products)),
     (order) => Effect.map(place(order), (outcome) => (done++, [order, outcome] as const)),
-    { concurrency: 200 }
+    { concurrency: 40 }
   )
 
   yield* Effect.gen(function* () {
