@@ -38,6 +38,7 @@ import { Database, type Options as DatabaseOptions } from "../database/Database.
 import { DatabaseServices } from "../database/DatabaseServices.ts"
 import { DatabaseServicesV2 } from "../database/DatabaseServicesV2.ts"
 import { Halt } from "../Halt.ts"
+import type { EngineLayer } from "../log/LogEngine.ts"
 import { LogServices } from "../log/LogServices.ts"
 import * as RaftLog from "../log/RaftLog.ts"
 import { ClusterId, type Unavailable } from "../log/ReplicatedLog.ts"
@@ -62,6 +63,7 @@ import { AccessServices } from "./AccessServices.ts"
 import * as BackupService from "./BackupService.ts"
 import { Extension } from "./Extension.ts"
 import { databaseVersion } from "./internal/databaseVersion.ts"
+import * as ExternalLog from "./internal/externalLog.ts"
 import { startNode } from "./internal/lifecycle.ts"
 import * as OtherNodes from "./internal/otherNodes.ts"
 import { initialState } from "./internal/restore.ts"
@@ -77,7 +79,7 @@ import type { Stats } from "./Stats.ts"
  * @category models
  * @since 0.1.0
  */
-export interface CloudNodeOptions {
+export interface CloudNodeOptions<EngineError = never> {
   /**
    * Where to listen: `127.0.0.1:7400`. Port 0 takes any free port. Without a cloud key (the secret that
    * authenticates nodes and clients), only loopback addresses are allowed.
@@ -109,6 +111,11 @@ export interface CloudNodeOptions {
    * no other cloud, and refuses to start if its `data` folder holds one.
    */
   readonly restore?: string | undefined
+  /**
+   * Keeps the log on other servers: `JetStreamLog.layer({ servers })` of `@distri/jetstream`. The node then has
+   * no vote and needs no seeds. Excludes `data`, `restore` and `log`. Default: the nodes keep the log.
+   */
+  readonly engine?: EngineLayer<EngineError> | undefined
   /** The log's retention, timing and voters. Each field documents its default. */
   readonly log?:
     | (Omit<RaftLog.Options, "cluster" | "initial" | "node"> &
@@ -194,9 +201,9 @@ export class CloudNode extends Context.Service<
    *
    * `group`: the services to offer besides the built-in ones. Requires a handler for each.
    */
-  static readonly layer = <Rpcs extends Rpc.Any>(
+  static readonly layer = <Rpcs extends Rpc.Any, EngineError = never>(
     group: RpcGroup.RpcGroup<Rpcs>,
-    options: CloudNodeOptions
+    options: CloudNodeOptions<EngineError>
   ): Layer.Layer<
     CloudNode | Database | NodeRequests,
     | Address.InvalidAddress
@@ -205,10 +212,12 @@ export class CloudNode extends Context.Service<
     | StorageOpenError
     | NoDisk
     | NameTaken
-    | NamesNotKnown,
+    | NamesNotKnown
+    | NoInfer<EngineError>,
     Rpc.ToHandler<Rpcs> | Transport | Load | SecureRandom.SecureRandom
     // `Layer.fresh`, so that two nodes in one program share nothing.
-  > => Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options)))) as never
+  > =>
+    Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options as never)))) as never
 }
 
 const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
@@ -238,7 +247,6 @@ const assemble = Effect.fnUntraced(function* (
   const node = NodeId.make(options.name ?? address)
   const otherSeeds = seeds.filter((seed) => seed !== listener.address && seed !== address)
   const cluster = options.cluster ?? "distri"
-  const clusterId = ClusterId.make(cluster)
 
   const self = NodeReport.initial(node, address, yield* Clock.currentTimeMillis)
   const Table = NameRegistry.layer({ cluster, self }).pipe(
@@ -249,13 +257,10 @@ const assemble = Effect.fnUntraced(function* (
   const { memory } = yield* Load
   const budgets = memoryBudgets(memory?.heapBytes)
   const { retainedMaxBytes = budgets.log, segmentBytes = budgets.log } = options.log ?? {}
-  const Log = Effect.map(initialState(options.restore), (initial) =>
-    RaftLog.layer({ ...options.log, retainedMaxBytes, cluster: clusterId, node, initial })
-  ).pipe(
-    Layer.unwrap,
-    Layer.provide(layerRaftTransport),
-    Layer.provide(yield* storageOf(options.data, segmentBytes, node, clusterId))
-  )
+  const identity = { cluster: ClusterId.make(cluster), node, address }
+  const Log = options.engine
+    ? ExternalLog.layer(options.engine, identity)
+    : embeddedLog(options, identity, retainedMaxBytes, segmentBytes)
   const Handlers = Layer.mergeAll(
     DatabaseServices.layer,
     LogServices.layer,
@@ -298,6 +303,20 @@ const configuredCallers = (options: CloudNodeOptions, hasKey: boolean) => {
   if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
   return callers
 }
+
+const embeddedLog = (
+  { data, log, restore }: CloudNodeOptions,
+  { cluster, node }: { readonly cluster: ClusterId; readonly node: NodeId },
+  retainedMaxBytes: number,
+  segmentBytes: number
+) =>
+  Effect.map(initialState(restore), (initial) =>
+    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial })
+  ).pipe(
+    Layer.unwrap,
+    Layer.provide(layerRaftTransport),
+    Layer.provide(Layer.unwrap(storageOf(data, segmentBytes, node, cluster)))
+  )
 
 /** Selects the log storage: on disk if `data` is set, otherwise in memory. */
 const storageOf = Effect.fnUntraced(function* (

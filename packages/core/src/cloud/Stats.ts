@@ -67,10 +67,13 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   version: Schema.Number,
   /** A hash of the database, equal on all nodes at the same version. */
   digest: Schema.String,
-  /** Where the node keeps the log: `memory` or `disk`. */
+  /** Where the node keeps the log: `memory` or `disk`; `os` for an engine that may not sync its files. */
   durability: Schema.String,
   collections: Schema.Array(CollectionInfo)
 }) {}
+
+/** Whether other servers keep the node's log. `survives` then counts those servers. @category getters */
+export const hasEngine = ({ term, voters }: Stats): boolean => term > 0 && voters.length === 0
 
 /**
  * Formats the stats of one node as text for people.
@@ -105,7 +108,7 @@ export const render = (stats: Stats): string => {
     [
       "DB Voters",
       stats.voters.length === 0
-        ? "none: the node has found no cloud yet, and its log names those that did not answer"
+        ? `none: ${hasEngine(stats) ? `the log is on the servers of an engine, ${describeFaultTolerance(stats.survives)}` : "the node has found no cloud yet, and its log names those that did not answer"}`
         : `${stats.voters.length}, ${describeFaultTolerance(stats.survives)}`
     ],
     ...(stats.collections.length === 0

@@ -9,13 +9,15 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { applyBatch } from "@distri/store/apply/apply"
 import type { CreateCollection } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import { forgetMax } from "@distri/store/command/Limits"
 import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { userIndexes } from "@distri/store/state/Collections"
 import { digest } from "@distri/store/state/Digest"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
 import type { Document } from "@distri/store/value/Value"
 import { toLogEntry } from "../log/raft/internal/committedEntries.ts"
 import { Disk } from "../log/storage/Disk.ts"
@@ -109,6 +111,26 @@ const fromState = (state: State, cluster: string): Backup => ({
   bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
   state
 })
+
+/**
+ * The commands that end the sessions of the original cloud (BK4). Idempotency keys stay, because the writes
+ * that they stand for are in the backup.
+ */
+export const expireAllSessions = ({
+  language,
+  sessions,
+  time
+}: State): ReadonlyArray<Uint8Array> => {
+  let records = 0
+  for (const [, { results }] of Tree.entries(sessions)) records += 1 + results.size
+  return Array.from({ length: Math.ceil(records / forgetMax) }, () =>
+    CommandCodec.encode({
+      language,
+      sender: { _tag: "System" },
+      operation: { _tag: "ExpireSessions", sessionsBefore: time, keysBefore: 0 as LogTime }
+    })
+  )
+}
 
 /**
  * Opens the data folder of a stopped node, without changing its log, and locks it until the scope closes.

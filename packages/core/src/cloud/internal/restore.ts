@@ -1,11 +1,6 @@
 /** Turns the backup file of a starting node into the initial state of a new log. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import * as CommandCodec from "@distri/store/command/CommandCodec"
-import { forgetMax } from "@distri/store/command/Limits"
-import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
-import type { LogTime } from "@distri/store/value/LogIndex"
 import * as Backup from "../../database/Backup.ts"
 import { type InitialState, initialStateOf } from "../../log/membership/initialState.ts"
 import { Disk } from "../../log/storage/Disk.ts"
@@ -65,7 +60,7 @@ const load = Effect.fnUntraced(function* (path: string) {
     index: version,
     time,
     store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, verified)),
-    commands: expireAllSessions(state)
+    commands: Backup.expireAllSessions(state)
   } satisfies InitialState
 })
 
@@ -80,19 +75,3 @@ const streamFile = (disk: Disk["Service"], path: string) =>
       )
     )
   )
-
-/**
- * The commands that end the sessions of the original cloud (BK4). Idempotency keys stay, because the writes
- * that they stand for are in the backup.
- */
-const expireAllSessions = ({ language, sessions, time }: State): ReadonlyArray<Uint8Array> => {
-  let records = 0
-  for (const [, { results }] of Tree.entries(sessions)) records += 1 + results.size
-  return Array.from({ length: Math.ceil(records / forgetMax) }, () =>
-    CommandCodec.encode({
-      language,
-      sender: { _tag: "System" },
-      operation: { _tag: "ExpireSessions", sessionsBefore: time, keysBefore: 0 as LogTime }
-    })
-  )
-}

@@ -1,4 +1,5 @@
 /** Validates the arguments of `CloudNode.layer` at startup, with messages that explain the fix. */
+import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
@@ -94,8 +95,21 @@ const Options = Schema.Struct({
   ),
   database: Callers,
   backup: Callers,
-  restore: Schema.optional(Schema.NonEmptyString)
-})
+  restore: Schema.optional(Schema.NonEmptyString),
+  log: Schema.optional(Schema.Unknown),
+  engine: Schema.optional(Schema.Unknown)
+}).check(
+  Schema.makeFilter((options) => {
+    if (options.engine === undefined) return true
+    if (!Layer.isLayer(options.engine))
+      return "engine must be a layer, such as JetStreamLog.layer({ servers })"
+    const conflict = (["data", "restore", "log"] as const).find((key) => options[key] !== undefined)
+    return (
+      conflict === undefined ||
+      `${conflict} is for the embedded log, which engine replaces; leave it out, and move existing data with "distri engine copy"`
+    )
+  })
+)
 const decodeOptions = Schema.decodeUnknownResult(Options)
 
 /** Returns a message if the options are invalid, otherwise `undefined`. */

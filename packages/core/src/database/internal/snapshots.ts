@@ -11,7 +11,7 @@
  * - the log on disk has grown by twice the database's size (24 to 128 MiB), or by half its size if that is
  *   more. So the snapshots written while a database fills take time linear in its size (LI15). Jitter keeps
  *   the nodes from all writing at once;
- * - the log cannot discard entries without one.
+ * - the log is in memory, and cannot discard entries without one.
  *
  * `log.forget` compacts in memory only, and needs no snapshot. `log.trim` compacts after a snapshot.
  */
@@ -57,7 +57,7 @@ export const make = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const scope = yield* Effect.scope
   const writeLock = yield* Semaphore.make(1)
-  const isOnDisk = log.info.durability === "disk"
+  const isOnDisk = log.info.durability !== "memory"
   const jitter = 1 + (yield* Random.next) / 2
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
@@ -124,7 +124,7 @@ export const make = Effect.fnUntraced(function* (
       if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes, jitter))
         return takeSnapshot(state, checkpoint)
       if (appliedBytes < Math.min(afterBytes, thresholdBytes(state, 8, 24))) return undefined
-      if (log.forget === undefined) return takeSnapshot(state, checkpoint)
+      if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
       compact(state)
       return undefined
     },

@@ -1,0 +1,94 @@
+/** Runs a node on a `LogEngine`: provides its log, and a `LogMember` that has no vote to take or give up. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
+import { LogMember, type LogStatus } from "../../log/LogMember.ts"
+import { LogBarrier } from "../../log/LogServices.ts"
+import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { coarseSleep } from "../../sharedTimer.ts"
+import { callNode } from "../NodeCall.ts"
+
+export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"]) =>
+  Layer.effectContext(make).pipe(
+    Layer.provide(engine),
+    Layer.provide(Layer.succeed(EngineNode, self))
+  )
+
+/** A node that does not answer within this time does not delay the start any further. */
+const replyTimeout = "2 seconds"
+const seedsAskedMax = 7
+
+const make = Effect.gen(function* () {
+  const { log, resign, status } = yield* LogEngine
+  const { address } = yield* EngineNode
+  const pool = yield* ConnectionPool
+
+  // The leader knows all nodes, so a node needs no seeds.
+  const connectToLeader = Effect.flatMap(status, ({ leader }) =>
+    leader === undefined || leader.address === address
+      ? Effect.void
+      : pool.connect(leader.address).pipe(Effect.timeout(replyTimeout), Effect.ignore)
+  )
+  yield* requireSameLog(log, pool)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(coarseSleep(750), connectToLeader)))
+
+  const warnOfEmbeddedNode = yield* Effect.cachedWithTTL(
+    Effect.logWarning(
+      `a node without the option engine tries to join this cloud, whose log is on ${log.info.engine}; give every node the same engine`
+    ),
+    "1 minute"
+  )
+  const member = LogMember.of({
+    local: log,
+    status: Effect.zipWith(status, log.leads, ({ leader, ...rest }, leads): LogStatus => ({
+      ...rest,
+      role: leads ? "leader" : "replica",
+      leader: leader?.node,
+      voters: [],
+      learners: [],
+      retainedBytes: 0
+    })),
+    awaitRole: connectToLeader,
+    transferLeadership: resign,
+    // Any reply would let the caller found a second cloud.
+    join: () => Effect.andThen(warnOfEmbeddedNode, Effect.never),
+    receive: () => undefined,
+    recordSnapshotProgress: () => {},
+    unreachableSeeds: () => [],
+    awaitIsolated: Effect.never,
+    leave: Effect.void,
+    leaveForShutdown: Effect.void,
+    remove: () => Effect.void
+  })
+  return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
+})
+
+/** Stops the start if a seed follows another log: clients would see two databases as one cloud (JS7). */
+const requireSameLog = Effect.fnUntraced(function* (
+  { identity, info }: ReplicatedLog["Service"],
+  pool: ConnectionPool["Service"]
+) {
+  const ours = yield* Effect.orDie(identity)
+  const others = yield* Effect.filter(
+    Array.from(yield* pool.addresses).slice(0, seedsAskedMax),
+    (address) =>
+      callNode(Effect.mapError(pool.connect(address), (error) => [{ address, error }]))(
+        LogBarrier,
+        {
+          cluster: info.cluster
+        }
+      ).pipe(
+        Effect.timeout(replyTimeout),
+        Effect.match({ onSuccess: ({ log }) => log !== ours, onFailure: () => false })
+      ),
+    { concurrency: "unbounded" }
+  )
+  if (others.length > 0)
+    return yield* Effect.die(
+      new Error(
+        `the cloud at ${others.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones`
+      )
+    )
+})

@@ -1,0 +1,49 @@
+/**
+ * A log that other servers keep, in place of the embedded one. `@distri/jetstream` implements it, and the
+ * option `engine` of `CloudNode` takes it.
+ *
+ * The nodes of such a cloud have no vote and store nothing. The engine names one of them the leader, for the
+ * work that one node does for all: expiry, snapshots, the node list and the transaction queue. The leader does
+ * not order entries, so no guarantee depends on there being exactly one.
+ */
+import * as Context from "effect/Context"
+import type * as SecureRandom from "effect/crypto/SecureRandom"
+import type * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import type { Address } from "../transport/Address.ts"
+import type { ClusterId, ReplicatedLog } from "./ReplicatedLog.ts"
+
+/** @category models @since 0.1.0 */
+export interface EngineStatus {
+  readonly leader: { readonly node: string; readonly address: Address } | undefined
+  /** Grows with each new leader. */
+  readonly term: number
+  /** The highest index known to be committed. */
+  readonly commit: number
+  /** How many more of the engine's servers can fail before writes stop. Negative if they have stopped. */
+  readonly faultTolerance: number
+}
+
+/** @category services @since 0.1.0 */
+export class LogEngine extends Context.Service<
+  LogEngine,
+  {
+    readonly log: ReplicatedLog["Service"]
+    readonly status: Effect.Effect<EngineStatus>
+    /** Gives up the leadership, if this node has it, and never takes it again. */
+    readonly resign: Effect.Effect<void>
+  }
+>()("@distri/core/log/LogEngine") {}
+
+/** The node that an engine serves. `CloudNode` provides it. @category services @since 0.1.0 */
+export class EngineNode extends Context.Service<
+  EngineNode,
+  { readonly cluster: ClusterId; readonly node: string; readonly address: Address }
+>()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
+
+/** @category layers @since 0.1.0 */
+export type EngineLayer<E = never> = Layer.Layer<
+  LogEngine,
+  E,
+  EngineNode | SecureRandom.SecureRandom
+>
