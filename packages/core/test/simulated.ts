@@ -23,8 +23,13 @@ const seed = Number(process.env["SEED"] ?? 1)
 const turnMs = 2
 const testMaxMs = 600_000
 
+/** `pnpm check-jetstream` replaces `register`, to run some of these tests against real servers. */
+export const runner = {
+  register: (name: string, test: () => Test): void => it.live(name, () => run(test()))
+}
+
 /** In the place of `it.live`. */
-export const simulated = (name: string, test: () => Test) => it.live(name, () => run(test()))
+export const simulated = (name: string, test: () => Test) => runner.register(name, test)
 
 simulated.each =
   <A>(cases: ReadonlyArray<A>) =>

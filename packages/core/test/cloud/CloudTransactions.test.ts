@@ -12,7 +12,7 @@ import { Execute } from "../../src/database/DatabaseServices.ts"
 import { Reserve } from "../../src/database/DatabaseServicesV2.ts"
 import type { Transaction } from "../../src/database/Transaction.ts"
 import { simulated } from "../simulated.ts"
-import { address, Base, Services, startClient, startNode } from "./cloud.ts"
+import { address, Base, NodeOverrides, Services, startClient, startNode } from "./cloud.ts"
 
 class Products extends Collection.make("products", {
   document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })
@@ -191,7 +191,11 @@ describe("transactions", () => {
     "[WR9] transactions inside a node that does not lead take turns too",
     function* ({ client, stock }) {
       const node = yield* Layer.build(
-        CloudNode.layer(Services, { listen: address(7504), seeds: [address(7501)] })
+        CloudNode.layer(Services, {
+          listen: address(7504),
+          seeds: [address(7501)],
+          ...(yield* NodeOverrides)
+        })
       )
       const fast = Effect.forever(restock(Context.get(node, Database), 1))
       yield* Effect.raceFirst(fast, restock(client, 100_000, Effect.sleep("400 millis")))

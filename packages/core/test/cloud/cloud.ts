@@ -104,6 +104,11 @@ export const Base = Handlers.pipe(
 
 export const address = (port: number) => Address.make(`127.0.0.1:${port}`)
 
+/** Options for every node of a test, such as another engine. */
+export const NodeOverrides = Context.Reference<Partial<CloudNodeOptions>>("test/NodeOverrides", {
+  defaultValue: () => ({})
+})
+
 /** A node at `port` of a cloud that also has `others`. Lives as long as the scope. */
 export const startNode = Effect.fnUntraced(function* (
   port: number,
@@ -113,7 +118,8 @@ export const startNode = Effect.fnUntraced(function* (
   const Node = CloudNode.layer(Services, {
     listen: address(port),
     seeds: others.map(address),
-    ...options
+    ...options,
+    ...(yield* NodeOverrides)
   })
   return Context.get(yield* Layer.buildWithScope(Node, yield* scopeOfNode), CloudNode)
 })

@@ -1,6 +1,7 @@
 /** What a node runs on: its place in the network, its disk, and its clock. */
 import * as Effect from "effect/Effect"
 import * as path from "node:path"
+import * as NatsCluster from "../../../jetstream/test/NatsCluster.ts"
 import type { Member } from "./Cloud.ts"
 import * as FreePorts from "./FreePorts.ts"
 import * as Network from "./relay/Network.ts"
@@ -12,9 +13,12 @@ export interface Options {
   /** Without the spare one. */
   readonly count: number
   readonly hasDisk: boolean
+  readonly hasNats: boolean
 }
 
-export const make = Effect.fnUntraced(function* ({ count, folder, hasDisk }: Options) {
+export const make = Effect.fnUntraced(function* ({ count, folder, hasNats, ...options }: Options) {
+  const hasDisk = options.hasDisk && !hasNats
+  const nats = hasNats ? yield* NatsCluster.start(folder, true) : undefined
   const names = Array.from({ length: count + 1 }, (_, at) => `n${at + 1}`)
   const spare = names.at(-1)!
   const addresses = yield* FreePorts.find(names.length)
@@ -40,11 +44,12 @@ export const make = Effect.fnUntraced(function* ({ count, folder, hasDisk }: Opt
         address,
         seeds: names.filter((one) => one !== name && one !== spare).map((one) => places.get(one)!),
         ...(hasDisk && { data: path.join(volumes.get(name)?.path ?? folder, `${name}-data`) }),
+        nats: nats?.url,
         routes: network.routes(name),
         logFile: path.join(folder, `${name}.log`),
         environment: clocks.get(name)?.environment ?? {}
       }
     }
   })
-  return { members, spare, network, volumes, noVolumes, clocks }
+  return { members, spare, network, nats, volumes, noVolumes, clocks }
 })

@@ -12,6 +12,8 @@ export interface Place {
   readonly seeds: ReadonlyArray<Address>
   /** Where it keeps its part of the log. None: in memory. */
   readonly data?: string | undefined
+  /** The NATS servers that keep the log instead. */
+  readonly nats?: string | undefined
   readonly routes?: Routes
   /** The node's output is appended to this file. Default: discarded. */
   readonly logFile?: string | undefined
@@ -32,11 +34,12 @@ export interface NodeProcess {
 
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
-const argumentsOf = ({ address, data, routes = new Map(), seeds }: Place) => [
+const argumentsOf = ({ address, data, nats, routes = new Map(), seeds }: Place) => [
   "--listen",
   address,
   ...seeds.flatMap((seed) => ["--seed", seed]),
   ...(data === undefined ? [] : ["--data", data]),
+  ...(nats === undefined ? [] : ["--nats", nats]),
   ...formatRoutes(routes).flatMap((route) => ["--route", route])
 ]
 

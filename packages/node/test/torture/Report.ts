@@ -7,7 +7,7 @@ export interface Report {
   readonly seed: number
   readonly minutes: number
   readonly nodes: number
-  readonly storage: "disk" | "memory"
+  readonly storage: "disk" | "memory" | "JetStream"
   readonly passed: boolean
   readonly operations: Readonly<Record<string, Counts>>
   readonly total: Counts

@@ -32,6 +32,8 @@ export interface Options {
   readonly seed: number
   readonly nodes: number
   readonly hasDisk: boolean
+  /** The log is on three nats-servers. */
+  readonly hasNats: boolean
   readonly clients: number
   /** Kinds of faults. None: all. */
   readonly only: ReadonlyArray<string> | undefined
@@ -66,8 +68,8 @@ export const run = Effect.fnUntraced(
     const folder = yield* folderOf(keeps)
     tell(`seed ${seed}, folder ${folder}`)
 
-    const machines = yield* Machines.make({ folder, count: options.nodes, hasDisk })
-    const { faults, skipped } = choose(hasDisk, machines.noVolumes, only)
+    const machines = yield* Machines.make({ ...options, folder, count: options.nodes })
+    const { faults, skipped } = choose(options, machines.noVolumes, only)
     for (const [kind, reason] of skipped) tell(`skipped: ${kind}, ${reason}`)
     const { members, network, spare } = machines
     const nodes = members.filter(({ name }) => name !== spare)
@@ -143,7 +145,7 @@ export const run = Effect.fnUntraced(
       seed,
       minutes,
       nodes: nodes.length,
-      storage: hasDisk ? "disk" : "memory",
+      storage: options.hasNats ? "JetStream" : hasDisk ? "disk" : "memory",
       passed: findings.all.length === 0,
       operations: Object.fromEntries(tally.byKind),
       total: tally.total,

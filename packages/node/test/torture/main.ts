@@ -3,6 +3,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import { parseArgs } from "node:util"
+import { installed, notInstalled } from "../../../jetstream/test/NatsCluster.ts"
 import { kinds } from "./faults/all.ts"
 import * as Report from "./Report.ts"
 import * as Torture from "./Torture.ts"
@@ -14,10 +15,11 @@ const help = `Runs a cloud of real processes, does to it what may happen to a cl
   --minutes N   how long faults happen (2)
   --nodes N     nodes that stay; one more comes and goes (3)
   --memory      nodes keep all in memory, and one is away at a time; default: on disks
+  --jetstream   the log is on three nats-servers, which are killed, paused and partitioned too
   --clients N   clients, each with connections of its own (10)
   --seed N      draws the faults and the operations (random); what comes of them also depends on time
   --faults A,B  only faults whose kind begins so: kill, stop, pause, isolate, cut, split, slow, reset,
-                leave, spare, lose, full, clock; none: no faults
+                leave, spare, lose, full, clock, nats; none: no faults
   --keep        keeps the folder with the logs and data of the nodes; a failed run keeps it anyway
   --json        the report as JSON on stdout, everything else on stderr
   --help
@@ -46,6 +48,7 @@ const parsed = () => {
         seed: { type: "string", default: String(Math.floor(Math.random() * 1e9)) },
         faults: { type: "string" },
         memory: { type: "boolean", default: false },
+        jetstream: { type: "boolean", default: false },
         keep: { type: "boolean", default: false },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false }
@@ -75,6 +78,9 @@ const unknown = only?.find((begin) => ![...kinds, "none"].some((kind) => kind.st
 if (unknown !== undefined)
   complain(`no kind of fault begins with ${JSON.stringify(unknown)}; --help lists all`)
 
+if (values.jetstream && values.memory) complain("give either --jetstream or --memory")
+if (values.jetstream && installed === undefined) complain(`--jetstream ${notInstalled}`)
+
 const output = values.json ? process.stderr : process.stdout
 let status = 1
 
@@ -84,6 +90,7 @@ const program = Torture.run({
   clients: numberOf("clients", 1),
   seed: numberOf("seed", 0),
   hasDisk: !values.memory,
+  hasNats: values.jetstream,
   keeps: values.keep,
   only,
   say: (line) => void output.write(`${line}\n`)

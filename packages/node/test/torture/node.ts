@@ -18,6 +18,7 @@ const { values } = parseArgs({
     listen: { type: "string", default: "127.0.0.1:0" },
     seed: { type: "string", multiple: true, default: [] },
     data: { type: "string" },
+    nats: { type: "string" },
     route: { type: "string", multiple: true, default: [] }
   }
 })
@@ -43,10 +44,17 @@ const serving = Effect.gen(function* () {
   if (process.connected) process.disconnect()
 })
 
+const jetStream = async (servers: string) => {
+  const { layer } = await import("../../../jetstream/src/JetStreamLog.ts")
+  // A small stream is compacted often, and a start may have to outlast several faults.
+  return layer({ servers, syncAlways: true, maxBytes: 1024 * 1024, startTimeout: "5 minutes" })
+}
+
 const Node = CloudNode.layer(RpcGroup.make(), {
   listen: values.listen,
   seeds: values.seed,
-  data: values.data
+  data: values.data,
+  engine: values.nats === undefined ? undefined : await jetStream(values.nats)
 }).pipe(
   Layer.provide(RelayedTransport.layer(RelayedTransport.parseRoutes(values.route))),
   Layer.provide(DistriNode.layer)

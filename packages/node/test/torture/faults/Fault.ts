@@ -1,6 +1,7 @@
 /** The interface of an injectable fault. */
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import type { NatsCluster } from "../../../../jetstream/test/NatsCluster.ts"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Cloud } from "../Cloud.ts"
 import type { Network } from "../relay/Network.ts"
@@ -11,7 +12,9 @@ import type { WallClock } from "../WallClock.ts"
 export interface Victim {
   readonly cloud: Cloud
   readonly network: Network
-  /** Nodes are on disks of their own, and may all lose what they have in memory. */
+  /** The servers that keep the log, if the nodes do not. */
+  readonly nats: NatsCluster | undefined
+  /** The log is on disks, so the nodes may all lose what they have in memory. */
   readonly hasDisk: boolean
   /** The node that comes and goes. */
   readonly spare: string

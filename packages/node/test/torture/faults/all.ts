@@ -3,6 +3,7 @@ import * as WallClock from "../WallClock.ts"
 import type { Fault } from "./Fault.ts"
 import { clockStep, fullDisk } from "./machines.ts"
 import { memberFaults } from "./members.ts"
+import { natsFaults } from "./natsServers.ts"
 import { networkFaults } from "./network.ts"
 import { processFaults } from "./processes.ts"
 
@@ -17,19 +18,20 @@ export const kinds = [
   ...processFaults(true),
   ...networkFaults,
   ...memberFaults(true),
+  ...natsFaults,
   fullDisk,
   clockStep
 ].map(({ kind }) => kind)
 
 /** `noVolumes`: why nodes have no disks that can be filled. `only`: kinds, or beginnings of kinds. */
 export const choose = (
-  hasDisk: boolean,
+  { hasDisk, hasNats }: { readonly hasDisk: boolean; readonly hasNats: boolean },
   noVolumes: string | undefined,
   only: ReadonlyArray<string> | undefined
 ): Chosen => {
   const inMemory = "nodes that keep all in memory would lose it"
   const reasons = new Map<string, string | undefined>([
-    [fullDisk.kind, hasDisk ? noVolumes : "nodes have no disks"],
+    [fullDisk.kind, hasDisk && !hasNats ? noVolumes : "nodes have no disks"],
     [clockStep.kind, WallClock.unavailable],
     ...["kill a majority", "kill all", "lose a disk"].map(
       (kind) => [kind, hasDisk ? undefined : inMemory] as const
@@ -39,6 +41,7 @@ export const choose = (
     ...processFaults(hasDisk),
     ...networkFaults,
     ...memberFaults(hasDisk),
+    ...(hasNats ? natsFaults : []),
     fullDisk,
     clockStep
   ].filter(

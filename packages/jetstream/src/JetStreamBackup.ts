@@ -1,0 +1,102 @@
+/** Moves a database into and out of JetStream as a backup, without a node. `distri engine copy` uses this. */
+import * as Backup from "@distri/core/database/Backup"
+import { Database } from "@distri/core/database/Database"
+import { Halt } from "@distri/core/Halt"
+import { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
+import * as Context from "effect/Context"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import * as Connection from "./internal/connection.ts"
+import { LogState } from "./internal/logState.ts"
+import * as Log from "./internal/replicatedLog.ts"
+import { refuse, resolve } from "./internal/settings.ts"
+import * as Snapshots from "./internal/snapshots.ts"
+import * as Streams from "./internal/streams.ts"
+import { JetStreamError, type JetStreamOptions } from "./JetStreamOptions.ts"
+
+const open = Effect.fnUntraced(function* (options: JetStreamOptions, ifMissing?: Streams.Identity) {
+  const settings = yield* resolve(options)
+  const connection = yield* Connection.open(settings, "distri backup")
+  return yield* Streams.open(connection, ifMissing).pipe(Connection.retryAtStart(settings))
+})
+
+/**
+ * Streams a backup with every write that was acknowledged before the call.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const take = (
+  options: JetStreamOptions
+): Stream.Stream<Uint8Array, JetStreamError, SecureRandom.SecureRandom> =>
+  Effect.gen(function* () {
+    const follower = { leads: Effect.succeed(false), members: Stream.never }
+    const log = Log.make(yield* open(options), new LogState(), follower)
+    const context = yield* Layer.build(
+      Layer.fresh(Layer.provide(Database.layer(), [Layer.effect(ReplicatedLog, log), Halt.layer]))
+    )
+    const { backup, barrier } = Context.get(context, Database)
+    // Unlike `backup`, a barrier has no time limit for loading a large database.
+    yield* Effect.retry(barrier, {
+      while: ({ reason }) => reason === "NoLeader",
+      schedule: Schedule.spaced("1 second"),
+      times: 20
+    })
+    return backup
+  }).pipe(
+    Stream.unwrap,
+    Stream.mapError(({ message }) => new JetStreamError({ issue: message }))
+  )
+
+/**
+ * Creates a log that starts from `backup`, in a stream that does not exist yet. Reads the snapshot back, and
+ * compares its version and digest, before any node can use it. After a failure, deletes the new streams.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const restore: (
+  options: JetStreamOptions,
+  backup: Backup.Backup
+) => Effect.Effect<void, JetStreamError, SecureRandom.SecureRandom> = Effect.fnUntraced(function* (
+  options,
+  backup
+) {
+  const id = yield* (yield* SecureRandom.SecureRandom).ulid
+  const streams = yield* open(options, Streams.newIdentity(id, backup.cluster, backup.version))
+  const { api, log, state } = streams
+  if (streams.id !== id)
+    return yield* refuse(
+      `the stream ${log.name} already holds a database, so nothing was copied; name another stream, or delete ${log.name} and ${state.name}`
+    )
+  yield* install(streams, backup).pipe(
+    Effect.onError(() =>
+      Effect.forEach([state, log], ({ name }) =>
+        Effect.ignore(Connection.attempt(() => api.delete(name)))
+      )
+    ),
+    Effect.catch((error) => refuse(`the copy into the stream ${log.name} failed: ${error.message}`))
+  )
+}, Effect.scoped)
+
+const install = Effect.fnUntraced(function* (
+  streams: Streams.Streams,
+  { bytes, digest, state, version }: Backup.Backup
+) {
+  const { client, id, prefix } = streams
+  const snapshots = Snapshots.make(streams)
+  const snapshot = yield* snapshots.upload(state, id, bytes)
+  const stored = yield* Backup.read(snapshots.download(snapshot), "the stored snapshot")
+  if (stored.version !== version || stored.digest !== digest)
+    return yield* refuse(
+      `it has digest ${stored.digest} at version ${stored.version}, instead of ${digest} at ${version}`
+    )
+  for (const command of Backup.expireAllSessions(state))
+    yield* Connection.retry(
+      Connection.attempt(() => client.publish(`${prefix}.log.command`, command))
+    )
+  yield* snapshots.update(() => ({ snapshots: [snapshot], compacted: snapshot }))
+})

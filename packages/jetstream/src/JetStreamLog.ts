@@ -1,0 +1,62 @@
+/**
+ * Keeps the log of a cloud on NATS JetStream, in place of the embedded one. See `docs/engines.md`.
+ *
+ * ```ts
+ * const engine = JetStreamLog.layer({ servers: "nats-1,nats-2,nats-3", stream: "shop" })
+ * CloudNode.layer(Services, { listen: "127.0.0.1:7400", engine })
+ * ```
+ *
+ * **Gotchas**
+ *
+ * Each node still holds the whole database in memory.
+ */
+import { type EngineLayer, EngineNode, LogEngine } from "@distri/core/log/LogEngine"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
+import * as Connection from "./internal/connection.ts"
+import * as Lease from "./internal/lease.ts"
+import { LogState } from "./internal/logState.ts"
+import * as Log from "./internal/replicatedLog.ts"
+import { refuse, resolve } from "./internal/settings.ts"
+import * as Streams from "./internal/streams.ts"
+import type { JetStreamError, JetStreamOptions } from "./JetStreamOptions.ts"
+
+/**
+ * The value for the option `engine` of `CloudNode`. Creates the streams if they do not exist. Fails if a
+ * setting of the server or of a stream could lose acknowledged writes, and names the setting.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layer = (options: JetStreamOptions): EngineLayer<JetStreamError> =>
+  Layer.effect(LogEngine, make(options))
+
+const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
+  const self = yield* EngineNode
+  const random = yield* SecureRandom.SecureRandom
+  const settings = yield* resolve(options)
+  const connection = yield* Connection.open(settings, `distri ${self.node}`)
+  const streams = yield* Streams.open(
+    connection,
+    Streams.newIdentity(yield* random.ulid, self.cluster)
+  ).pipe(Connection.retryAtStart(settings))
+  if (streams.cluster !== self.cluster)
+    return yield* refuse(
+      `the stream ${settings.stream} belongs to the cloud "${streams.cluster}", and this node to "${self.cluster}"; name another stream, or correct the option cluster`
+    )
+  if (!settings.syncAlways)
+    yield* Effect.logWarning(
+      `a power loss can lose acknowledged writes unless every NATS server has "sync_interval: always"; if they have, set the option syncAlways`
+    )
+
+  const state = new LogState()
+  const { leads, resign, status } = yield* Lease.start(streams, state, self)
+  const members = Stream.tick("1 second").pipe(
+    Stream.mapEffect(() => Effect.andThen(state.running, status)),
+    Stream.map(({ leader }) => ({ voters: [], learners: [], leader: leader?.node })),
+    Stream.changes
+  )
+  return LogEngine.of({ log: yield* Log.make(streams, state, { leads, members }), status, resign })
+})

@@ -1,0 +1,140 @@
+/** A connection to NATS that reconnects by itself, with its calls as Effects. */
+import {
+  jetstream,
+  JetStreamApiError,
+  type JetStreamClient,
+  jetstreamManager,
+  type StreamAPI
+} from "@nats-io/jetstream"
+import {
+  AuthorizationError,
+  connect,
+  type NatsConnection,
+  PermissionViolationError,
+  RequestError
+} from "@nats-io/transport-node"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import type { JetStreamError } from "../JetStreamOptions.ts"
+import { refuse, serverIssues, type Settings } from "./settings.ts"
+
+/** A request to a server that has failed gets no reply, so waiting longer would only delay the retry. */
+export const requestTimeoutMs = 2000
+
+/** The codes of the JetStream API that Distri tells apart. */
+export const codes = {
+  accountFull: 10_002,
+  noStorage: 10_047,
+  streamExists: 10_058,
+  streamNotFound: 10_059,
+  wrongLastSequence: 10_071,
+  notClustered: 10_074,
+  storeFailed: 10_077,
+  concurrentWrite: 10_164,
+  tooManyRequests: 10_167
+}
+
+export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: Error }> {
+  override get message() {
+    // The client's text for this case is "jetstream is not enabled", even during an election.
+    return this.hasNoResponders ? "no responders" : this.cause.message
+  }
+
+  get code() {
+    return this.cause instanceof JetStreamApiError ? this.cause.code : undefined
+  }
+
+  /** No server received the request. */
+  get hasNoResponders() {
+    return this.cause.cause instanceof RequestError && this.cause.cause.isNoResponders()
+  }
+
+  /** Only an operator can remove the cause. */
+  get isPermanent() {
+    return (
+      this.cause instanceof AuthorizationError ||
+      this.cause.cause instanceof PermissionViolationError ||
+      this.code === codes.notClustered ||
+      this.code === codes.noStorage
+    )
+  }
+}
+
+export const attempt = <A>(call: () => Promise<A>) =>
+  Effect.tryPromise({ try: call, catch: (cause) => new NatsError({ cause: cause as Error }) })
+
+export interface Connection {
+  readonly nats: NatsConnection
+  readonly api: StreamAPI
+  readonly client: JetStreamClient
+  readonly settings: Settings
+}
+
+export const open = Effect.fnUntraced(function* (
+  settings: Settings,
+  name: string
+): Effect.fn.Return<Connection, JetStreamError, Scope.Scope> {
+  const dial = attempt(() =>
+    connect({
+      name,
+      timeout: requestTimeoutMs,
+      pingInterval: requestTimeoutMs,
+      maxReconnectAttempts: -1,
+      reconnectTimeWait: 250,
+      ignoreAuthErrorAbort: true,
+      noAsyncTraces: true,
+      ...settings.connection,
+      servers: [...settings.servers]
+    })
+  )
+  const nats = yield* Effect.acquireRelease(dial, (opened) =>
+    Effect.ignore(attempt(() => opened.close()))
+  ).pipe(retryAtStart(settings))
+  const issues = serverIssues(nats.info!)
+  if (issues.length > 0)
+    return yield* refuse(
+      `the NATS server ${nats.getServer()} cannot keep the log: ${issues.join("; ")}`
+    )
+  const options = { timeout: requestTimeoutMs, checkAPI: false }
+  const { streams: api } = yield* Effect.promise(() => jetstreamManager(nats, options))
+  return { nats, api, client: jetstream(nats, options), settings }
+})
+
+/** Retries for `duration` ms. The default outlasts two elections of JetStream, which take up to 9 s each. */
+export const retry = <A, E, R>(
+  self: Effect.Effect<A, E, R>,
+  duration = 20_000
+): Effect.Effect<A, E, R> =>
+  Effect.retry(self, {
+    schedule: Schedule.upTo(Schedule.spaced("200 millis"), { duration }),
+    while: (error): boolean => error instanceof NatsError && !error.isPermanent
+  })
+
+/** Retries a step of the start, reports a long wait, and explains the last error. */
+export const retryAtStart =
+  ({ replicas, servers, startTimeoutMs, stream }: Settings) =>
+  <A, R>(self: Effect.Effect<A, NatsError | JetStreamError, R>) =>
+    retry(self, startTimeoutMs).pipe(
+      Effect.raceFirst(
+        Effect.forever(
+          Effect.delay(Effect.logInfo(`waiting for NATS at ${servers.join(", ")}`), "5 seconds")
+        )
+      ),
+      Effect.catchTag("NatsError", (error) =>
+        refuse(
+          `cannot use the stream ${stream} at ${servers.join(", ")} (${error.message}); ${remedyFor(error, replicas)}`
+        )
+      )
+    )
+
+const remedyFor = ({ code, isPermanent, message }: NatsError, replicas: number) => {
+  if (code === codes.notClustered)
+    return `num_replicas must be ${replicas}: run a cluster of ${replicas} servers, or set replicas to 1 for development`
+  if (message.includes("insufficient storage"))
+    return "raise max_file_store on the servers, or lower maxBytes"
+  return isPermanent
+    ? "check the credentials, and the permissions of the NATS user"
+    : "check the addresses, and that the servers are running with JetStream enabled"
+}

@@ -1,0 +1,95 @@
+/**
+ * Elects the leader of the nodes with a lease in the state stream (JS4).
+ *
+ * Every node reads the lease once a second. The leader renews it, and adds what it has learned about the log
+ * stream. A node takes over a lease that it has seen unchanged for `leaseMs`, so no clocks are compared.
+ */
+import type { EngineNode, EngineStatus } from "@distri/core/log/LogEngine"
+import { Address } from "@distri/core/transport/Address"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
+import { codes } from "./connection.ts"
+import type { LogState } from "./logState.ts"
+import * as Monitor from "./monitor.ts"
+import { register, type Streams } from "./streams.ts"
+
+const renewEvery = "1 second"
+const leaseMs = 4000
+
+const Lease = Schema.Struct({
+  holder: Schema.optional(Schema.Struct({ node: Schema.String, address: Address })),
+  term: Schema.Natural,
+  commit: Schema.Natural,
+  faultTolerance: Schema.Int
+})
+
+const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
+
+export const start = Effect.fnUntraced(function* (
+  streams: Streams,
+  state: LogState,
+  { address, node }: EngineNode["Service"]
+) {
+  let lease: typeof Lease.Type = { term: 0, commit: 0, faultTolerance: -1 }
+  const { get, swap } = register(streams, "lease", Lease, lease)
+  const monitor = Monitor.make(streams, state)
+  const oneAtATime = yield* Semaphore.make(1)
+  let seen = { revision: -1, sinceMs: 0 }
+  let renewedAtMs = -Infinity
+  let hasResigned = false
+  const isHolder = () => lease.holder?.node === node && lease.holder.address === address
+
+  const read = Effect.gen(function* () {
+    const { revision, value } = yield* get
+    if (revision !== seen.revision) seen = { revision, sinceMs: yield* nowMs }
+    lease = value
+    state.observe(lease.commit)
+  })
+
+  const renew = Effect.gen(function* () {
+    yield* read
+    const isFree = lease.holder === undefined || (yield* nowMs) - seen.sinceMs > leaseMs
+    if (hasResigned || state.regression || !(isFree || isHolder())) return
+    const faultTolerance = yield* monitor.inspect
+    const term = lease.term + (isHolder() ? 0 : 1)
+    const renewed = { holder: { node, address }, term, commit: state.commit, faultTolerance }
+    const startMs = yield* nowMs
+    yield* swap(seen.revision, renewed)
+    lease = renewed
+    renewedAtMs = startMs
+  }).pipe(
+    Effect.catchIf(
+      ({ code }) => code === codes.wrongLastSequence || code === codes.concurrentWrite,
+      () => read
+    ),
+    // During an outage the leader cannot renew either, so its time starts again.
+    Effect.tapError(() => Effect.sync(() => (seen.revision = -1))),
+    Effect.matchEffect(monitor),
+    oneAtATime.withPermits(1)
+  )
+
+  const resign = Effect.gen(function* () {
+    if (hasResigned) return
+    hasResigned = true
+    if (isHolder()) yield* read
+    if (!isHolder()) return
+    lease = { ...lease, holder: undefined }
+    yield* swap(seen.revision, lease)
+  }).pipe(Effect.ignore, oneAtATime.withPermits(1))
+
+  yield* Effect.addFinalizer(() => resign)
+  yield* renew
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(renew, renewEvery)))
+  return {
+    resign,
+    leads: Effect.map(nowMs, (ms) => isHolder() && ms - renewedAtMs < leaseMs),
+    status: Effect.sync((): EngineStatus => ({
+      leader: lease.holder,
+      term: lease.term,
+      commit: state.commit,
+      faultTolerance: monitor.isFailing() ? -1 : lease.faultTolerance
+    }))
+  }
+})

@@ -1,0 +1,32 @@
+/** What the writer, the readers and the lease of one node know about the log. */
+import { LogIndex, LogRegressed, Unavailable } from "@distri/core/log/ReplicatedLog"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+
+export class LogState {
+  /** The highest index known to be committed. */
+  commit = 0
+  isClosed = false
+  regression: LogRegressed | undefined = undefined
+  /** Opens when the stream needs to be compacted. */
+  readonly full = Latch.makeUnsafe()
+
+  observe(index: number): void {
+    this.commit = Math.max(this.commit, index)
+  }
+
+  /** Fails all further calls, because the stream has lost entries (JS5). */
+  regress(expected: string, found: string): void {
+    this.regression ??= new LogRegressed({ index: LogIndex.make(this.commit), expected, found })
+  }
+
+  /** The error for a call that the servers did not serve. */
+  readonly unavailable = (): Unavailable => {
+    if (this.isClosed) return new Unavailable({ reason: "Stopping" })
+    return new Unavailable({ reason: this.regression ? "LogRegressed" : "NoLeader" })
+  }
+
+  readonly running = Effect.suspend(() =>
+    this.isClosed || this.regression ? Effect.fail(this.unavailable()) : Effect.void
+  )
+}

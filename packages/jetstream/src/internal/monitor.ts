@@ -1,0 +1,68 @@
+/** Watches the health of the streams in each round of the lease, and logs each change once. */
+import type { StreamInfo } from "@nats-io/jetstream"
+import * as Effect from "effect/Effect"
+import { attempt, type NatsError } from "./connection.ts"
+import type { LogState } from "./logState.ts"
+import { requireSettings, type Streams } from "./streams.ts"
+
+/** After this many failed rounds in a row, the node tries another server: its own may be partitioned. */
+const failuresMax = 3
+/** A stream that has used this share of its limit is compacted at once. */
+const fullShare = 0.75
+/** A replica that the stream's leader has not heard from for this long counts as failed. */
+const silenceMaxNanos = 3e9
+
+export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) => {
+  let failures = 0
+  let lastIssue: string | undefined
+  const report = Effect.fnUntraced(function* (issue?: string) {
+    if (issue !== undefined && issue !== lastIssue) yield* Effect.logError(issue)
+    lastIssue = issue
+  })
+
+  const inspect = Effect.gen(function* () {
+    const info = yield* attempt(() => api.info(log.name))
+    const { max_bytes, metadata } = info.config
+    if (metadata?.["id"] !== id) {
+      state.regress(`the log ${id}`, `a new stream ${log.name}`)
+      return -1
+    }
+    yield* Effect.matchEffect(requireSettings(info.config, log), {
+      onSuccess: () => report(),
+      onFailure: ({ issue }) => report(issue)
+    })
+    state.observe(offset + info.state.last_seq)
+    if (max_bytes > 0 && info.state.bytes > max_bytes * fullShare) yield* state.full.open
+    return faultToleranceOf(info)
+  }).pipe(
+    Effect.catch(({ message }) =>
+      Effect.as(report(`cannot reach the stream ${log.name}: ${message}`), -1)
+    )
+  )
+
+  return {
+    /** Checks the log stream, and returns its fault tolerance. */
+    inspect,
+    isFailing: () => failures > 0,
+    onSuccess: Effect.fnUntraced(function* () {
+      if (failures > 0) yield* Effect.logInfo(`NATS at ${nats.getServer()} serves the log again`)
+      failures = 0
+    }),
+    onFailure: Effect.fnUntraced(function* ({ message }: NatsError) {
+      failures += 1
+      if (failures === 1)
+        yield* Effect.logWarning(
+          `NATS does not serve the log ${log.name} (${message}); retrying. If this lasts, check that a majority of the NATS servers is running`
+        )
+      if (failures % failuresMax === 0) yield* Effect.ignore(attempt(() => nats.reconnect()))
+    })
+  }
+}
+
+const faultToleranceOf = ({ cluster, config }: StreamInfo) => {
+  if (config.num_replicas > 1 && !cluster?.leader) return -1
+  const followers = (cluster?.replicas ?? []).filter(
+    ({ active, offline }) => !offline && active > 0 && active < silenceMaxNanos
+  )
+  return followers.length - Math.floor(config.num_replicas / 2)
+}

@@ -1,0 +1,188 @@
+/**
+ * Reads entries in order, without a JetStream consumer.
+ *
+ * The stream republishes each committed message to all nodes, at most once. A reader fetches what it has
+ * missed from any replica. So the servers keep no state for a reader, and there is none to recover when one of
+ * them fails.
+ *
+ * The timestamps of a stream may go back when its leader changes. The time of an entry is therefore the
+ * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
+ */
+import {
+  Compacted,
+  entryBytes,
+  entryMaxBytes,
+  type LogEntry,
+  LogIndex,
+  type LogTime
+} from "@distri/core/log/ReplicatedLog"
+import { DirectMsgHeaders } from "@nats-io/jetstream"
+import { createInbox, type Msg } from "@nats-io/transport-node"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import * as Latch from "effect/Latch"
+import * as Stream from "effect/Stream"
+import { attempt, requestTimeoutMs } from "./connection.ts"
+import type { LogState } from "./logState.ts"
+import type { Manifest, Position, Snapshots } from "./snapshots.ts"
+import type { Streams } from "./streams.ts"
+
+/** A slow reader drops republished messages beyond this size, and fetches them later. */
+const bufferMaxBytes = 8 * entryMaxBytes
+const batchMax = 1024
+/** An idle reader checks this often whether it has missed the last messages. */
+const pollEvery = "1 second"
+const retryDelay = "100 millis"
+
+/** The `messages` that follow `position` without a gap, with times that never decrease. */
+export const entriesAfter = (position: Position, messages: ReadonlyArray<LogEntry>) => {
+  const entries: Array<LogEntry> = []
+  for (const message of messages) {
+    const { index, time } = entries.at(-1) ?? position
+    if (message.index === index + 1)
+      entries.push(message.time < time ? { ...message, time } : message)
+  }
+  return entries
+}
+
+export const make = (streams: Streams, snapshots: Snapshots, state: LogState) => {
+  const running = Effect.mapError(state.running, (error) => state.regression ?? error)
+
+  const startBefore = Effect.fnUntraced(function* (from: number) {
+    for (; ; yield* Effect.sleep(retryDelay)) {
+      yield* running
+      const manifest = yield* Effect.orElseSucceed(snapshots.manifest, () => undefined)
+      if (manifest === undefined) continue
+      yield* failIfCompacted(manifest, from)
+      return manifest.snapshots.find(({ index }) => index < from) ?? manifest.compacted
+    }
+  })
+
+  /** Finds out why a replica lacks a committed entry. Returns normally if the replica only lags. */
+  const explainMissing = Effect.fnUntraced(
+    function* (index: number) {
+      const { api, log, offset } = streams
+      const info = yield* attempt(() => api.info(log.name, { deleted_details: true }))
+      const seq = index - offset
+      if (seq >= info.state.first_seq && !info.state.deleted?.includes(seq)) return
+      // Unlike a read of the manifest, an update is never stale.
+      yield* failIfCompacted(yield* snapshots.update(identity), index)
+      state.regress(`entry ${index}`, `that it was removed from the stream ${log.name}`)
+    },
+    Effect.catchTag("NatsError", () => Effect.void)
+  )
+
+  const open = Effect.fnUntraced(function* (from: number) {
+    let position: Position = yield* startBefore(from)
+    const live = yield* subscribeToLive(streams, state)
+    let mustFetch = true
+    return Effect.gen(function* () {
+      for (;;) {
+        yield* running
+        let entries = entriesAfter(position, live.takeFrom(position.index + 1))
+        if (entries.length > 0) mustFetch = false
+        else if (mustFetch || live.hasMessages()) {
+          const isCommitted = state.commit > position.index || live.hasMessages()
+          const fetched = yield* fetchFrom(streams, position.index + 1)
+          entries = entriesAfter(position, fetched)
+          mustFetch = isCommitted || fetched.length > 0
+          if (mustFetch && entries.length === 0)
+            yield* Effect.andThen(explainMissing(position.index + 1), Effect.sleep(retryDelay))
+        } else mustFetch = yield* Effect.isFailure(Effect.timeout(live.arrival, pollEvery))
+        position = entries.at(-1) ?? position
+        state.observe(position.index)
+        const wanted = entries.filter(({ index }) => index >= from)
+        if (Arr.isArrayNonEmpty(wanted)) return wanted
+      }
+    })
+  })
+  return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
+}
+
+const failIfCompacted = ({ compacted, snapshots }: Manifest, index: number) =>
+  index > compacted.index
+    ? Effect.void
+    : Effect.fail(
+        new Compacted({ first: LogIndex.make(compacted.index + 1), snapshot: snapshots[0]! })
+      )
+
+/** Subscribes until the scope closes. `onMessage` gets undefined for a status, such as the end of a batch. */
+const subscribe = (
+  { nats, offset }: Streams,
+  subject: string,
+  onMessage: (message: LogEntry | undefined) => void
+) =>
+  Effect.acquireRelease(
+    attempt(async () =>
+      nats.subscribe(subject, {
+        callback: (error, message) => onMessage(error ? undefined : toEntry(message, offset))
+      })
+    ),
+    (subscription) => Effect.sync(() => subscription.unsubscribe())
+  )
+
+const toEntry = ({ data, headers }: Msg, offset: number): LogEntry | undefined => {
+  if (headers === undefined || headers.code !== 0) return undefined
+  return {
+    index: (offset + Number(headers.last(DirectMsgHeaders.Sequence))) as LogIndex,
+    time: Date.parse(headers.last(DirectMsgHeaders.TimeStamp)) as LogTime,
+    kind: headers.last(DirectMsgHeaders.Subject).endsWith(".command") ? "command" : "internal",
+    data: new Uint8Array(data)
+  }
+}
+
+const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: LogState) {
+  const arrived = yield* Latch.make()
+  let buffer: Array<LogEntry> = []
+  let bytes = 0
+  yield* subscribe(streams, `${streams.prefix}.live.>`, (message) => {
+    if (message === undefined) return
+    if (bytes > bufferMaxBytes) [buffer, bytes] = [[], 0]
+    bytes += entryBytes(message.data)
+    // Wake the reader after all messages that arrived together.
+    if (buffer.push(message) === 1) queueMicrotask(() => arrived.openUnsafe())
+  }).pipe(Effect.mapError(state.unavailable))
+  return {
+    arrival: arrived.await,
+    hasMessages: () => buffer.length > 0,
+    /** Removes a batch from the buffer. It ends before the first gap after `index`. */
+    takeFrom: (index: number) => {
+      arrived.closeUnsafe()
+      let count = 0
+      for (let next = index; next < index + batchMax; count += 1) {
+        const message = buffer[count]
+        if (message === undefined || message.index > next) break
+        if (message.index === next) next += 1
+        bytes -= entryBytes(message.data)
+      }
+      return buffer.splice(0, count)
+    }
+  }
+})
+
+/** Sends a batched direct get, and returns the messages that arrive in time. */
+const fetchFrom = Effect.fnUntraced(function* (streams: Streams, index: number) {
+  const { log, nats, offset, prefix, settings } = streams
+  const messages: Array<LogEntry> = []
+  const ended = yield* Latch.make()
+  const reply = createInbox(settings.connection.inboxPrefix)
+  const request = JSON.stringify({
+    seq: index - offset,
+    next_by_subj: `${prefix}.log.>`,
+    batch: batchMax,
+    max_bytes: entryMaxBytes
+  })
+  yield* subscribe(streams, reply, (message) =>
+    message ? messages.push(message) : ended.openUnsafe()
+  ).pipe(
+    Effect.andThen(
+      attempt(async () => nats.publish(`$JS.API.DIRECT.GET.${log.name}`, request, { reply }))
+    ),
+    Effect.andThen(ended.await),
+    Effect.timeout(requestTimeoutMs),
+    Effect.scoped,
+    Effect.ignore
+  )
+  return messages
+})

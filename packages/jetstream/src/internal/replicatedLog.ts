@@ -1,0 +1,89 @@
+/** Joins the writer, the reader and the snapshots into a `ReplicatedLog`. */
+import { type LogIndex, ReplicatedLog, Unavailable } from "@distri/core/log/ReplicatedLog"
+import * as Arr from "effect/Array"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { type NatsError, retryAtStart } from "./connection.ts"
+import type { LogState } from "./logState.ts"
+import * as Reader from "./reader.ts"
+import { refuse } from "./settings.ts"
+import * as Snapshots from "./snapshots.ts"
+import type { Streams } from "./streams.ts"
+import * as Writer from "./writer.ts"
+
+export const make = Effect.fnUntraced(function* (
+  streams: Streams,
+  state: LogState,
+  { leads, members }: Pick<ReplicatedLog["Service"], "leads" | "members">
+) {
+  const { cluster, id, settings } = streams
+  const random = yield* SecureRandom.SecureRandom
+  const snapshots = Snapshots.make(streams)
+  yield* requireInitialSnapshot(streams, snapshots)
+  const writer = yield* Writer.make(streams, state)
+  yield* Effect.addFinalizer(() => Effect.sync(() => (state.isClosed = true)))
+  const read = Reader.make(streams, snapshots, state)
+  let delivered: Snapshots.Position | undefined
+
+  const toUnavailable = (error: NatsError | Unavailable) =>
+    error._tag === "NatsError" ? state.unavailable() : error
+  const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
+    Effect.andThen(state.running, Effect.mapError(self, toUnavailable))
+  const latest = orUnavailable(
+    Effect.map(snapshots.manifest, (manifest) => Arr.head(manifest.snapshots))
+  )
+
+  const write = Effect.fnUntraced(
+    function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
+      // A snapshot is usually taken at the last delivered entry, which then need not be read again.
+      const known = delivered?.index === at ? delivered : undefined
+      if (!(yield* leads)) return yield* new Unavailable({ reason: "NotWriter" })
+      const existing = Option.getOrUndefined(yield* latest)
+      if (existing !== undefined && existing.index >= at) return existing
+      const position =
+        known ??
+        Option.getOrThrow(yield* Effect.mapError(Stream.runHead(read(at)), state.unavailable))
+      return yield* snapshots.commit(yield* snapshots.upload(position, yield* random.ulid, data))
+    },
+    Effect.tapErrorTag("NatsError", ({ message }) =>
+      Effect.logWarning(`NATS did not store a snapshot: ${message}`)
+    ),
+    orUnavailable
+  )
+
+  return ReplicatedLog.of({
+    ...writer,
+    info: { engine: "JetStream", cluster, durability: settings.syncAlways ? "disk" : "os" },
+    identity: Effect.as(state.running, id),
+    identityNow: () => (state.isClosed ? undefined : id),
+    entries: (from) =>
+      Stream.mapArray(read(from), (entries) => {
+        delivered = entries.at(-1)
+        return entries
+      }),
+    snapshots: {
+      latest,
+      write,
+      read: (ref, offset) => Stream.mapError(snapshots.download(ref, offset), toUnavailable)
+    },
+    trim: (through) => orUnavailable(snapshots.trim(through)),
+    full: Effect.asVoid(state.full.whenOpen(state.full.close)),
+    leads,
+    members
+  })
+})
+
+/** A copy writes its manifest last (JS6). */
+const requireInitialSnapshot = (
+  { log, offset, settings, state }: Streams,
+  { manifest }: Snapshots.Snapshots
+) =>
+  Effect.flatMap(manifest, ({ compacted }) =>
+    compacted.index >= offset
+      ? Effect.void
+      : refuse(
+          `the copy into the stream ${log.name} is incomplete; wait for "distri engine copy", or if it was killed, delete the streams ${log.name} and ${state.name} and run it again`
+        )
+  ).pipe(retryAtStart(settings))

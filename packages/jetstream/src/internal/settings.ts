@@ -1,0 +1,129 @@
+/** Checks the options, and the settings of servers and streams (JS1). */
+import { entryMaxBytes } from "@distri/core/log/ReplicatedLog"
+import type { StreamConfig } from "@nats-io/jetstream"
+import {
+  credsAuthenticator,
+  type NodeConnectionOptions,
+  type ServerInfo
+} from "@nats-io/transport-node"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { unescape } from "node:querystring"
+import { isDeepStrictEqual } from "node:util"
+import { JetStreamError, type JetStreamOptions } from "../JetStreamOptions.ts"
+
+export const refuse = (issue: string) => Effect.fail(new JetStreamError({ issue }))
+
+export type Settings = Effect.Success<ReturnType<typeof resolve>>
+
+const checkOptions = Schema.decodeUnknownEffect(
+  Schema.Struct({
+    servers: Schema.Union([Schema.String, Schema.Array(Schema.String)]),
+    replicas: Schema.optional(Schema.Literals([1, 3, 5])),
+    maxBytes: Schema.optional(Schema.Int.check(Schema.isGreaterThanOrEqualTo(8192))),
+    syncAlways: Schema.optional(Schema.Boolean)
+  })
+)
+
+/** Validates the options, and fills in the defaults. No error quotes a URL, which may hold a password. */
+export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
+  yield* Effect.catchTag(checkOptions(options), "SchemaError", ({ message }) =>
+    refuse(`invalid options for JetStream: ${message}`)
+  )
+  const texts = [options.servers].flat().flatMap((list) => list.match(/[^\s,]+/g) ?? [])
+  const urls = texts.map((text) => URL.parse(text.includes("://") ? text : `nats://${text}`))
+  if (urls.length === 0 || !urls.every(isServerUrl))
+    return yield* refuse(
+      "write the NATS servers as nats://[USER:PASSWORD@]HOST[:PORT][/STREAM], separated by commas, and percent-encode the password"
+    )
+  const named = [
+    options.stream,
+    ...urls.map(({ pathname }) => pathname.replace(/\/$/, "").slice(1) || undefined)
+  ]
+  const [stream = "distri", other] = new Set(named.filter((name) => name !== undefined))
+  if (other !== undefined)
+    return yield* refuse(`two streams are named, ${stream} and ${other}; name one`)
+  if (!/^[\w-]{1,64}$/.test(stream))
+    return yield* refuse("a stream name has 1 to 64 letters, digits, _ and -")
+  const { credentials, maxBytes = 1024 ** 3, replicas = 3, syncAlways = false } = options
+  const servers = urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`)
+  const connection: NodeConnectionOptions = {
+    ...loginOf(urls.find(({ username }) => username !== "")),
+    ...(credentials && { authenticator: credsAuthenticator(Buffer.from(credentials)) }),
+    ...(urls.some(({ protocol }) => protocol === "tls:") && { tls: {} }),
+    ...options.connection
+  }
+  const startTimeoutMs = Duration.toMillis(options.startTimeout ?? "30 seconds")
+  return { servers, stream, replicas, maxBytes, syncAlways, startTimeoutMs, connection }
+})
+
+const isServerUrl = (url: URL | null): url is URL =>
+  url !== null &&
+  /^(nats|tls):$/.test(url.protocol) &&
+  url.hostname !== "" &&
+  url.search + url.hash === ""
+
+const loginOf = (url: URL | undefined) => {
+  if (url === undefined) return {}
+  const [user, pass] = [unescape(url.username), unescape(url.password)]
+  return pass === "" ? { token: user } : { user, pass }
+}
+
+export const isSupportedVersion = (version: string): boolean =>
+  version.localeCompare("2.14", "en", { numeric: true }) >= 0
+
+export const serverIssues = ({
+  max_payload,
+  version
+}: Pick<ServerInfo, "max_payload" | "version">) =>
+  [
+    !isSupportedVersion(version) && `its version is ${version}, and must be 2.14 or later`,
+    max_payload < 2 * entryMaxBytes &&
+      `max_payload is ${max_payload}, too little for the largest write; set "max_payload: 2MB" on every server`
+  ].filter((issue) => issue !== false)
+
+/** The settings that must stay as Distri creates them, with the effect of another value. */
+const fixedSettings = {
+  storage: "a restart would lose messages",
+  persist_mode: "messages would be acknowledged before they are written",
+  retention: "consumers would remove messages",
+  discard: "a full stream would drop messages",
+  max_age: "messages would expire",
+  max_msgs: "a full stream would not be compacted",
+  max_msgs_per_subject: "the wrong messages would be kept",
+  max_msg_size: "large writes would fail",
+  deny_delete: "single messages could be deleted",
+  deny_purge: "the stream could not be compacted",
+  allow_rollup_hdrs: "one message could erase the others",
+  allow_msg_ttl: "messages could expire",
+  no_ack: "writes would not be acknowledged",
+  sealed: "writes would fail",
+  subjects: "nodes would miss messages",
+  subject_transform: "nodes would miss messages",
+  sources: "messages of other streams would be mixed in",
+  allow_direct: "nodes could not catch up",
+  republish: "nodes would not receive new entries"
+} satisfies { [Setting in keyof StreamConfig]?: string }
+
+/** The server has several spellings for a setting that is off. */
+const normalize = (value: unknown) =>
+  !value || value === -1 || value === "default" ? "off" : value
+
+export const streamIssues = (found: Partial<StreamConfig>, wanted: Partial<StreamConfig>) => {
+  const issues = Object.entries(fixedSettings).flatMap(([setting, effect]) => {
+    const [actual, expected] = [found, wanted].map((config) =>
+      normalize(config[setting as keyof StreamConfig])
+    )
+    return isDeepStrictEqual(actual, expected)
+      ? []
+      : [`${setting} is ${show(actual)}, and must be ${show(expected)} (${effect})`]
+  })
+  if (found.num_replicas! < wanted.num_replicas!)
+    issues.push(
+      `num_replicas is ${found.num_replicas}, and must be ${wanted.num_replicas} (too few servers would have each write)`
+    )
+  return issues
+}
+
+const show = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value))

@@ -1,0 +1,123 @@
+/**
+ * Stores snapshots in the state stream, and compacts the log.
+ *
+ * A snapshot exists once the manifest lists it. Messages are purged only after the manifest has stopped
+ * referring to them, so a node may die at any step.
+ */
+import { LogIndex, LogTime, SnapshotRef, Unavailable } from "@distri/core/log/ReplicatedLog"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { attempt, retry } from "./connection.ts"
+import { register, type Streams } from "./streams.ts"
+
+/** The index and time of an entry. A reader can start after it. */
+const Position = Schema.Struct({ index: LogIndex, time: LogTime })
+export type Position = typeof Position.Type
+
+const Stored = Schema.Struct({ ...SnapshotRef.fields, ...Position.fields })
+type Stored = typeof Stored.Type
+
+/** The last two snapshots, newest first, and the last entry that was compacted. */
+const Manifest = Schema.Struct({ snapshots: Schema.Array(Stored), compacted: Position })
+export type Manifest = typeof Manifest.Type
+
+/** All chunks but the last have this size. */
+const chunkBytes = 256 * 1024
+
+export type Snapshots = ReturnType<typeof make>
+
+export const make = (streams: Streams) => {
+  const { download, purgeExcept, upload } = makeChunks(streams)
+  const { get, swap } = register(streams, "manifest", Manifest, {
+    snapshots: [],
+    compacted: { index: LogIndex.make(0), time: LogTime.make(0) }
+  })
+  const update = (change: (manifest: Manifest) => Manifest) =>
+    Effect.flatMap(get, ({ revision, value }) => {
+      const changed = change(value)
+      return Effect.as(swap(revision, changed), changed)
+    }).pipe(retry)
+
+  return {
+    upload,
+    download,
+    manifest: Effect.map(get, ({ value }) => value),
+    update,
+    /** Lists an uploaded snapshot, unless one at or after its index exists. Returns the latest. */
+    commit: (snapshot: Stored) =>
+      update((manifest) =>
+        manifest.snapshots.some(({ index }) => index >= snapshot.index)
+          ? manifest
+          : { ...manifest, snapshots: [snapshot, ...manifest.snapshots].slice(0, 2) }
+      ).pipe(
+        // After a failure, the next snapshot purges these chunks.
+        Effect.tap(({ snapshots }) => Effect.ignore(purgeExcept(snapshots))),
+        Effect.map(({ snapshots }) => snapshots[0]!)
+      ),
+    /** Compacts only up to a snapshot, because a reader needs the time of the entry before its first. */
+    trim: Effect.fnUntraced(function* (through: LogIndex) {
+      const { compacted } = yield* update(({ compacted, snapshots }) => ({
+        snapshots,
+        compacted:
+          snapshots.find(({ index }) => index <= through && index > compacted.index) ?? compacted
+      }))
+      const { api, log, offset } = streams
+      const purge = { seq: compacted.index - offset + 1 }
+      if (purge.seq > 1) yield* retry(attempt(() => api.purge(log.name, purge)))
+    })
+  }
+}
+
+const makeChunks = ({ api, client, prefix, state }: Streams) => {
+  const subjectOf = (id: string, chunk: number | "*") => `${prefix}.state.chunk.${id}.${chunk}`
+  return {
+    upload: Effect.fnUntraced(function* (
+      { index, time }: Position,
+      nonce: string,
+      data: Stream.Stream<Uint8Array>
+    ) {
+      const id = `${index}-${nonce}`
+      let bytes = 0
+      let rest = Buffer.alloc(0)
+      const sendChunks = Effect.fnUntraced(function* (minBytes: number) {
+        for (; rest.length >= minBytes; rest = rest.subarray(chunkBytes)) {
+          const chunk = rest.subarray(0, chunkBytes)
+          yield* retry(attempt(() => client.publish(subjectOf(id, bytes / chunkBytes), chunk)))
+          bytes += chunk.length
+        }
+      })
+      yield* Stream.runForEach(data, (piece) => {
+        rest = Buffer.concat([rest, piece])
+        return sendChunks(chunkBytes)
+      })
+      yield* sendChunks(1)
+      return { id, index, time, bytes } satisfies Stored
+    }),
+
+    download: ({ bytes, id }: SnapshotRef, offset = 0) =>
+      Stream.iterate(offset, (at) => at - (at % chunkBytes) + chunkBytes).pipe(
+        Stream.takeWhile((at) => at < bytes),
+        Stream.mapEffect(
+          Effect.fnUntraced(function* (at) {
+            const query = { last_by_subj: subjectOf(id, Math.floor(at / chunkBytes)) }
+            const message = yield* retry(attempt(() => api.getMessage(state.name, query)))
+            if (message === null) return yield* new Unavailable({ reason: "SnapshotGone" })
+            return message.data.subarray(at % chunkBytes)
+          })
+        )
+      ),
+
+    /** Purges replaced and abandoned snapshots. An upload with a higher index may still be running. */
+    purgeExcept: (kept: ReadonlyArray<Stored>) =>
+      attempt(async () => {
+        const info = await api.info(state.name, { subjects_filter: subjectOf("*", "*") })
+        const ids = new Set(
+          Object.keys(info.state.subjects ?? {}).map((subject) => subject.split(".").at(-2)!)
+        )
+        for (const id of ids)
+          if (Number.parseInt(id, 10) <= kept[0]!.index && !kept.some((one) => one.id === id))
+            await api.purge(state.name, { filter: subjectOf(id, "*") })
+      })
+  }
+}

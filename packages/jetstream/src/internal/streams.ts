@@ -1,0 +1,146 @@
+/**
+ * Finds or creates the two streams of a log. Every subject starts with `distri.STREAM.LOG_ID`, so a node can
+ * neither write to nor read from a stream that was deleted and created again (JS5).
+ *
+ * ```
+ * STREAM         log.command, log.internal      one message per entry, republished to live.*
+ * STREAM_state   state.lease, state.manifest    the last message of each subject
+ *                state.chunk.SNAPSHOT.N
+ * ```
+ */
+import { ClusterId, LogId } from "@distri/core/log/ReplicatedLog"
+import type { StreamConfig } from "@nats-io/jetstream"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import { attempt, codes, type Connection } from "./connection.ts"
+import { refuse, type Settings, streamIssues } from "./settings.ts"
+
+/** The metadata of both streams. The index of an entry is `offset` plus its sequence number. */
+const Identity = Schema.Struct({
+  format: Schema.Literal("distri/1"),
+  id: LogId,
+  cluster: ClusterId,
+  offset: Schema.FiniteFromString
+})
+export type Identity = typeof Identity.Type
+
+export const newIdentity = (id: string, cluster: string, offset = 0): Identity => ({
+  format: "distri/1",
+  id: LogId.make(id),
+  cluster: ClusterId.make(cluster),
+  offset
+})
+
+type Config = Partial<StreamConfig> & { readonly name: string }
+
+export interface Streams extends Connection, Identity {
+  readonly prefix: string
+  readonly log: Config
+  readonly state: Config
+}
+
+const stateStreamOf = (stream: string) => `${stream}_state`
+
+const layoutOf = ({ maxBytes, replicas, stream }: Settings, identity: Identity) => {
+  const prefix = `distri.${stream}.${identity.id}`
+  const common = {
+    storage: "file",
+    retention: "limits",
+    discard: "new",
+    deny_delete: true,
+    allow_direct: true,
+    num_replicas: replicas,
+    metadata: Schema.encodeSync(Identity)(identity)
+  } as const
+  const log: Config = {
+    ...common,
+    name: stream,
+    subjects: [`${prefix}.log.>`],
+    republish: { src: `${prefix}.log.>`, dest: `${prefix}.live.>` },
+    max_bytes: maxBytes
+  }
+  const state: Config = {
+    ...common,
+    name: stateStreamOf(stream),
+    subjects: [`${prefix}.state.>`],
+    max_msgs_per_subject: 1
+  }
+  return { prefix, log, state }
+}
+
+/** Opens the log, and checks its settings. If there is none, creates it with the identity `ifMissing`. */
+export const open = Effect.fnUntraced(function* (connection: Connection, ifMissing?: Identity) {
+  const { settings } = connection
+  const { stream } = settings
+  // The reverse of the order of creation, so that a log that another node is creating never seems deleted.
+  const foundState = yield* find(connection, stateStreamOf(stream))
+  let log = yield* find(connection, stream)
+  if (log === undefined) {
+    if (foundState !== undefined)
+      return yield* refuse(
+        `the stream ${stream} is missing, but ${foundState.config.name} exists; restore ${stream}, or delete ${foundState.config.name} too for an empty database`
+      )
+    if (ifMissing === undefined)
+      return yield* refuse(`there is no stream ${stream}; check the name`)
+    log = yield* create(connection, layoutOf(settings, ifMissing).log)
+  }
+  const identity = Option.getOrUndefined(Schema.decodeUnknownOption(Identity)(log.config.metadata))
+  if (identity === undefined)
+    return yield* refuse(
+      `the stream ${stream} was created by another program or a newer release; name a stream that does not exist yet, or upgrade`
+    )
+  const streams: Streams = { ...connection, ...identity, ...layoutOf(settings, identity) }
+  yield* requireSettings(log.config, streams.log)
+  const state = foundState ?? (yield* create(connection, streams.state))
+  yield* requireSettings(state.config, streams.state)
+  return streams
+})
+
+export const requireSettings = (found: StreamConfig, wanted: Config) => {
+  const issues = streamIssues(found, wanted)
+  return issues.length === 0
+    ? Effect.void
+    : refuse(
+        `the stream ${wanted.name} cannot keep the log safely: ${issues.join("; ")}. Correct that with "nats stream edit ${wanted.name}"`
+      )
+}
+
+const find = ({ api }: Connection, name: string) =>
+  attempt(() => api.info(name)).pipe(
+    Effect.catchIf(
+      ({ code }) => code === codes.streamNotFound,
+      () => Effect.undefined
+    )
+  )
+
+/** If another node creates the stream first, returns that one. */
+const create = ({ api }: Connection, config: Config) =>
+  attempt(() => api.add(config)).pipe(
+    Effect.catchIf(
+      ({ code }) => code === codes.streamExists,
+      () => attempt(() => api.info(config.name))
+    )
+  )
+
+/** A JSON value in the state stream, changed by compare-and-set. A read may be stale; `swap` then fails. */
+export const register = <A>(
+  { api, client, prefix, state }: Streams,
+  key: string,
+  schema: Schema.Codec<A, unknown>,
+  initial: NoInfer<A>
+) => {
+  const subject = `${prefix}.state.${key}`
+  const json = Schema.fromJsonString(schema)
+  const [decode, encode] = [Schema.decodeSync(json), Schema.encodeSync(json)]
+  return {
+    get: attempt(async () => {
+      const message = await api.getMessage(state.name, { last_by_subj: subject })
+      return { revision: message?.seq ?? 0, value: message ? decode(message.string()) : initial }
+    }),
+    swap: (revision: number, value: A) =>
+      attempt(() =>
+        client.publish(subject, encode(value), { expect: { lastSubjectSequence: revision } })
+      )
+  }
+}

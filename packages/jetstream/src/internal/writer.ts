@@ -1,0 +1,121 @@
+/**
+ * Appends entries. JetStream has no linearizable read, so a barrier appends an empty entry too.
+ *
+ * Messages have no `Nats-Msg-Id`: the same id may be appended again (RL8), and the database skips duplicates.
+ */
+import {
+  Ambiguous,
+  type AppendError,
+  entryBytes,
+  entryMaxBytes,
+  type LogEntry,
+  type LogIndex,
+  type ReplicatedLog,
+  TooLarge,
+  Unavailable
+} from "@distri/core/log/ReplicatedLog"
+import { Overloaded } from "@distri/core/rpc/RpcError"
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Semaphore from "effect/Semaphore"
+import { attempt, codes, type NatsError, requestTimeoutMs } from "./connection.ts"
+import type { LogState } from "./logState.ts"
+import type { Streams } from "./streams.ts"
+
+/** The limit on entries that await their acknowledgement. */
+const pendingMaxBytes = 8 * entryMaxBytes
+
+/**
+ * Further appends wait on the node. In a longer queue on the server they would time out, and their retries
+ * would add to the load.
+ */
+const inFlightMax = 256
+
+const overloaded = () => new Overloaded({ reason: "log", retryAfterMs: 100 })
+
+/** The outcome is unknown, unless the error is one that a server returns before it replicates (RL9). */
+const toAppendError = ({ code, hasNoResponders, message }: NatsError, id: string): AppendError => {
+  if (hasNoResponders) return new Unavailable({ reason: "NoLeader" })
+  if (code === codes.accountFull) return new Unavailable({ reason: "StorageFull" })
+  const isFull = code === codes.storeFailed && message === "maximum bytes exceeded"
+  return isFull || code === codes.tooManyRequests ? overloaded() : new Ambiguous({ id })
+}
+
+export const make = Effect.fnUntraced(function* (
+  { client, offset, prefix }: Streams,
+  state: LogState
+) {
+  let pendingBytes = 0
+  const inFlight = yield* Semaphore.make(inFlightMax)
+
+  const publish = Effect.fnUntraced(function* (
+    kind: LogEntry["kind"],
+    data: Uint8Array,
+    id: string,
+    timeout: number
+  ) {
+    yield* state.running
+    if (data.length > entryMaxBytes)
+      return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
+    if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
+    const { commit } = state
+    const { seq } = yield* attempt(() => {
+      pendingBytes += entryBytes(data)
+      return client
+        .publish(`${prefix}.log.${kind}`, data, { timeout, retries: 1 })
+        .finally(() => (pendingBytes -= entryBytes(data)))
+    }).pipe(Effect.mapError((error) => toAppendError(error, id)))
+    const index = (offset + seq) as LogIndex
+    if (index <= commit) {
+      state.regress(`at least ${commit} entries`, `${index - 1}`)
+      return yield* new Ambiguous({ id })
+    }
+    state.observe(index)
+    return index
+  })
+
+  const append: ReplicatedLog["Service"]["append"] = (data, { deadline = requestTimeoutMs, id }) =>
+    publish(
+      "command",
+      data,
+      id,
+      Math.max(1, Math.min(Duration.toMillis(deadline), requestTimeoutMs))
+    ).pipe(inFlight.withPermits(1))
+
+  const appendMarker = Effect.mapError(
+    publish("internal", new Uint8Array(), "", requestTimeoutMs),
+    (error) => {
+      if (error._tag === "Overloaded") return new Unavailable({ reason: "StorageFull" })
+      return error._tag === "Unavailable" ? error : state.unavailable()
+    }
+  )
+  return { append, barrier: Effect.andThen(state.running, yield* coalesce(appendMarker)) }
+})
+
+/** Lets callers share runs of `self`. Each gets the result of a run that began after its call (JS3). */
+export const coalesce = Effect.fnUntraced(function* <A>(self: Effect.Effect<A, Unavailable>) {
+  const isWanted = yield* Latch.make()
+  let next = Deferred.makeUnsafe<A, Unavailable>()
+  let running = next
+  yield* Effect.addFinalizer(() =>
+    Effect.forEach([running, next], (result) =>
+      Deferred.fail(result, new Unavailable({ reason: "Stopping" }))
+    )
+  )
+  const run = Effect.suspend(() => {
+    isWanted.closeUnsafe()
+    running = next
+    next = Deferred.makeUnsafe()
+    return Effect.flatMap(Effect.result(self), (result) =>
+      Deferred.completeWith(running, Effect.fromResult(result))
+    )
+  })
+  yield* Effect.forkScoped(Effect.forever(isWanted.whenOpen(run)))
+  return Effect.suspend(() => {
+    const result = next
+    isWanted.openUnsafe()
+    return Deferred.await(result)
+  })
+})

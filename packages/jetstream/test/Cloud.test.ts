@@ -1,0 +1,55 @@
+import { Collection } from "@distri/core"
+import { assert } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import { address, Base, startClient, startNode } from "../../core/test/cloud/cloud.ts"
+import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
+import { until, withServer } from "./support.ts"
+
+class Notes extends Collection.make("notes", {
+  document: Schema.Struct({ _id: Schema.String, text: Schema.String })
+}) {}
+
+const on = (options: JetStreamOptions) => ({
+  engine: Layer.orDie(JetStreamLog.layer(options)),
+  drainTimeout: 0
+})
+
+const refusal = (...args: Parameters<typeof startNode>) =>
+  startNode(...args).pipe(Effect.sandbox, Effect.flip, Effect.map(Cause.pretty))
+
+withServer(
+  "[JS4] nodes need no seeds, compact a full stream, and may all stop",
+  function* (options) {
+    const engine = on({ ...options, maxBytes: 32_768 })
+    yield* Effect.gen(function* () {
+      yield* startNode(1, [], engine)
+      const second = yield* startNode(2, [], engine)
+      assert.deepInclude(yield* second.stats, { role: "replica", leader: address(1), voters: [] })
+      const client = yield* startClient([2])
+      yield* client.collection(Notes).create
+      for (let n = 0; n < 10; n += 1)
+        yield* client.transaction((tx) =>
+          tx.collection(Notes).add({ _id: `${n}`, text: "x".repeat(4000) })
+        )
+      yield* until(Effect.map(client.collectStats, ({ size }) => size === 2))
+    }).pipe(Effect.scoped, Effect.provide(Base))
+    yield* Effect.gen(function* () {
+      const { stats } = yield* startNode(3, [], engine)
+      assert.deepInclude((yield* stats).collections[0], { name: "notes", documents: 10 })
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  }
+)
+
+withServer("[JS7] a node refuses a data folder, and a seed on another log", function* (options) {
+  yield* Effect.gen(function* () {
+    yield* startNode(1, [], { drainTimeout: 0, leaveOnStop: false })
+    assert.include(
+      yield* refusal(2, [], { ...on(options), data: "data" }),
+      "data is for the embedded log"
+    )
+    assert.include(yield* refusal(3, [1], on(options)), "follows another log")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+})

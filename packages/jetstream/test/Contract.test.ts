@@ -1,0 +1,8 @@
+/** The contract of `ReplicatedLog` on one server. `pnpm check-jetstream contract` runs it on three. */
+import { tests } from "@distri/simulation/contract/ReplicatedLogContract"
+import { contractEngine, withServer } from "./support.ts"
+
+for (const [at, { name }] of tests(contractEngine({ servers: [] })).entries())
+  withServer(name, function* (options) {
+    yield* tests(contractEngine(options))[at]!.run
+  })

@@ -1,0 +1,122 @@
+import { Backup } from "@distri/core"
+import { entryMaxBytes, type LogEntry, LogTime } from "@distri/core/log/ReplicatedLog"
+import { append, read, writeSnapshot } from "@distri/simulation/contract/log"
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Queue from "effect/Queue"
+import * as Stream from "effect/Stream"
+import { JetStreamBackup } from "../src/index.ts"
+import { entriesAfter } from "../src/internal/reader.ts"
+import * as Snapshots from "../src/internal/snapshots.ts"
+import * as Streams from "../src/internal/streams.ts"
+import { coalesce } from "../src/internal/writer.ts"
+import { connect } from "./NatsCluster.ts"
+import { openEngine, withServer } from "./support.ts"
+
+const entry = (index: number, time: number) => ({ index, time }) as LogEntry
+const state = Stream.make(Uint8Array.of(1))
+
+it("[JS2] a reader drops repeats, stops at a gap, and raises times that go back", () => {
+  const messages = [
+    entry(1, 99),
+    entry(2, 5),
+    entry(3, 30),
+    entry(3, 30),
+    entry(4, 20),
+    entry(6, 40)
+  ]
+  assert.deepStrictEqual(entriesAfter(entry(1, 10), messages), [
+    entry(2, 10),
+    entry(3, 30),
+    entry(4, 30)
+  ])
+})
+
+withServer("[JS2] a reader continues from the time in the snapshot", function* (options) {
+  const { log } = yield* openEngine(options)
+  const snapshots = Snapshots.make(yield* Streams.open(yield* connect(options.servers)))
+  const time = LogTime.make(2 ** 50)
+  yield* snapshots.commit(
+    yield* snapshots.upload({ index: yield* append(log, "a"), time }, "x", state)
+  )
+  for (const word of ["b", "c"])
+    yield* log.trim((yield* writeSnapshot(log, yield* append(log, word), state)).index)
+  const last = yield* append(log, "d")
+  assert.strictEqual((yield* read(log, last, last))[0]!.time, time)
+  const oldest = log.snapshots.read({ id: "1-x", index: last, bytes: 1 })
+  assert.deepInclude(yield* Effect.flip(Stream.runDrain(oldest)), { reason: "SnapshotGone" })
+})
+
+withServer("[JS2] a stalled reader fetches the entries that it had to drop", function* (options) {
+  const { log } = yield* openEngine(options)
+  const pull = yield* Stream.toPull(log.entries(yield* append(log, "a")))
+  yield* pull
+  yield* Effect.replicateEffect(log.append(new Uint8Array(entryMaxBytes), { id: "id" }), 10)
+  const indexes: Array<number> = []
+  while (indexes.at(-1) !== 11) indexes.push(...(yield* pull).map(({ index }) => index))
+  assert.deepStrictEqual(indexes, [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
+})
+
+it.effect("[JS3] barriers share a marker, but none that was sent before their call", () =>
+  Effect.gen(function* () {
+    const [sent, acknowledged] = [yield* Queue.make<void>(), yield* Queue.make<number>()]
+    const barrier = yield* coalesce(
+      Effect.andThen(Queue.offer(sent, undefined), Queue.take(acknowledged))
+    )
+    const call = Effect.forkChild(barrier, { startImmediately: true })
+    const first = yield* call
+    yield* Queue.take(sent)
+    const calls = [first, yield* call, yield* call]
+    yield* Queue.offerAll(acknowledged, [1, 2, 3])
+    assert.deepStrictEqual(yield* Fiber.joinAll(calls), [1, 2, 2])
+  })
+)
+
+withServer("[JS4] only the leader writes snapshots, and it can resign", function* (options) {
+  const [a, b] = [yield* openEngine(options, "a"), yield* openEngine(options, "b")]
+  yield* b.resign
+  const write = b.log.snapshots.write(yield* append(b.log, "a"), state)
+  assert.deepInclude(yield* Effect.flip(write), { reason: "NotWriter" })
+  yield* a.resign
+  const { leader, term } = yield* (yield* openEngine(options, "c")).status
+  assert.deepStrictEqual([leader?.node, term, yield* a.log.leads], ["c", 2, false])
+})
+
+withServer("[JS5] a node stops following a stream that was purged", function* (options) {
+  const { api } = yield* connect(options.servers)
+  const { log } = yield* openEngine(options)
+  for (const word of ["a", "b"]) yield* append(log, word)
+  yield* Effect.promise(() => api.purge("distri", { seq: 2 }))
+  assert.include((yield* Effect.flip(read(log, 1, 1))).message, "removed from the stream")
+  assert.deepInclude(yield* Effect.flip(log.barrier), { reason: "LogRegressed" })
+})
+
+withServer("[JS5] a node does not use a stream that was created again", function* (options) {
+  const { api } = yield* connect(options.servers)
+  const { log: old } = yield* openEngine(options)
+  for (const name of ["distri", "distri_state"]) yield* Effect.promise(() => api.delete(name))
+  const { log } = yield* openEngine(options)
+  yield* Effect.flip(old.append(new Uint8Array(1), { id: "old" }))
+  assert.strictEqual(yield* append(log, "new"), 1)
+  assert.strictEqual((yield* Effect.flip(read(old, 1, 1)))._tag, "LogRegressed")
+})
+
+withServer(
+  "[JS6] a copy is unusable until it is verified, and deleted if that fails",
+  function* (options) {
+    yield* openEngine(options)
+    const backup = yield* Backup.read(JetStreamBackup.take(options))
+    const target = { ...options, stream: "copy" }
+    const startMeanwhile = Effect.map(
+      Effect.flip(Effect.scoped(openEngine(target))),
+      ({ message }) => assert.include(message, "is incomplete")
+    )
+    const bytes = Stream.onStart(backup.bytes, Effect.orDie(startMeanwhile))
+    const error = yield* Effect.flip(
+      JetStreamBackup.restore(target, { ...backup, bytes, digest: "0" })
+    )
+    assert.include(error.message, `it has digest ${backup.digest}`)
+    yield* JetStreamBackup.restore(target, backup)
+  }
+)

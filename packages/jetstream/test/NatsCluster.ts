@@ -1,0 +1,97 @@
+/** Runs nats-servers on loopback until the scope closes. */
+import type { Address } from "@distri/core/transport/Address"
+import * as Effect from "effect/Effect"
+import { type ChildProcess, spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import * as fs from "node:fs"
+import * as os from "node:os"
+import * as path from "node:path"
+import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+import * as Network from "../../node/test/torture/relay/Network.ts"
+import * as Connection from "../src/internal/connection.ts"
+import { isSupportedVersion, resolve } from "../src/internal/settings.ts"
+
+export const installed = ["nats-server", path.join(os.homedir(), "go/bin/nats-server")]
+  .map((command) => ({
+    command,
+    version: /v(\d\S+)/.exec(String(spawnSync(command, ["--version"]).stdout))?.[1] ?? "0"
+  }))
+  .find(({ version }) => isSupportedVersion(version))
+
+export const notInstalled =
+  "needs nats-server 2.14 or later: go install github.com/nats-io/nats-server/v2@v2.14.3"
+
+export const tempFolder = Effect.acquireRelease(
+  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-nats-"))),
+  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true }))
+)
+
+const startServer = Effect.fnUntraced(function* (folder: string, name: string, lines: string) {
+  if (installed === undefined) return yield* Effect.die(new Error(notInstalled))
+  const base = path.join(folder, name)
+  fs.writeFileSync(`${base}.conf`, `server_name: ${name}\nstore_dir: "${base}"\n${lines}\n`)
+  let child: ChildProcess | undefined
+  const signal = (kind: NodeJS.Signals) => Effect.sync(() => void child?.kill(kind))
+  const kill = Effect.promise(async () => {
+    if (child?.kill("SIGKILL")) await once(child, "exit")
+  })
+  /** Returns the address for clients. */
+  const start = Effect.callback<string>((resume) => {
+    child = spawn(installed.command, ["--config", `${base}.conf`], {
+      stdio: ["ignore", "ignore", "pipe"]
+    })
+    let output = ""
+    child.once("close", () => resume(Effect.die(new Error(`${name} did not start: ${output}`))))
+    child.stderr!.on("data", (text) => {
+      fs.appendFile(`${base}.log`, text, () => {})
+      const address = /client connections on (\S+)\n/.exec(
+        (output = output.slice(-4096) + text)
+      )?.[1]
+      if (address !== undefined) resume(Effect.succeed(address))
+    })
+  })
+  yield* Effect.addFinalizer(() => kill)
+  return { name, address: yield* start, start, kill, signal }
+})
+
+/** One server on any free port. Returns its address. */
+export const startSingle = Effect.fnUntraced(function* (settings = "max_payload: 2MB") {
+  const lines = `listen: "127.0.0.1:-1"\njetstream { max_file_store: 1TB }\n${settings}`
+  return (yield* startServer(yield* tempFolder, "nats", lines)).address
+})
+
+/** A connection, with which a test inspects or changes streams as an operator would. */
+export const connect = (servers: string) =>
+  Effect.flatMap(resolve({ servers }), (settings) => Connection.open(settings, "test"))
+
+export type NatsCluster = Effect.Success<ReturnType<typeof start>>
+
+/** Three servers that sync every write. With `isRelayed`, their routes pass through `network`. */
+export const start = Effect.fnUntraced(function* (folder: string, isRelayed = false) {
+  const names = ["nats1", "nats2", "nats3"]
+  const ports = yield* FreePorts.find(6)
+  const network = yield* Network.make(new Map(names.map((name, at) => [name, ports[at]!])))
+  // Servers also dial the addresses that the others advertise. Those lead to relays that are always cut.
+  yield* network.impose({ isCut: true, covers: (from) => from === Network.clients })
+  const via = (from: string, to: Address) => (isRelayed ? network.routes(from).get(to) : to)
+  const servers = yield* Effect.forEach(names, (name, at) => {
+    const routes = ports.slice(0, 3).map((to) => `"nats://${via(name, to)}"`)
+    const lines = `listen: "${ports[at + 3]}"
+max_payload: 2MB
+jetstream { sync_interval: always, max_file_store: 1TB }
+cluster { name: test, listen: "${ports[at]}", advertise: "${via(Network.clients, ports[at]!)}", routes: [${routes}] }`
+    return startServer(folder, name, lines)
+  })
+  const url = servers.map(({ address }) => `nats://${address}`).join(",")
+  const { api } = yield* connect(url)
+  yield* Connection.retry(Connection.attempt(() => api.names().next()))
+  const leaderOf = (stream: string) =>
+    Effect.match(
+      Connection.attempt(() => api.info(stream)),
+      {
+        onSuccess: ({ cluster }) => servers.find(({ name }) => name === cluster?.leader),
+        onFailure: () => undefined
+      }
+    )
+  return { url, servers, network, api, leaderOf }
+}, Effect.orDie)

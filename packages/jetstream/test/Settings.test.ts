@@ -1,0 +1,57 @@
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import type { JetStreamOptions } from "../src/index.ts"
+import { resolve, serverIssues, streamIssues } from "../src/internal/settings.ts"
+import { connect } from "./NatsCluster.ts"
+import { openEngine, withServer } from "./support.ts"
+
+const refusal = (options: JetStreamOptions, cluster?: string) =>
+  Effect.map(Effect.flip(openEngine(options, "a", cluster)), ({ message }) => message)
+
+it.effect("reads servers, login and stream from URLs", () =>
+  Effect.gen(function* () {
+    assert.deepInclude(
+      yield* resolve({ servers: ["tls://u:p%40@a, b:1", "nats://[::1]:2/shop/"] }),
+      {
+        servers: ["a:4222", "b:1", "[::1]:2"],
+        stream: "shop",
+        connection: { user: "u", pass: "p@", tls: {} }
+      }
+    )
+    for (const servers of ["", "http://u:secret@a", "u:secret@a:x", "a/b.c", "a/one,b/two"])
+      assert.notInclude((yield* Effect.flip(resolve({ servers }))).message, "secret")
+  })
+)
+
+it("[JS1] names an old server, and a stream in memory", () => {
+  assert.match(serverIssues({ version: "2.9.10", max_payload: 2 ** 21 }).join(), /must be 2.14/)
+  assert.match(
+    streamIssues({ storage: "memory" }, { storage: "file" }).join(),
+    /^storage is memory/
+  )
+})
+
+withServer(
+  "[JS1] refuses a wrong password, and the default max_payload",
+  function* ({ servers }) {
+    assert.include(yield* refusal({ servers: `u:wrong@${servers}` }), "check the credentials")
+    assert.include(yield* refusal({ servers: `u:right@${servers}` }), "max_payload is 1048576")
+  },
+  "authorization { user: u, password: right }"
+)
+
+withServer("[JS1] [RL15] refuses unsafe and foreign streams", function* (options) {
+  const { api } = yield* connect(options.servers)
+  assert.include(yield* refusal({ ...options, replicas: undefined }), "num_replicas must be 3")
+  yield* Effect.scoped(openEngine(options))
+  assert.include(yield* refusal({ ...options, replicas: undefined }), "num_replicas is 1")
+  assert.include(yield* refusal(options, "other"), 'belongs to the cloud "distri"')
+  yield* Effect.promise(() => api.update("distri_state", { max_age: 1e15 }))
+  assert.match(yield* refusal(options), /distri_state .* max_age is/)
+  yield* Effect.promise(() => api.update("distri", { discard: "old" }))
+  assert.include(yield* refusal(options), "discard is old, and must be new")
+  yield* Effect.promise(() => api.delete("distri"))
+  assert.include(yield* refusal(options), "distri is missing")
+  yield* Effect.promise(() => api.add({ name: "distri" }))
+  assert.include(yield* refusal(options), "another program")
+})

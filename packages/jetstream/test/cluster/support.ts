@@ -1,0 +1,38 @@
+import { it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import type * as Scope from "effect/Scope"
+import * as NatsCluster from "../NatsCluster.ts"
+
+/** A test with three servers of its own. It is skipped if none is installed. */
+export const withCluster = (
+  name: string,
+  test: (nats: NatsCluster.NatsCluster) => Effect.fn.Return<void, unknown, Scope.Scope>
+) =>
+  it.live(name, ({ skip }) => {
+    skip(NatsCluster.installed === undefined, NatsCluster.notInstalled)
+    return Effect.flatMap(NatsCluster.tempFolder, NatsCluster.start).pipe(
+      Effect.flatMap(Effect.fnUntraced(test)),
+      Effect.scoped,
+      Effect.provide(Logger.layer([]))
+    )
+  })
+
+/** Waits until `count` commands were appended to any log. */
+export const awaitCommands = Effect.fnUntraced(function* (
+  { url }: NatsCluster.NatsCluster,
+  count: number
+) {
+  const { nats } = yield* NatsCluster.connect(url)
+  yield* Effect.promise(
+    () => nats.subscribe("distri.*.*.live.command", { max: count, callback: () => {} }).closed
+  )
+}, Effect.scoped)
+
+/** Kills a server that has this role in the stream of the log. */
+export const killServer = (nats: NatsCluster.NatsCluster, role: "leader" | "follower") =>
+  Effect.flatMap(
+    nats.leaderOf("distri"),
+    (leader) =>
+      (role === "leader" ? leader : nats.servers.find((server) => server !== leader))!.kill
+  )

@@ -1,0 +1,61 @@
+/** Tests that need a nats-server, and logs to test. */
+import { EngineNode, LogEngine } from "@distri/core/log/LogEngine"
+import { ClusterId } from "@distri/core/log/ReplicatedLog"
+import { Address } from "@distri/core/transport/Address"
+import type { Engine } from "@distri/simulation/contract/ReplicatedLogContract"
+import { it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
+import * as NatsCluster from "./NatsCluster.ts"
+
+type Single = JetStreamOptions & { readonly servers: string }
+
+/** A test with a server of its own. It is skipped if none is installed. */
+export const withServer = (
+  name: string,
+  test: (
+    options: Single
+  ) => Effect.fn.Return<void, unknown, Scope.Scope | SecureRandom.SecureRandom>,
+  settings?: string
+) =>
+  it.live(name, ({ skip }) => {
+    skip(NatsCluster.installed === undefined, NatsCluster.notInstalled)
+    return NatsCluster.startSingle(settings).pipe(
+      Effect.flatMap((servers) => Effect.gen(() => test({ servers, replicas: 1 }))),
+      Effect.scoped,
+      Effect.provide([Logger.layer([]), SecureRandom.layerWebCrypto])
+    )
+  })
+
+export const openEngine = (options: JetStreamOptions, node = "a", cluster = "distri") =>
+  Layer.build(Layer.provide(JetStreamLog.layer(options), SecureRandom.layerWebCrypto)).pipe(
+    // Without a `CloudNode`, the address is never dialled.
+    Effect.provideService(EngineNode, {
+      node,
+      cluster: ClusterId.make(cluster),
+      address: Address.make("127.0.0.1:0")
+    }),
+    Effect.map(Context.get(LogEngine))
+  )
+
+export const until = <E, R>(condition: Effect.Effect<boolean, E, R>) =>
+  Effect.repeat(condition, { until: (holds) => holds, schedule: Schedule.spaced("10 millis") })
+
+/** Two nodes on one stream. `restart` restarts the servers. */
+export const contractEngine = (options: JetStreamOptions, restart = Effect.void): Engine => {
+  const open = Effect.fnUntraced(function* (maxBytes: number | undefined) {
+    const { log: leader } = yield* openEngine({ ...options, maxBytes }, "a")
+    yield* until(leader.leads)
+    return { leader, other: (yield* openEngine(options, "b")).log }
+  }, Effect.orDie)
+  return {
+    open: (limits) => open(limits?.retainedMaxBytes),
+    reopen: Effect.andThen(restart, open(undefined))
+  }
+}
