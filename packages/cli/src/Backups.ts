@@ -107,7 +107,13 @@ export const restore = Command.make(
         "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
       )
     const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
-    if (data !== undefined) return yield* prepareFolder(data, bytes, file)
+    if (data !== undefined) {
+      const { json, text } = summarize(file, yield* prepareFolder(data, bytes, file))
+      return yield* report(
+        { ...json, data },
+        `prepared ${data} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
+      )
+    }
 
     const backup = yield* Backup.read(bytes, Files.nameOf(file))
     const { collections } = backup
@@ -138,7 +144,8 @@ export const restore = Command.make(
   )
 )
 
-const prepareFolder = Effect.fnUntraced(function* <E, R>(
+/** Verifies a backup, and puts it into an empty data folder. */
+export const prepareFolder = Effect.fnUntraced(function* <E, R>(
   folder: string,
   bytes: Stream.Stream<Uint8Array, E, R>,
   file: string
@@ -155,13 +162,8 @@ const prepareFolder = Effect.fnUntraced(function* <E, R>(
     return yield* unusable(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
-  const backup = yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
+  return yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
     Backup.read(Stream.tap(bytes, write), Files.nameOf(file))
-  )
-  const { json, text } = summarize(file, backup)
-  yield* report(
-    { ...json, data: folder },
-    `prepared ${folder} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
   )
 })
 

@@ -12,6 +12,7 @@ import { exportCommand } from "./db/Export.ts"
 import { importCommand } from "./db/Import.ts"
 import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, index, update } from "./db/Writes.ts"
+import { engine } from "./Engine.ts"
 import { describe, JsonFlag } from "./Output.ts"
 import { enrol, invite, peers } from "./Peers.ts"
 import { ready } from "./Ready.ts"
@@ -57,7 +58,7 @@ export const distri = Command.make("distri").pipe(
   ),
   Command.withSubcommands([
     { group: "Cloud", commands: [nodes, stats, top, ready, services, call, compat] },
-    { group: "Data", commands: [db, backup, restore, recover] },
+    { group: "Data", commands: [db, backup, restore, recover, engine] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),

@@ -34,12 +34,17 @@ const health = (all: ReadonlyArray<Node>): string => {
   const [leader] = replied
     .filter(({ role }) => role === "leader")
     .toSorted((a, b) => b.term - a.term)
+  const hasEngine = replied.length > 0 && replied.every(Stats.hasEngine)
+  const voter = hasEngine ? "engine server" : "voter"
+  const stopped = hasEngine
+    ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
+    : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
   const writes =
     leader === undefined || leader.survives < 0
-      ? `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
+      ? stopped
       : leader.survives === 0
-        ? "Writes work, but stop if one voter fails."
-        : `Writes work, and ${plural(leader.survives, "voter")} may fail.`
+        ? `Writes work, but stop if one ${voter} fails.`
+        : `Writes work, and ${plural(leader.survives, voter)} may fail.`
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
     writes

@@ -1,0 +1,45 @@
+import { JetStreamLog } from "@distri/jetstream"
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { tempFolder } from "../../jetstream/test/NatsCluster.ts"
+import { withServer } from "../../jetstream/test/support.ts"
+import { commands, startNode } from "./inProcess.ts"
+
+const stateOf = ({ digest, version }: { readonly digest: string; readonly version: number }) => ({
+  version,
+  digest
+})
+
+withServer(
+  "[JS6] engine copy moves a cloud to JetStream and back",
+  function* ({ replicas, servers }) {
+    const url = `nats://${servers}/shop`
+    const copy = `engine copy --replicas ${replicas}`
+    const before = yield* startNode()
+    yield* before.succeed('db add users {"_id":"before"}')
+    const [there] = yield* before.json(`${copy} --to ${url}`)
+    assert.deepStrictEqual(stateOf(there), stateOf(yield* before.stats))
+    assert.include(yield* before.error(`${copy} --to ${url}`), "already holds a database")
+
+    const engine = Layer.orDie(JetStreamLog.layer({ servers: url, replicas }))
+    const moved = yield* startNode({ engine, log: undefined })
+    yield* moved.succeed('db add users {"_id":"moved"}')
+    const data = yield* tempFolder
+    const [back] = yield* commands().json(`${copy} --from ${url} --to ${data}`)
+    const stats = yield* Effect.repeat(Effect.delay(moved.stats, 1), {
+      until: ({ version }) => version >= back.version
+    })
+    assert.deepStrictEqual(stateOf(back), stateOf(stats))
+    assert.include(
+      yield* commands().error(`${copy} --from ${url}s --to ${data}/new`),
+      "no stream shops"
+    )
+
+    const after = yield* startNode({ data })
+    assert.deepStrictEqual(yield* after.json("db find users"), [
+      { _id: "before" },
+      { _id: "moved" }
+    ])
+  }
+)
