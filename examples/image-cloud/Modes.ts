@@ -53,6 +53,11 @@ const flags = {
       "Keep the log on disk: a server in DIR, a test that starts servers in a folder of DIR for each. Default: in memory"
     )
   ),
+  log: Flag.String("log").pipe(
+    Flag.optional,
+    Flag.withMetavar("nats://HOST:PORT[/STREAM]"),
+    Flag.withDescription("Keep the log on this NATS JetStream cluster, instead of on the servers")
+  ),
   killEvery: Flags.count("kill-every", 3600).pipe(
     Flag.optional,
     Flag.withMetavar("SECONDS"),
@@ -93,12 +98,20 @@ const runMode = Effect.fnUntraced(function* (
   const data = Option.getOrUndefined(given.data)
   const killEverySeconds = Option.getOrUndefined(given.killEvery)
   const ips = yield* Flags.addresses(given.ips)
+  const log = Option.getOrUndefined(given.log)
+  if (log !== undefined && data !== undefined)
+    return yield* Program.unusable("give either --log or --data")
+  if (log !== undefined && mode !== "server" && Option.isSome(ips))
+    return yield* Program.unusable(
+      "--log is for servers; leave it out for the running cloud of --ips"
+    )
   switch (mode) {
     case "server": {
       serving = true
       return yield* Server.serve(yield* Flags.needed(mode, ips), {
         attached: given.attached,
-        data
+        data,
+        log
       })
     }
     case "client":
@@ -112,12 +125,12 @@ const runMode = Effect.fnUntraced(function* (
         return yield* Program.unusable(`--mode ${mode} starts at most ${serversMax} servers`)
       }
       const clients = clientsOfTestServers
-      const options = { clients, servers: started, ips, image, report, data, killEverySeconds }
+      const options = { clients, servers: started, ips, image, report, data, log, killEverySeconds }
       return yield* Tests.encrypt(options, true)
     }
     default: {
       const clients = Option.getOrElse(n, () => 100)
-      const options = { clients, servers, ips, image, report, data, killEverySeconds }
+      const options = { clients, servers, ips, image, report, data, log, killEverySeconds }
       return yield* mode === "test-client-db"
         ? Tests.database(options)
         : Tests.encrypt(options, false)

@@ -26,15 +26,24 @@ export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInU
 }
 
 /**
- * Serves on the first address, with the others as seeds. `data` is the folder for the log, which is
- * otherwise kept in memory. With `attached`, the node stops when stdin closes, which happens when the
+ * Serves on the first address, with the others as seeds. The log is in the folder `data`, on the NATS servers
+ * `log`, or in memory. With `attached`, the node stops when stdin closes, which happens when the
  * parent process exits or is killed.
  */
 export const serve = Effect.fnUntraced(function* (
   [listen, ...seeds]: readonly [Address.Address, ...ReadonlyArray<Address.Address>],
-  { attached, data }: { readonly attached: boolean; readonly data: string | undefined }
+  {
+    attached,
+    data,
+    log
+  }: {
+    readonly attached: boolean
+    readonly data: string | undefined
+    readonly log: string | undefined
+  }
 ) {
   const screen = yield* Screen
+  const engine = log === undefined ? undefined : yield* jetStream(log)
   const serving = Effect.gen(function* () {
     const { address, halted } = yield* CloudNode
     yield* screen.say(`ready ${address} (pid ${process.pid})`)
@@ -42,7 +51,7 @@ export const serve = Effect.fnUntraced(function* (
   })
   yield* serving.pipe(
     Effect.provide(
-      CloudNode.layer(ImageServices, { listen, seeds, data }).pipe(
+      CloudNode.layer(ImageServices, { listen, seeds, data, engine }).pipe(
         Layer.provide(
           ImageServices.layer({ concurrency: os.availableParallelism(), hardenSharp: true })
         )
@@ -60,6 +69,10 @@ export const serve = Effect.fnUntraced(function* (
     )
   )
 })
+
+/** Loads the NATS client only if it is needed. */
+const jetStream = (servers: string) =>
+  Effect.promise(async () => (await import("@distri/jetstream")).JetStreamLog.layer({ servers }))
 
 const stdinEnds = Effect.callback<void>((resume) => {
   const end = () => resume(Effect.void)

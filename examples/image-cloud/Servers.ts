@@ -39,12 +39,15 @@ export interface Options {
   readonly count: number
   /** A folder in which each server has one of its own. Default: they keep the log in memory. */
   readonly data?: string | undefined
+  /** The NATS servers that keep the log instead. */
+  readonly log?: string | undefined
   /** At this interval, the next server in turn is killed with SIGKILL and restarted. */
   readonly killEverySeconds?: number | undefined
 }
 
 const mainFile = fileURLToPath(new URL("main.ts", import.meta.url))
-const startMax = "30 seconds"
+/** Longer than a server waits for NATS. */
+const startMax = "45 seconds"
 /** Longer than a server takes to drain. */
 const stopMax = "30 seconds"
 const attemptsMax = 5
@@ -98,7 +101,7 @@ export interface Child {
 }
 
 /** Starts all servers on newly chosen ports. If one fails to start, stops the others. */
-const attempt = Effect.fnUntraced(function* ({ count, data }: Options) {
+const attempt = Effect.fnUntraced(function* ({ count, data, log }: Options) {
   const scope = yield* Effect.flatMap(Effect.scope, (scope) => Scope.fork(scope, "parallel"))
   const addresses = yield* FreePorts.find(count)
   return yield* Effect.forEach(
@@ -106,7 +109,10 @@ const attempt = Effect.fnUntraced(function* ({ count, data }: Options) {
     (own) =>
       startOne(
         [own, ...addresses.filter((address) => address !== own)],
-        data === undefined ? undefined : path.join(data, own.replaceAll(":", "-"))
+        [
+          ...(data === undefined ? [] : ["--data", path.join(data, own.replaceAll(":", "-"))]),
+          ...(log === undefined ? [] : ["--log", log])
+        ]
       ),
     { concurrency: "unbounded" }
   ).pipe(
@@ -117,12 +123,12 @@ const attempt = Effect.fnUntraced(function* ({ count, data }: Options) {
 
 const startOne: (
   addresses: ReadonlyArray<Address.Address>,
-  data: string | undefined
+  flags: ReadonlyArray<string>
 ) => Effect.Effect<
   Child,
   ServersFailed,
   Scope.Scope | Screen | ChildProcessSpawner.ChildProcessSpawner
-> = Effect.fnUntraced(function* (addresses, data) {
+> = Effect.fnUntraced(function* (addresses, flags) {
   const context = yield* Effect.context<
     Scope.Scope | Screen | ChildProcessSpawner.ChildProcessSpawner
   >()
@@ -131,15 +137,7 @@ const startOne: (
   const handle = yield* Effect.orDie(
     ChildProcess.make(
       process.execPath,
-      [
-        mainFile,
-        "--mode",
-        "server",
-        "--attached",
-        "--ips",
-        addresses.join(","),
-        ...(data === undefined ? [] : ["--data", data])
-      ],
+      [mainFile, "--mode", "server", "--attached", "--ips", addresses.join(","), ...flags],
       { forceKillAfter: stopMax }
     )
   )
@@ -180,6 +178,6 @@ const startOne: (
     })
   )
   const kill = Effect.ignore(handle.kill({ killSignal: "SIGKILL" }))
-  const restart = Effect.provideContext(startOne(addresses, data), context)
+  const restart = Effect.provideContext(startOne(addresses, flags), context)
   return { address, pid: handle.pid, ended, kill, restart } satisfies Child as Child
 })

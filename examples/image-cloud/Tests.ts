@@ -30,8 +30,9 @@ export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", {
 export interface Options {
   readonly clients: number
   readonly servers: number
-  /** `data` and `killEverySeconds` apply only if the test starts its own servers (see `Servers.Options`). */
+  /** `data`, `log` and `killEverySeconds` apply only if the test starts its own servers (see `Servers.Options`). */
   readonly data: string | undefined
+  readonly log: string | undefined
   readonly killEverySeconds: number | undefined
   /** A running cloud. None: the test starts `servers` of its own. */
   readonly ips: Option.Option<Addresses>
@@ -83,15 +84,16 @@ const title = (what: string, { clients }: Options, { length }: ReadonlyArray<Add
 
 /** Runs `test` on the cloud that was named, or on servers that live as long as the test. */
 const onCloud = <E, R>(
-  { data, ips, killEverySeconds, servers: count }: Options,
+  { data, ips, killEverySeconds, log, servers: count }: Options,
   test: (seeds: ReadonlyArray<Address.Address>) => Effect.Effect<void, E, R>
 ) =>
   Option.match(ips, {
     onSome: (addresses) => Effect.andThen(reachable(addresses), test(addresses)),
     onNone: () =>
       Effect.scoped(
-        Effect.flatMap(Servers.start({ count, data, killEverySeconds }), ({ addresses, allGone }) =>
-          Effect.raceFirst(test(addresses), allGone)
+        Effect.flatMap(
+          Servers.start({ count, data, log, killEverySeconds }),
+          ({ addresses, allGone }) => Effect.raceFirst(test(addresses), allGone)
         )
       )
   })
