@@ -25,11 +25,15 @@ withServer(
     const engine = Layer.orDie(JetStreamLog.layer({ servers: url, replicas }))
     const moved = yield* startNode({ engine, log: undefined })
     yield* moved.succeed('db add users {"_id":"moved"}')
-    const data = yield* tempFolder
-    const [back] = yield* commands().json(`${copy} --from ${url} --to ${data}`)
-    const stats = yield* Effect.repeat(Effect.delay(moved.stats, 1), {
-      until: ({ version }) => version >= back.version
-    })
+    // A retried barrier can take the node past the version of the copy.
+    const { back, data, stats } = yield* Effect.gen(function* () {
+      const data = yield* tempFolder
+      const [back] = yield* commands().json(`${copy} --from ${url} --to ${data}`)
+      const stats = yield* Effect.repeat(Effect.delay(moved.stats, 1), {
+        until: ({ version }) => version >= back.version
+      })
+      return { back, data, stats }
+    }).pipe(Effect.repeat({ until: (copied) => copied.stats.version === copied.back.version }))
     assert.deepStrictEqual(stateOf(back), stateOf(stats))
     assert.include(
       yield* commands().error(`${copy} --from ${url}s --to ${data}/new`),

@@ -62,7 +62,7 @@ export const startSingle = Effect.fnUntraced(function* (settings = "max_payload:
 
 /** A connection, with which a test inspects or changes streams as an operator would. */
 export const connect = (servers: string) =>
-  Effect.flatMap(resolve({ servers }), (settings) => Connection.open(settings, "test"))
+  Effect.flatMap(resolve({ servers, replicas: 1 }), (settings) => Connection.open(settings, "test"))
 
 export type NatsCluster = Effect.Success<ReturnType<typeof start>>
 

@@ -35,7 +35,7 @@ export const start = Effect.fnUntraced(function* (
   let lease: typeof Lease.Type = { term: 0, commit: 0, faultTolerance: -1 }
   const { get, swap } = register(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
-  const oneAtATime = yield* Semaphore.make(1)
+  const lock = yield* Semaphore.make(1)
   let seen = { revision: -1, sinceMs: 0 }
   let renewedAtMs = -Infinity
   let hasResigned = false
@@ -67,7 +67,7 @@ export const start = Effect.fnUntraced(function* (
     // During an outage the leader cannot renew either, so its time starts again.
     Effect.tapError(() => Effect.sync(() => (seen.revision = -1))),
     Effect.matchEffect(monitor),
-    oneAtATime.withPermits(1)
+    lock.withPermits(1)
   )
 
   const resign = Effect.gen(function* () {
@@ -77,7 +77,7 @@ export const start = Effect.fnUntraced(function* (
     if (!isHolder()) return
     lease = { ...lease, holder: undefined }
     yield* swap(seen.revision, lease)
-  }).pipe(Effect.ignore, oneAtATime.withPermits(1))
+  }).pipe(Effect.ignore, lock.withPermits(1))
 
   yield* Effect.addFinalizer(() => resign)
   yield* renew

@@ -37,6 +37,8 @@ const flags = Schema.decodeUnknownSync(
   }).values
 )
 
+/** With the default, each node would preallocate over 100 MiB. */
+const log = { segmentBytes: 4 * 2 ** 20 }
 const together = { concurrency: "unbounded" } as const
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6
 const quantile = (values: ReadonlyArray<number>, share: number) =>
@@ -116,7 +118,7 @@ const measure = Effect.fnUntraced(function* (engine: typeof Engine.Type) {
     addresses,
     (listen, at) =>
       startNode(
-        servers ? { listen, servers } : { listen, seeds, data: path.join(folder, `${at}`) }
+        servers ? { listen, servers } : { listen, seeds, log, data: path.join(folder, `${at}`) }
       ),
     { concurrency: 6 }
   )
