@@ -1,5 +1,6 @@
 /** `distri services` and `call`: list the services of a cloud, and call one by name. */
-import { Client, DatabaseServices, PublicServices, type StreamError } from "@distri/core"
+import { Client, type StreamError } from "@distri/core"
+import { isBuiltIn } from "@distri/core/cloud/PublicServices"
 import { streamKindOf } from "@distri/core/rpc/codec/Parts"
 import * as Arr from "effect/Array"
 import * as Command from "effect/cli/Command"
@@ -23,11 +24,6 @@ import { stringify } from "./formats/extendedJson.ts"
 import { decode } from "./formats/text.ts"
 import { describe, JsonFlag, note, notFound, reportAll, formatBytes } from "./Output.ts"
 import { StandardStreams, type Unusable, unusable } from "./Program.ts"
-
-const isBuiltIn = (name: string) =>
-  name.startsWith("distri/") ||
-  DatabaseServices.requests.has(name) ||
-  PublicServices.requests.has(name)
 
 export const services = Command.make(
   "services",

@@ -31,9 +31,7 @@ const identity: Columns<Node> = {
 /** Says whether writes work, and names the nodes that did not reply. */
 const health = (all: ReadonlyArray<Node>): string => {
   const replied = all.filter(hasReplied)
-  const [leader] = replied
-    .filter(({ role }) => role === "leader")
-    .toSorted((a, b) => b.term - a.term)
+  const leader = Stats.leaderOf(replied)
   const hasEngine = replied.length > 0 && replied.every(Stats.hasEngine)
   const voter = hasEngine ? "engine server" : "voter"
   const stopped = hasEngine
@@ -101,24 +99,12 @@ export const stats = Command.make(
   withClient
 )
 
-/** The growth of a counter per second. Undefined without an earlier sample of the same process. */
-const rate = (
-  before: ReadonlyArray<Stats.Stats>,
-  now: Stats.Stats,
-  counter: (stats: Stats.Stats) => number
-) => {
-  const last = before.find(
-    ({ incarnation, node }) => node === now.node && incarnation === now.incarnation
-  )
-  return last && (1000 * (counter(now) - counter(last))) / Math.max(1, now.uptimeMs - last.uptimeMs)
-}
-
 /** One screen of `top`. */
 export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<Node>): string => {
   const replied = all.filter(hasReplied)
   const newest = Math.max(...replied.map(({ version }) => version))
   const perSecond = (counter: (stats: Stats.Stats) => number) =>
-    orDash((now) => rate(before, now, counter) ?? "-")
+    orDash((now) => Stats.rate(before, now, counter) ?? "-")
   const nodeTable = table(all, {
     ...identity,
     "CALLS/S": perSecond(({ received }) => received),
@@ -136,7 +122,7 @@ export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<No
     return {
       name,
       total: sumAll(replied.map(calls)),
-      perSecond: sumAll(replied.map((now) => rate(before, now, calls) ?? 0)),
+      perSecond: sumAll(replied.map((now) => Stats.rate(before, now, calls) ?? 0)),
       p99Ms: Math.max(...replied.map((stats) => own(stats)?.p99Ms ?? 0))
     }
   }).toSorted((a, b) => b.perSecond - a.perSecond || b.total - a.total)

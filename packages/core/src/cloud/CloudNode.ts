@@ -72,7 +72,7 @@ import { optionsIssue, parseAdvertised, servicesIssue } from "./internal/validat
 import { layerRaftTransport } from "./NodeCall.ts"
 import * as NodeReport from "./NodeReport.ts"
 import { NodeRequest, NodeRequests } from "./NodeRequests.ts"
-import { PublicServices } from "./PublicServices.ts"
+import { DetailedStats, PublicServices } from "./PublicServices.ts"
 import type { Stats } from "./Stats.ts"
 
 /**
@@ -223,6 +223,7 @@ export class CloudNode extends Context.Service<
 const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
   BackupService.TakeBackup,
   NodeRequest,
+  DetailedStats,
   NodeList.ListNodes
 )
 

@@ -16,13 +16,13 @@ import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity } from "../rpc/Access.ts"
 import { knowsCollections } from "../database/DatabaseServices.ts"
-import { StatsService } from "./PublicServices.ts"
+import { DetailedStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
-import { Stats } from "./Stats.ts"
+import { type Detailed, Stats } from "./Stats.ts"
 import {
   Incarnation,
   type LoadInfo,
@@ -39,20 +39,36 @@ import {
  */
 export class StatsSource extends Context.Service<
   StatsSource,
-  Deferred.Deferred<Effect.Effect<Stats>>
+  Deferred.Deferred<Effect.Effect<Detailed>>
 >()("@distri/core/cloud/StatsSource") {
-  static readonly layer = Layer.effect(StatsSource, Deferred.make<Effect.Effect<Stats>>())
+  static readonly layer = Layer.effect(StatsSource, Deferred.make<Effect.Effect<Detailed>>())
 }
 
+const readSource = Effect.flatMap(StatsSource, (source) => Effect.flatten(Deferred.await(source)))
+
 /**
- * The handler of Stats.
+ * The handlers of Stats and DetailedStats.
  *
  * @category layers
  * @since 0.1.0
  */
-export const layerStats = StatsService.toLayer(() =>
-  Effect.flatMap(StatsSource, (source) => Effect.flatten(Deferred.await(source)))
+export const layerStats = Layer.merge(
+  StatsService.toLayer(() => Effect.map(readSource, ({ stats }) => stats)),
+  DetailedStats.toLayer(() => readSource)
 )
+
+/** Returns what the Stats handlers reply to the current caller. @category combinators */
+export const detailedStats = (
+  server: Server["Service"],
+  report: NodeReport,
+  cluster: string
+): Effect.Effect<Detailed> =>
+  Effect.map(statsForCaller(server, report.stats), (stats) => ({
+    stats,
+    cluster,
+    overloaded: { ...server.requestStats().counters.overloaded },
+    latencies: server.recentLatencies()
+  }))
 
 /**
  * Removes the collections from `stats` unless the current caller may use the database.

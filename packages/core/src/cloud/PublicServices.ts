@@ -1,8 +1,9 @@
 /**
- * Defines the built-in Stats service. Separate from its handler, so that clients can import it.
+ * Defines the built-in Stats services. Separate from their handlers, so that clients can import them.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { Stats } from "./Stats.ts"
+import { DatabaseServices } from "../database/DatabaseServices.ts"
+import { Detailed, Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 
 /**
@@ -23,3 +24,16 @@ export class StatsService extends Service.make("Stats", {
  * @since 0.1.0
  */
 export class PublicServices extends RpcGroup.make(StatsService) {}
+
+/** As `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
+export class DetailedStats extends Service.make("distri/DetailedStats", {
+  success: Detailed,
+  repeat: "read",
+  always: true
+}) {}
+
+/** Whether the service of this name belongs to Distri, and not to the application. @category predicates */
+export const isBuiltIn = (name: string): boolean =>
+  name.startsWith("distri/") ||
+  DatabaseServices.requests.has(name) ||
+  PublicServices.requests.has(name)

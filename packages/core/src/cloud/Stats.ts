@@ -76,6 +76,46 @@ export class Stats extends Schema.Class<Stats>("Stats")({
 export const hasEngine = ({ term, voters }: Stats): boolean => term > 0 && voters.length === 0
 
 /**
+ * `Stats`, and the fields that it cannot gain because earlier releases refuse a changed schema.
+ *
+ * @category schemas
+ */
+export const Detailed = Schema.Struct({
+  stats: Stats,
+  /** The name of the cloud. */
+  cluster: Schema.String,
+  /** The `Overloaded` refusals, by the limit that was reached. */
+  overloaded: Schema.Record(Schema.String, Schema.Number),
+  /** The handler times of the last 30 to 60 s, for the services that were called. */
+  latencies: Schema.Array(
+    Schema.Struct({ name: Schema.String, p50Ms: Schema.Number, p99Ms: Schema.Number })
+  )
+})
+/** @category models */
+export type Detailed = typeof Detailed.Type
+
+/** A deposed leader may not know it yet, so the highest term decides. @category combinators */
+export const leaderOf = (all: ReadonlyArray<Stats>): Stats | undefined =>
+  all.filter(({ role }) => role === "leader").toSorted((a, b) => b.term - a.term)[0]
+
+/**
+ * The growth of a counter per second, by the node's own clock. Undefined without an earlier sample of the
+ * same process.
+ *
+ * @category combinators
+ */
+export const rate = (
+  before: ReadonlyArray<Stats>,
+  now: Stats,
+  counter: (stats: Stats) => number
+): number | undefined => {
+  const last = before.find(
+    ({ incarnation, node }) => node === now.node && incarnation === now.incarnation
+  )
+  return last && (1000 * (counter(now) - counter(last))) / Math.max(1, now.uptimeMs - last.uptimeMs)
+}
+
+/**
  * Formats the stats of one node as text for people.
  *
  * @category formatting

@@ -112,6 +112,7 @@ export class Server extends Context.Service<
     /** Whether `caller` may call the service of that name. */
     readonly mayCall: (service: string, caller: Principal) => boolean
     readonly requestStats: () => RequestStats
+    readonly recentLatencies: () => ReadonlyArray<ServerTelemetry.Latency>
     /** Starts accepting requests. */
     readonly open: Effect.Effect<void>
     /** Stops accepting requests, and fails queued requests and long polls with `Draining`. */
@@ -199,6 +200,7 @@ const make = Effect.fnUntraced(function* (
     services: () => serviceInfosOf(endpoints, state),
     mayCall,
     requestStats: () => requestStats(state, telemetry),
+    recentLatencies: () => telemetry.recentLatencies(nowMs()),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
     awaitIdle: awaitIdle(state),

@@ -55,7 +55,7 @@ export const startNode = Effect.fnUntraced(function* (
     self: names.self,
     capacity: options.capacity
   })
-  const stats = NodeReport.statsForCaller(server, report.stats)
+  const stats = NodeReport.detailedStats(server, report, cluster)
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
   yield* registerMetrics(node, report)
 

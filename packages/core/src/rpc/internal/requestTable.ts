@@ -214,7 +214,7 @@ export class RequestTable {
     const finalResponse = this.#finalResponse(id, entry, response)
     if (span !== undefined) telemetry.endSpan(span, finalResponse)
     if (!endpoint.options.always && !endpoint.options.waits && !endpoint.streamKind)
-      telemetry.record(endpoint.name, endedMs - startedMs, finalResponse)
+      telemetry.record(endpoint.name, startedMs, endedMs, finalResponse)
     const sendReply =
       finalResponse === undefined ? undefined : entry.respond(finalResponse, load(endpoint.name))
     if (sendReply === undefined) return this.#release(id)

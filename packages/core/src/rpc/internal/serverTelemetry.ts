@@ -18,9 +18,22 @@ export interface ServerTelemetry {
   /** Starts a child of the caller's span, if the request is traced. */
   readonly startSpan: (head: RequestHead) => Tracer.Span | undefined
   readonly endSpan: (span: Tracer.Span, response: Response | undefined) => void
-  readonly record: (service: string, ms: number, response: Response | undefined) => void
+  readonly record: (
+    service: string,
+    startedMs: number,
+    endedMs: number,
+    response: Response | undefined
+  ) => void
   /** A percentile of the durations of a service's completed requests, in ms. */
   readonly percentile: (service: string, quantile: number) => number
+  /** The services whose handlers ended in the last 30 to 60 s, with any outcome. */
+  readonly recentLatencies: (nowMs: number) => ReadonlyArray<Latency>
+}
+
+export interface Latency {
+  readonly name: string
+  readonly p50Ms: number
+  readonly p99Ms: number
 }
 
 /** The error types of requests that `Stats` does not count as completed. */
@@ -38,6 +51,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   const durations = new Map(
     Array.from(services, (name) => [name, new Map<string | undefined, Histogram.Histogram>()])
   )
+  const recent = new Map<string, Histogram.Sliding>()
 
   const histogramOf = (service: string, errorType: string | undefined): Histogram.Histogram =>
     durations.get(service)!.get(errorType) ?? addHistogram(service, errorType)
@@ -77,10 +91,14 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
           span.end(clock.currentTimeNanosUnsafe(), cause ? Exit.failCause(cause) : Exit.void)
         })
       ),
-    record: (service, ms, response) => {
+    record: (service, startedMs, endedMs, response) => {
+      const ms = endedMs - startedMs
       const cause = causeOf(response)
       Histogram.record(histogramOf(service, cause && Tracing.errorTypeOf(cause)), ms)
+      if (!recent.has(service)) recent.set(service, Histogram.makeSliding())
+      Histogram.record(Histogram.slide(recent.get(service)!, endedMs)[0], ms)
     },
+    recentLatencies: (nowMs) => latenciesOf(recent, nowMs),
     percentile: (service, quantile) => {
       const completed = Array.from(durations.get(service)!).flatMap(([errorType, histogram]) =>
         incomplete.has(errorType) ? [] : histogram
@@ -90,6 +108,16 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   }
   return telemetry
 })
+
+const latenciesOf = (recent: ReadonlyMap<string, Histogram.Sliding>, nowMs: number) =>
+  Array.from(recent, ([name, sliding]): Latency => {
+    const histograms = Histogram.slide(sliding, nowMs)
+    return {
+      name,
+      p50Ms: Histogram.percentile(histograms, 0.5),
+      p99Ms: Histogram.percentile(histograms, 0.99)
+    }
+  }).filter(({ p50Ms }) => p50Ms > 0)
 
 const causeOf = (response: Response | undefined): Cause.Cause<unknown> | undefined => {
   if (response === undefined) return Cause.interrupt()

@@ -67,7 +67,8 @@ export const admit = (state: State, arrival: Arrival): Decision => {
   if (decision._tag !== "Accepted") {
     state.isMemoryShort ||= decision._tag === "Overloaded" && decision.reason === "memory"
     if (bulkhead.isSheddable) {
-      countRefusal(state, decision._tag === "Overloaded" ? "Overloaded" : decision.reason)
+      if (decision._tag === "Overloaded") countOverload(state, decision.reason)
+      else countRefusal(state, decision.reason)
     }
     checkInvariants(state)
     return decision
@@ -318,6 +319,11 @@ const removeRequest = (state: State, request: AdmittedRequest): void => {
   state.replyBytes -= request.replyBytes
   usageOf(state, request.bulkhead, request.connection).replyBytes -= request.replyBytes
   updateUsage(state, request, -1)
+}
+
+const countOverload = (state: State, limit: string): void => {
+  countRefusal(state, "Overloaded")
+  state.counters.overloaded[limit] = (state.counters.overloaded[limit] ?? 0) + 1
 }
 
 const countRefusal = (state: State, reason: string): void => {

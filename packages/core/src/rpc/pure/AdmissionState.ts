@@ -133,6 +133,8 @@ export interface Counters {
   taskTimeMs: number
   readonly refused: Record<string, number>
   refusedTotal: number
+  /** The `Overloaded` refusals, by the limit that was reached. */
+  readonly overloaded: Record<string, number>
 }
 
 export interface State {
@@ -200,7 +202,8 @@ export const make = (
     handedBack: 0,
     taskTimeMs: 0,
     refused: {},
-    refusedTotal: 0
+    refusedTotal: 0,
+    overloaded: {}
   },
   queued: 0,
   running: 0,

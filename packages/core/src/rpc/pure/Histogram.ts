@@ -51,3 +51,23 @@ export const percentile = (histograms: ReadonlyArray<Histogram>, quantile: numbe
   }
   return smallestMs * 10 ** (bucket / bucketsPerDecade)
 }
+
+/** The durations of the current and the previous window of 30 s. */
+export interface Sliding {
+  window: number
+  histograms: readonly [current: Histogram, previous: Histogram]
+}
+
+const windowMs = 30_000
+
+export const makeSliding = (): Sliding => ({ window: 0, histograms: [make(), make()] })
+
+/** Drops the windows that are too old at `nowMs`, and returns the others. */
+export const slide = (self: Sliding, nowMs: number): Sliding["histograms"] => {
+  const window = Math.floor(nowMs / windowMs)
+  if (window > self.window) {
+    self.histograms = [make(), window === self.window + 1 ? self.histograms[0] : make()]
+    self.window = window
+  }
+  return self.histograms
+}
