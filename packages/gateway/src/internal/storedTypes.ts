@@ -84,7 +84,7 @@ const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => v
 }
 
 /** A time without a zone is UTC. `Date` alone would guess at other formats, and roll February 30 over. */
-const parseDate = (text: string): Date | undefined => {
+export const parseDate = (text: string): Date | undefined => {
   const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
   if (day === undefined || !new Date(day).toJSON()?.startsWith(day)) return undefined
   return Option.getOrUndefined(Option.map(DateTime.make(text), DateTime.toDateUtc))

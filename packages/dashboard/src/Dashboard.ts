@@ -1,0 +1,131 @@
+/**
+ * Serves a page that shows a cloud live: whether writes work, its nodes, services, collections and events.
+ *
+ * The dashboard is a `Client` of the cloud, in a node's process or in one of its own. It polls the nodes
+ * only while a page is open.
+ *
+ * ```ts
+ * Dashboard.layer({ listen: "127.0.0.1:7300" }).pipe(Layer.provide(Client.layer({ seeds })))
+ * ```
+ */
+import { Client } from "@distri/core/client/Client"
+import * as Tracing from "@distri/core/rpc/Tracing"
+import * as Address from "@distri/core/transport/Address"
+import { ListenFailed, Transport } from "@distri/core/transport/Transport"
+import type { Credentials, GatewayOptions } from "@distri/gateway"
+import * as Http from "@distri/gateway/Http"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import { hash, timingSafeEqual } from "node:crypto"
+import { assetRoutes } from "./internal/routes/assets.ts"
+import { callRoute, faultRoute, statusRoute } from "./internal/routes/cloud.ts"
+import { collectionRoutes } from "./internal/routes/collections.ts"
+import { makeSampler } from "./internal/sampler.ts"
+import { Supervisor } from "./Supervisor.ts"
+
+/** @category models */
+export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> {
+  /** Default `127.0.0.1:7300`. Port 0 takes a free port. */
+  readonly listen?: string | undefined
+  /**
+   * The secret that the login asks for: at least 16 random characters. Required if the cloud has a key, if
+   * `listen` is not a loopback address, or with `hosts`.
+   */
+  readonly token?: string | undefined
+  /** Lets the page call the application's services. Default false: the page is read-only. */
+  readonly allowCalls?: boolean | undefined
+  /** The time between two polls of the nodes. Default 2 s, at least 100 ms. */
+  readonly interval?: Duration.Input | undefined
+}
+
+/** @category services */
+export class Dashboard extends Context.Service<
+  Dashboard,
+  {
+    /** Where the page is, such as `http://127.0.0.1:7300`. */
+    readonly url: string
+  }
+>()("@distri/dashboard/Dashboard, which Dashboard.layer(options) provides") {
+  /** Listens until the layer is released. The page shows what the provided `Client` may read. */
+  static readonly layer = (
+    options: DashboardOptions = {}
+  ): Layer.Layer<
+    Dashboard,
+    Address.InvalidAddress | ListenFailed,
+    Client | SecureRandom | Transport
+  > => Tracing.detach(Layer.effect(Dashboard, make(options)))
+}
+
+const make = Effect.fnUntraced(function* (options: DashboardOptions) {
+  const {
+    allowCalls,
+    hosts = [],
+    interval = "2 seconds",
+    listen = "127.0.0.1:7300",
+    tls,
+    token,
+    ...others
+  } = options
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) throw new TypeError(`a dashboard has no option named ${unknown}`)
+  const intervalMs = Duration.toMillis(interval)
+  if (intervalMs < 100) throw new TypeError("the option interval must be at least 100 ms")
+  const address = yield* Effect.fromResult(Address.parse(listen))
+  const isExposed = !Address.isLoopback(address) || hosts.length > 0
+  const issue = tokenIssue(token?.trim(), isExposed, (yield* Transport).isProven === true)
+  if (issue !== undefined)
+    return yield* new ListenFailed({
+      address,
+      reason: "Other",
+      detail: `${issue}; "openssl rand -hex 16" makes one`
+    })
+
+  const client = yield* Client
+  const supervisor = Option.getOrUndefined(yield* Effect.serviceOption(Supervisor))
+  const routes = [
+    ...(yield* assetRoutes),
+    statusRoute(yield* makeSampler(client, intervalMs), allowCalls === true, supervisor),
+    callRoute(client, allowCalls === true),
+    ...collectionRoutes(client),
+    ...(supervisor ? [faultRoute(supervisor)] : [])
+  ]
+  const url = yield* Http.serve(routes, {
+    listen,
+    hosts,
+    tls,
+    authenticate: token === undefined ? "anyone" : byToken(token.trim()),
+    drainTimeout: "2 seconds",
+    limits: { bodyBytesMax: 16 * 1024 * 1024, streamsMax: 64, requestsMax: 512 }
+  }).pipe(
+    Effect.catchTag("ListenFailed", ({ detail, reason }) =>
+      Effect.fail(
+        new ListenFailed({ address, reason, detail: detail.replace("gateway", "dashboard") })
+      )
+    )
+  )
+  return Dashboard.of({ url })
+})
+
+const tokenIssue = (token: string | undefined, isExposed: boolean, hasKey: boolean) => {
+  if (token !== undefined)
+    return /^[!-~]{16,}$/.test(token)
+      ? undefined
+      : "the dashboard's token needs at least 16 ASCII characters, without spaces"
+  if (hasKey) return "the cloud has a key, so the dashboard needs the option token"
+  return isExposed
+    ? "other machines could read the database, so the dashboard needs the option token"
+    : undefined
+}
+
+const digest = (text: string) => hash("sha256", text, "buffer")
+
+const byToken =
+  (expected: string) =>
+  ({ token = "" }: Credentials) =>
+    Effect.succeed(
+      timingSafeEqual(digest(token), digest(expected)) ? { id: "operator" } : undefined
+    )

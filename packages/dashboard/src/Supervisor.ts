@@ -1,0 +1,37 @@
+/** Controls the processes of a cloud. `distri dev` provides it, and the page then shows the fault panel. */
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+
+/** `failed`: the process exited by itself. `cut`: it has no connection to other nodes. @category models */
+export type ProcessState =
+  | "starting"
+  | "running"
+  | "stopping"
+  | "failed"
+  | "killed"
+  | "paused"
+  | "cut"
+
+/** @category models */
+export type Action = "kill" | "pause" | "cut" | "start" | "resume" | "reconnect"
+
+/** @category models */
+export interface SupervisorStatus {
+  readonly processes: ReadonlyArray<{
+    readonly name: string
+    readonly state: ProcessState
+    readonly actions: ReadonlyArray<Action>
+  }>
+  /** Why the current program does not run on all nodes, with its error output. */
+  readonly problem: string | undefined
+}
+
+/** @category services */
+export class Supervisor extends Context.Service<
+  Supervisor,
+  {
+    readonly status: () => SupervisorStatus
+    /** Takes one of the `actions` that `status` lists for this node. */
+    readonly perform: (name: string, action: Action) => Effect.Effect<void>
+  }
+>()("@distri/dashboard/Supervisor") {}

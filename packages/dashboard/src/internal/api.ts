@@ -1,0 +1,91 @@
+/** The JSON that the server sends and the page renders. */
+import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
+import type { SupervisorStatus } from "../Supervisor.ts"
+
+export type Level = "ok" | "warning" | "critical" | "unknown"
+
+/** The last 100 samples, oldest first. `null` is a missing sample. */
+export type Series = ReadonlyArray<number | null>
+
+export interface Verdict {
+  readonly level: Level
+  readonly summary: string
+  /** The cause, and what helps. */
+  readonly detail: string
+}
+
+export type Metric = "behind" | "running" | "queued" | "requests" | "refused" | "loopMs" | "heap"
+
+export interface NodeRow {
+  readonly name: string
+  readonly address: string
+  readonly level: Level
+  /** Such as "leader", "draining" or "no answer, 14 s". */
+  readonly state: string
+  /** A voter, or a node with a recent problem. It keeps its row when a large cloud is folded. */
+  readonly isNotable: boolean
+  /** `requests` and `refused` are per second. */
+  readonly metrics: { readonly [Name in Metric]?: number | undefined }
+  readonly overLimit: ReadonlyArray<Metric>
+  readonly refusalReasons: ReadonlyArray<string>
+  readonly history: Readonly<Record<"requests" | "refused" | "loopMs", Series>>
+}
+
+export interface ServiceRow {
+  readonly name: string
+  readonly isBuiltIn: boolean
+  /** How many different schemas the nodes have for it. */
+  readonly versions: number
+  readonly calls: Series
+  readonly p50Ms: number | undefined
+  readonly p99Ms: number | undefined
+}
+
+export interface CollectionRow extends CollectionInfo {
+  /** When the dashboard last saw its version change. */
+  readonly changedAtMs: number | undefined
+}
+
+export interface CloudEvent {
+  readonly atMs: number
+  readonly level: Level
+  readonly text: string
+}
+
+export interface Overview {
+  readonly atMs: number
+  /** The time of the first poll. */
+  readonly sinceMs: number
+  readonly cluster: string | undefined
+  readonly verdict: Verdict
+  readonly verdictHistory: ReadonlyArray<Level>
+  readonly leader: string | undefined
+  readonly term: number | undefined
+  readonly voters: { readonly present: number; readonly total: number }
+  readonly version: number | undefined
+  readonly writesPerSecond: number | undefined
+  readonly durability: string | undefined
+  /** A node of an earlier release reports its latencies since its start. */
+  readonly hasLifetimeLatencies: boolean
+  readonly nodes: ReadonlyArray<NodeRow>
+  readonly services: ReadonlyArray<ServiceRow>
+  readonly collections: ReadonlyArray<CollectionRow>
+  /** Newest first. */
+  readonly events: ReadonlyArray<CloudEvent>
+}
+
+export interface Status extends Overview {
+  readonly intervalMs: number
+  /** When to ask again. */
+  readonly nextInMs: number
+  readonly allowsCalls: boolean
+  readonly supervisor: SupervisorStatus | undefined
+}
+
+export interface Change {
+  readonly atMs: number
+  readonly id: string
+  readonly cause: string
+  /** The fields that changed, shortened to one line. */
+  readonly summary: string
+}

@@ -1,0 +1,131 @@
+/** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
+import * as Stats from "@distri/core/cloud/Stats"
+import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import { duration } from "../../page/format.ts"
+import { append } from "../../page/series.ts"
+import type { Level, Metric, NodeRow } from "../api.ts"
+
+/** A node of an earlier release replies with `stats` only. */
+export type Reply = Partial<Stats.Detailed> & { readonly stats: Stats.Stats }
+
+export interface Sample {
+  readonly info: Pick<UpdateInfo, "address" | "node" | "services">
+  readonly reply: Reply | undefined
+}
+
+export interface TrackedNode extends Sample {
+  readonly row: NodeRow
+  /** The latest reply, which may be of an earlier poll. */
+  readonly lastReply: Reply | undefined
+  readonly repliedAtMs: number
+  /** Polls in a row without a reply. */
+  readonly missed: number
+  readonly unhealthyAtMs: number
+  readonly refusedAtMs: number
+  /** The growth of a counter per second, since the reply before this one. */
+  readonly rate: (counter: (stats: Stats.Stats) => number) => number | undefined
+}
+
+/** One missed poll raises no alarm. */
+export const isSilent = ({ lastReply, missed }: TrackedNode) =>
+  missed > 1 || lastReply === undefined
+
+export const limits: ReadonlyArray<{
+  readonly metric: Metric
+  readonly max: number
+  readonly symptom: string
+}> = [
+  { metric: "refused", max: 0, symptom: "it refuses requests" },
+  { metric: "behind", max: 500, symptom: "it is behind the log" },
+  { metric: "loopMs", max: 100, symptom: "its event loop is slow" },
+  { metric: "heap", max: 0.85, symptom: "its heap is nearly full" }
+]
+
+const notableForMs = 30_000
+
+/** `version` is the highest of this poll. */
+export const track = (
+  before: TrackedNode | undefined,
+  { info, reply }: Sample,
+  atMs: number,
+  version: number
+): TrackedNode => {
+  const stats = reply?.stats
+  const earlier = before?.lastReply
+  const lastReply = reply ?? earlier
+  const rate = rateBetween(earlier?.stats, stats)
+  const metrics = {
+    behind: stats && version - stats.version,
+    running: stats?.running,
+    queued: stats?.queued,
+    requests: rate(({ received }) => received),
+    refused: rate(({ accepted, received }) => received - accepted),
+    loopMs: stats?.load.eventLoopP99Ms,
+    heap: stats?.load.heapRatio
+  }
+  const overLimit = limits
+    .filter(({ max, metric }) => (metrics[metric] ?? 0) > max)
+    .map(({ metric }) => metric)
+  const level = levelOf(stats, overLimit)
+  const repliedAtMs = reply || !before ? atMs : before.repliedAtMs
+  const unhealthyAtMs = level === "ok" ? (before?.unhealthyAtMs ?? -Infinity) : atMs
+  return {
+    info,
+    reply,
+    lastReply,
+    repliedAtMs,
+    missed: reply ? 0 : (before?.missed ?? 0) + 1,
+    unhealthyAtMs,
+    refusedAtMs: metrics.refused ? atMs : (before?.refusedAtMs ?? -Infinity),
+    rate,
+    row: {
+      name: info.node,
+      address: info.address,
+      level,
+      state: stats
+        ? stateOf(stats)
+        : lastReply
+          ? `no answer, ${duration(atMs - repliedAtMs)}`
+          : "no answer",
+      isNotable: stats?.role !== "replica" || atMs - unhealthyAtMs < notableForMs,
+      metrics,
+      overLimit,
+      refusalReasons: metrics.refused ? refusalReasons(earlier!, reply!) : [],
+      history: {
+        requests: append(before?.row.history.requests, metrics.requests),
+        refused: append(before?.row.history.refused, metrics.refused),
+        loopMs: append(before?.row.history.loopMs, metrics.loopMs)
+      }
+    }
+  }
+}
+
+const rateBetween =
+  (before: Stats.Stats | undefined, now: Stats.Stats | undefined): TrackedNode["rate"] =>
+  (counter) =>
+    before && now && Stats.rate([before], now, counter)
+
+const levelOf = (stats: Stats.Stats | undefined, overLimit: ReadonlyArray<Metric>): Level => {
+  if (stats === undefined) return "unknown"
+  if (stats.state === "failed") return "critical"
+  return stats.state === "ready" && stats.leader !== undefined && overLimit.length === 0
+    ? "ok"
+    : "warning"
+}
+
+const stateOf = ({ leader, role, state }: Stats.Stats) => {
+  if (state !== "ready") return state === "catchingUp" ? "catching up" : state
+  return leader === undefined ? "has no leader" : role
+}
+
+type Counters = Readonly<Record<string, number>>
+
+const increased = (before: Counters = {}, now: Counters = {}) =>
+  Object.keys(now).filter((name) => now[name]! > (before[name] ?? 0))
+
+const refusalReasons = (before: Reply, now: Reply) => {
+  const reached = increased(before.overloaded, now.overloaded).join(", ")
+  return increased(before.stats.refused, now.stats.refused).map((reason) =>
+    reason === "Overloaded" && reached ? `${reason} (${reached})` : reason
+  )
+}

@@ -1,0 +1,123 @@
+/** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
+import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
+import { historyLength, max } from "../../page/series.ts"
+import type { CloudEvent, Overview, Verdict } from "../api.ts"
+import { nodeEvents } from "./events.ts"
+import { isSilent, type Sample, track, type TrackedNode } from "./nodes.ts"
+import { collectionRows, serviceRows } from "./tables.ts"
+import { type Facts, verdictOf } from "./verdict.ts"
+
+export interface Poll {
+  readonly atMs: number
+  readonly samples: ReadonlyArray<Sample>
+  /** Why a node did not reply. */
+  readonly error: string | undefined
+}
+
+type Digest = Pick<Stats, "digest" | "incarnation" | "node" | "version">
+
+export interface State {
+  readonly overview: Overview
+  readonly nodes: ReadonlyMap<string, TrackedNode>
+  /** When a leader was last seen, and its term. */
+  readonly lastLeader: { readonly atMs: number; readonly term?: number }
+  readonly digests: ReadonlyArray<Digest>
+  readonly divergent: ReadonlyArray<Digest>
+}
+
+const eventsMax = 60
+const digestsMax = 500
+const { compare } = new Intl.Collator("en", { numeric: true })
+
+export const step = (before: State | undefined, { atMs, error, samples }: Poll): State => {
+  const previous = before?.overview
+  const replies = samples.flatMap(({ reply }) => reply ?? [])
+  const [newest] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
+  const nodes = samples
+    .map((sample) => track(before?.nodes.get(sample.info.node), sample, atMs, newest?.version ?? 0))
+    .toSorted((a, b) => compare(a.row.name, b.row.name))
+  const byName = new Map(nodes.map((node) => [node.row.name, node]))
+  const leader = workingLeader(nodes)
+  const lastLeader = leader ? { atMs, term: leader.term } : (before?.lastLeader ?? { atMs })
+  const heard = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
+  const voters = (leader ?? newest ?? heard[0])?.voters ?? []
+  const absentVoters = voters.filter((name) => !heard.some(({ node }) => node === name))
+  const { digests, divergent } = compareDigests(before, byName)
+  const facts = {
+    atMs,
+    nodes,
+    leader,
+    leaderlessForMs: atMs - lastLeader.atMs,
+    voters,
+    absentVoters,
+    divergent,
+    error
+  }
+  const verdict = verdictOf(facts)
+  const overview: Overview = {
+    atMs,
+    sinceMs: previous?.sinceMs ?? atMs,
+    cluster: replies.find(({ cluster }) => cluster)?.cluster ?? previous?.cluster,
+    verdict,
+    verdictHistory: [...(previous?.verdictHistory ?? []), verdict.level].slice(-historyLength),
+    leader: leader?.node,
+    term: max(replies.map(({ stats }) => stats.term)),
+    voters: { present: voters.length - absentVoters.length, total: voters.length },
+    version: newest?.version,
+    writesPerSecond: leader && byName.get(leader.node)!.rate(({ version }) => version),
+    durability: newest?.durability,
+    hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
+    nodes: nodes.map(({ row }) => row),
+    services: serviceRows(previous, nodes),
+    collections: collectionRows(previous, newest, atMs),
+    events: before ? eventsOf(before, facts, verdict) : []
+  }
+  return { overview, nodes: byName, lastLeader, digests, divergent }
+}
+
+/** A leader that missed one poll still counts while another node follows it. */
+const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
+  const followed = new Set(nodes.map(({ reply }) => reply?.stats.leader))
+  const leader = leaderOf(
+    nodes.flatMap((node) =>
+      followed.has(node.row.name) && !isSilent(node) ? node.lastReply!.stats : []
+    )
+  )
+  return leader && leader.survives >= 0 ? leader : undefined
+}
+
+/**
+ * Under load, nodes are seldom at one version in one poll, so digests are remembered. A digest, and so a
+ * difference, counts until its node restarts.
+ */
+const compareDigests = (before: State | undefined, nodes: State["nodes"]) => {
+  const isCurrent = ({ incarnation, node }: Digest) =>
+    nodes.get(node)?.lastReply?.stats.incarnation === incarnation
+  const digests = before?.digests.filter(isCurrent) ?? []
+  let divergent = before?.divergent.every(isCurrent) ? before.divergent : []
+  for (const { reply } of nodes.values()) {
+    if (reply?.stats.state !== "ready") continue
+    const { digest, incarnation, node, version } = reply.stats
+    const own = { digest, incarnation, node, version }
+    const other = digests.find((known) => known.version === version)
+    if (other === undefined) digests.push(own)
+    else if (other.digest !== digest && divergent.length === 0) divergent = [other, own]
+  }
+  return { digests: digests.slice(-digestsMax), divergent }
+}
+
+const eventsOf = (
+  before: State,
+  { atMs, divergent, leader, nodes }: Facts,
+  { level, summary }: Verdict
+) => {
+  const events: Array<CloudEvent> = [...nodeEvents(before.nodes, nodes)]
+  if (leader && leader.term !== before.lastLeader.term)
+    events.push({ atMs, level: "ok", text: `${leader.node} became leader, term ${leader.term}.` })
+  const hasStopped = level === "critical" && before.overview.verdict.level !== level
+  if (hasStopped || divergent.length > before.divergent.length)
+    events.push({ atMs, level, text: summary })
+  return [...events.toReversed(), ...before.overview.events]
+    .toSorted((a, b) => b.atMs - a.atMs)
+    .slice(0, eventsMax)
+}

@@ -1,0 +1,63 @@
+/** Combines the replies of all nodes into the rows of services and collections. */
+import { isBuiltIn } from "@distri/core/cloud/PublicServices"
+import type { Stats } from "@distri/core/cloud/Stats"
+import { memoize } from "effect/Function"
+import { append, max, sum } from "../../page/series.ts"
+import type { CollectionRow, Overview, ServiceRow } from "../api.ts"
+import type { TrackedNode } from "./nodes.ts"
+
+interface Named {
+  readonly name: string
+}
+
+const indexOf = memoize(
+  (items: ReadonlyArray<Named>) => new Map(items.map((item) => [item.name, item]))
+)
+
+/** Finds an item in constant time: a node may have a thousand services or collections. */
+const find = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string) =>
+  items && (indexOf(items).get(name) as A | undefined)
+
+/** The services of the application, then the built-in ones that were called. Times are of the slowest node. */
+export const serviceRows = (
+  before: Overview | undefined,
+  nodes: ReadonlyArray<TrackedNode>
+): ReadonlyArray<ServiceRow> => {
+  const names = nodes
+    .flatMap(({ lastReply }) => lastReply?.stats.services ?? [])
+    .filter(({ completed, name }) => completed > 0 || !isBuiltIn(name))
+    .map(({ name }) => name)
+  const replied = nodes.filter(({ reply }) => reply !== undefined)
+  return Array.from(new Set(names), (name) => {
+    const completed = ({ services }: Stats) => find(services, name)?.completed ?? 0
+    const latencies = replied.map(({ reply }) =>
+      find(reply!.latencies ?? reply!.stats.services, name)
+    )
+    return {
+      name,
+      isBuiltIn: isBuiltIn(name),
+      versions: new Set(replied.flatMap(({ info }) => find(info.services, name)?.fingerprint ?? []))
+        .size,
+      calls: append(
+        find(before?.services, name)?.calls,
+        sum(replied.map(({ rate }) => rate(completed)))
+      ),
+      p50Ms: max(latencies.map((latency) => latency?.p50Ms)),
+      p99Ms: max(latencies.map((latency) => latency?.p99Ms))
+    }
+  }).toSorted((a, b) => Number(a.isBuiltIn) - Number(b.isBuiltIn) || a.name.localeCompare(b.name))
+}
+
+/** `newest` is the node with the highest version. */
+export const collectionRows = (
+  before: Overview | undefined,
+  newest: Stats | undefined,
+  atMs: number
+): ReadonlyArray<CollectionRow> =>
+  newest?.collections.map((collection) => {
+    const known = find(before?.collections, collection.name)
+    const hasChanged = collection.version > (known?.version ?? before?.version ?? Infinity)
+    return { ...collection, changedAtMs: hasChanged ? atMs : known?.changedAtMs }
+  }) ??
+  before?.collections ??
+  []

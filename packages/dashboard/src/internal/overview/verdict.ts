@@ -1,0 +1,122 @@
+/** Says in one sentence whether writes work, with the cause and what helps. The first rule that holds decides. */
+import type { Stats } from "@distri/core/cloud/Stats"
+import { duration, list, number } from "../../page/format.ts"
+import type { Level, Verdict } from "../api.ts"
+import { isSilent, limits, type TrackedNode } from "./nodes.ts"
+
+export interface Facts {
+  readonly atMs: number
+  readonly nodes: ReadonlyArray<TrackedNode>
+  /** The leader, if it has a majority. */
+  readonly leader: Stats | undefined
+  readonly leaderlessForMs: number
+  readonly voters: ReadonlyArray<string>
+  readonly absentVoters: ReadonlyArray<string>
+  /** Two nodes that had different digests at one version. */
+  readonly divergent: ReadonlyArray<Pick<Stats, "node" | "version">>
+  /** Why a node did not reply. */
+  readonly error: string | undefined
+}
+
+/** An election that is shorter raises no alarm. */
+const electionMaxMs = 8000
+const unaffected = "Services that need no database go on."
+
+const verdict = (level: Level, summary: string, detail: string): Verdict => ({
+  level,
+  summary,
+  detail
+})
+
+export const verdictOf = (facts: Facts): Verdict => {
+  const { divergent, error = "no node is known", leader, nodes, voters } = facts
+  if (nodes.every(isSilent))
+    return verdict(
+      "critical",
+      "No node answers.",
+      `Start the nodes, or check the network: ${error}`
+    )
+  if (leader === undefined) return withoutLeader(facts)
+  if (divergent.length > 0)
+    return verdict(
+      "warning",
+      "Two nodes hold different data.",
+      `${list(divergent.map(({ node }) => node))} differ at version ${number(divergent[0]!.version)}. Stop neither, and report it as a bug.`
+    )
+  const { survives } = leader
+  if (survives > 0)
+    return verdict(
+      "ok",
+      `Writes go on. ${survives === 1 ? "One more node" : `${survives} more nodes`} may be lost.`,
+      concern(facts) ?? `All ${nodes.length} nodes answer.`
+    )
+  return verdict(
+    "warning",
+    "Writes go on. No other node may be lost.",
+    concern(facts) ??
+      (voters.length < 3
+        ? "A cloud needs three nodes to survive the loss of one."
+        : "The leader has lost contact with a voter.")
+  )
+}
+
+const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdict => {
+  if (voters.length === 0)
+    return verdict(
+      "warning",
+      "Writes wait: the cloud has not formed yet.",
+      "A new cloud needs all its seeds. Start the remaining nodes."
+    )
+  const present = voters.length - absentVoters.length
+  const needed = Math.floor(voters.length / 2) + 1
+  const answer = `${present} of ${voters.length} voters ${present === 1 ? "answers" : "answer"}`
+  if (present < needed) {
+    const which =
+      needed - present === 1
+        ? list(absentVoters, "disjunction")
+        : `${needed - present} of ${list(absentVoters)}`
+    return verdict(
+      "critical",
+      `Writes have stopped: ${answer}, ${needed} are needed.`,
+      `Start ${which} again. ${unaffected}`
+    )
+  }
+  return leaderlessForMs < electionMaxMs
+    ? verdict(
+        "warning",
+        "Writes wait: the voters elect a leader.",
+        `This takes a few seconds. ${unaffected}`
+      )
+    : verdict(
+        "critical",
+        "Writes have stopped: the voters elect no leader.",
+        `${answer} the dashboard. Check the network between them.`
+      )
+}
+
+const names = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }) => row.name))
+
+/** The most urgent problem of single nodes. */
+const concern = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
+  const missing = nodes.filter(({ reply }) => reply === undefined)
+  if (missing.length > 1) return `${names(missing)} do not answer.`
+  const [node] = missing
+  if (node !== undefined) {
+    const advice = absentVoters.includes(node.row.name) ? " Start it again, or add a node." : ""
+    const silence = node.lastReply
+      ? `has not answered for ${duration(atMs - node.repliedAtMs)}`
+      : "does not answer"
+    return `${node.row.name} ${silence}.${advice}`
+  }
+  for (const { reply, row } of nodes) {
+    if (reply!.stats.state !== "ready") return `${row.name} is not ready: ${row.state}.`
+    if (reply!.stats.leader === undefined)
+      return `${row.name} answers, but cannot reach the leader. Check its network.`
+  }
+  if (absentVoters.length > 0) return `The dashboard has no report of ${list(absentVoters)}.`
+  const strained = nodes.filter(({ row }) => row.overLimit.length > 0)
+  if (strained.length === 0) return undefined
+  if (strained.length > 1) return `${names(strained)} need attention.`
+  const symptoms = limits.filter(({ metric }) => strained[0]!.row.overLimit.includes(metric))
+  return `${names(strained)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
+}

@@ -1,0 +1,45 @@
+/** Serves the files of the page. They hold no data, so they need no login. */
+import type { Route } from "@distri/gateway/Http"
+import * as Effect from "effect/Effect"
+import { readdir, readFile } from "node:fs/promises"
+import { stripTypeScriptTypes } from "node:module"
+
+const staticFolder = new URL("../../../static/", import.meta.url)
+const scriptFolder = new URL("../../page/", import.meta.url)
+
+/** With Trusted Types, the browser refuses to parse any string of a script as markup (DA5). */
+const headers = {
+  "content-security-policy":
+    "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
+}
+
+/** The scripts are TypeScript in this repository, and JavaScript in an installed package. */
+const read = async (file: URL) => {
+  const text = await readFile(file, "utf8")
+  return file.pathname.endsWith(".ts") ? stripTypeScriptTypes(text) : text
+}
+
+const route = (path: string, type: string, file: URL) =>
+  Effect.map(Effect.cached(Effect.promise(() => read(file))), (text): Route => ({
+    method: "GET",
+    path,
+    handle: (exchange) =>
+      Effect.flatMap(Effect.uninterruptible(text), (body) =>
+        exchange.send(200, `text/${type}; charset=utf-8`, body, headers)
+      )
+  }))
+
+export const assetRoutes = Effect.gen(function* () {
+  const scripts = (yield* Effect.promise(() => readdir(scriptFolder))).filter((name) =>
+    /^\w+\.[jt]s$/.test(name)
+  )
+  return yield* Effect.all([
+    route("/", "html", new URL("index.html", staticFolder)),
+    ...["style.css", "sections.css"].map((name) =>
+      route(`/${name}`, "css", new URL(name, staticFolder))
+    ),
+    ...scripts.map((name) =>
+      route(`/${name.replace("main.ts", "main.js")}`, "javascript", new URL(name, scriptFolder))
+    )
+  ])
+})

@@ -1,0 +1,69 @@
+/** The routes for the status of the cloud, calls and faults. A route with `permissions` needs the login. */
+import type { Client } from "@distri/core/client/Client"
+import { isBuiltIn } from "@distri/core/cloud/PublicServices"
+import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { Supervisor } from "../../Supervisor.ts"
+import type { Status } from "../api.ts"
+import type { Sampler } from "../sampler.ts"
+
+export const statusRoute = (
+  sampler: Sampler,
+  allowsCalls: boolean,
+  supervisor: Supervisor["Service"] | undefined
+): Route => ({
+  method: "GET",
+  path: "/api/status",
+  permissions: [],
+  handle: Effect.fnUntraced(function* (exchange) {
+    const status: Status = { ...(yield* sampler), allowsCalls, supervisor: supervisor?.status() }
+    yield* exchange.sendJson(JSON.stringify(status))
+  })
+})
+
+const decodeCall = queryDecoder({ service: Schema.String })
+
+export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean): Route => ({
+  method: "POST",
+  path: "/api/call",
+  permissions: [],
+  handle: Effect.fnUntraced(function* (exchange) {
+    if (!allowsCalls)
+      return yield* Effect.fail(
+        new Problem(403, "this dashboard is read-only; start it with the option allowCalls")
+      )
+    const { service } = yield* decodeCall(exchange)
+    if (service === undefined || isBuiltIn(service))
+      return yield* Effect.fail(
+        badRequest("the parameter service must name a service of the application")
+      )
+    const reply = yield* sendData(yield* exchange.readBody(), service).pipe(
+      Effect.catchTags({
+        ServiceNotFound: ({ message }) => Effect.fail(new Problem(404, message)),
+        VersionMismatch: ({ message }) =>
+          Effect.fail(badRequest(`${message}; "distri call" can call a service with streams`))
+      })
+    )
+    yield* exchange.send(200, bytesType, reply)
+  })
+})
+
+const decodeFault = queryDecoder({ node: Schema.String, action: Schema.String })
+
+export const faultRoute = ({ perform, status }: Supervisor["Service"]): Route => ({
+  method: "POST",
+  path: "/api/fault",
+  permissions: [],
+  handle: Effect.fnUntraced(function* (exchange) {
+    const query = yield* decodeFault(exchange)
+    const node = status().processes.find(({ name }) => name === query.node)
+    const action = node?.actions.find((possible) => possible === query.action)
+    if (node === undefined || action === undefined)
+      return yield* Effect.fail(
+        new Problem(409, `cannot ${query.action} ${query.node}: it is ${node?.state ?? "unknown"}`)
+      )
+    yield* Effect.uninterruptible(perform(node.name, action))
+    yield* exchange.sendJson(JSON.stringify(status()))
+  })
+})

@@ -1,0 +1,78 @@
+/** Polls the nodes on demand: at most once per interval for all pages together, and never without one (DA2). */
+import type { Client } from "@distri/core/client/Client"
+import { DetailedStats, StatsService } from "@distri/core/cloud/PublicServices"
+import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import { Address } from "@distri/core/transport/Address"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
+import type { Status } from "./api.ts"
+import type { Reply } from "./overview/nodes.ts"
+import * as Overview from "./overview/overview.ts"
+
+export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "supervisor">>
+
+const timeout = "1500 millis"
+/** After a longer pause between two polls, the history starts again. */
+const pauseMaxMs = 65_000
+
+const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
+
+export const makeSampler = Effect.fnUntraced(function* (
+  client: Client["Service"],
+  intervalMs: number
+) {
+  const scope = yield* Effect.scope
+  const lock = Semaphore.makeUnsafe(1)
+  let state: Overview.State | undefined
+  let dueMs = -Infinity
+
+  const sample = Effect.gen(function* () {
+    const nowMs = yield* monotonicMs
+    if (state === undefined || nowMs >= dueMs) {
+      const before = nowMs - dueMs > pauseMaxMs ? undefined : state
+      dueMs = nowMs + intervalMs
+      state = Overview.step(before, yield* poll(client))
+    }
+    return { ...state.overview, intervalMs, nextInMs: Math.max(0, dueMs - (yield* monotonicMs)) }
+  })
+  // Forked, so that a page that closes does not interrupt the poll.
+  const sampler: Sampler = lock
+    .withPermit(sample)
+    .pipe(Effect.withTracerEnabled(false), Effect.forkIn(scope), Effect.flatMap(Fiber.join))
+  return sampler
+})
+
+const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
+  const atMs = yield* Clock.currentTimeMillis
+  let error: string | undefined
+  const orUndefined = Effect.catch(({ message }: Error) =>
+    Effect.sync(() => void (error ??= message))
+  )
+  const reports = Effect.map(Stream.runHead(nodes), (views) =>
+    Array.from(Option.getOrThrow(views).values(), ({ info }) => info)
+  )
+  // A node sends the reports of all nodes before its first reply.
+  if ((yield* reports).length === 0) yield* orUndefined(call(StatsService, undefined, { timeout }))
+
+  const ask = ({ address, services }: UpdateInfo): Effect.Effect<Reply, Error> => {
+    const options = { node: Address.make(address), timeout } as const
+    return services.some(({ name }) => name === DetailedStats._tag)
+      ? call(DetailedStats, undefined, options)
+      : Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
+  }
+  const samples = yield* Effect.forEach(
+    yield* reports,
+    (info) =>
+      Effect.map(orUndefined(ask(info)), (reply) => ({
+        info,
+        // Another node may have taken over the address.
+        reply: reply?.stats.node === info.node ? reply : undefined
+      })),
+    { concurrency: "unbounded" }
+  )
+  return { atMs, samples, error } satisfies Overview.Poll
+})

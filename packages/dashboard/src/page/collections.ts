@@ -1,0 +1,199 @@
+/** The table of collections. An opened one shows its documents, the plan of a filter, and live changes. */
+import type { Explained } from "@distri/store/query/Query"
+import type { Change, Status } from "../internal/api.ts"
+import { h, redraw } from "./dom.ts"
+import { bytes, duration, number, time } from "./format.ts"
+import { frozen } from "./freeze.ts"
+import { eventsOf, request, requestJson, sleep } from "./http.ts"
+import {
+  accordion,
+  button,
+  cell,
+  errorMessage,
+  form,
+  muted,
+  type Panel,
+  preformatted,
+  section,
+  table
+} from "./widgets.ts"
+
+const row = accordion((name, closed) => new CollectionPanel(name, closed))
+
+export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
+  const ago = (changedAtMs: number | undefined) => {
+    if (changedAtMs === undefined) return muted(`before ${time(sinceMs)}`)
+    return changedAtMs === atMs ? "now" : `${duration(atMs - changedAtMs)} ago`
+  }
+  const rows = collections.flatMap((one) =>
+    row(one.name, undefined, [
+      cell(number(one.documents)),
+      cell(bytes(one.bytes)),
+      cell(ago(one.changedAtMs))
+    ])
+  )
+  return section(
+    "collections",
+    "Collections",
+    "open one to query it",
+    rows.length === 0
+      ? muted("There is no collection that the dashboard may read.")
+      : table(["Collection", "Documents", "Size", "Last change"], rows)
+  )
+}
+
+interface Page {
+  readonly documents: ReadonlyArray<{ readonly _id: string }>
+  readonly next: string | null
+}
+
+const changesMax = 8
+const previewMaxLength = 200
+
+const describePlan = ({ _tag, bounds, index, matched, scanned }: Explained) => {
+  const method = {
+    Primary: "Looks up _id",
+    Index: `Uses the index ${index}`,
+    Scan: "Uses no index",
+    Nothing: "The filter can never match"
+  }[_tag]
+  return `${[method, ...bounds].join(", ")}: ${number(scanned)} scanned, ${number(matched)} matched.`
+}
+
+const subheading = (title: string, hint: string) =>
+  h("div", { class: "title" }, h("h3", {}, title), muted(hint))
+
+class CollectionPanel implements Panel {
+  readonly #closed: AbortSignal
+  /** Ends the requests of the previous filter. */
+  #search = new AbortController()
+  #query: { readonly collection: string; readonly filter: string }
+  /** The cursor of each page up to the current one. */
+  #cursors: ReadonlyArray<string> = []
+  #page: Page | undefined
+  #readAtMs = 0
+  #plan: string | undefined
+  #error: string | undefined
+  #openId: string | undefined
+  #changes: ReadonlyArray<Change> = []
+  #watchState = ""
+
+  constructor(collection: string, closed: AbortSignal) {
+    this.#closed = closed
+    this.#query = { collection, filter: "" }
+    void this.#find("", false).then(redraw)
+  }
+
+  view() {
+    return [
+      form(
+        (data) => this.#find(String(data.get("filter")).trim(), data.has("explain")),
+        h(
+          "label",
+          {},
+          "Filter",
+          h("input", { name: "filter", placeholder: '{"age": {"$gt": 30}}' })
+        ),
+        h("button", {}, "Find"),
+        h("button", { name: "explain" }, "Explain")
+      ),
+      errorMessage(this.#error),
+      h("p", { role: "status" }, this.#page || this.#error ? this.#plan : "Reading…"),
+      ...(this.#page ? [...this.#documentsView(this.#page), ...this.#changesView()] : [])
+    ]
+  }
+
+  #documentsView({ documents, next }: Page) {
+    const cursors = this.#cursors
+    const items = documents.map(({ _id, ...fields }) => {
+      const isOpen = this.#openId === _id
+      return h(
+        "li",
+        { key: _id },
+        button(_id, () => (this.#openId = isOpen ? undefined : _id), { "aria-expanded": isOpen }),
+        h("code", {}, JSON.stringify(fields).slice(0, previewMaxLength)),
+        isOpen && preformatted(JSON.stringify({ _id, ...fields }, undefined, 2))
+      )
+    })
+    return [
+      subheading("Documents", `read at ${time(this.#readAtMs)}`),
+      items.length === 0
+        ? h("p", {}, "No document matches.")
+        : h("ol", { class: "documents" }, ...items),
+      (next !== null || cursors.length > 1) &&
+        h(
+          "div",
+          { class: "tools" },
+          button("Previous", () => this.#read(cursors.slice(0, -1)), {
+            "aria-disabled": cursors.length === 1
+          }),
+          muted(`Page ${cursors.length}`),
+          button("Next", () => this.#read([...cursors, next!]), { "aria-disabled": next === null })
+        )
+    ]
+  }
+
+  #changesView() {
+    const items = this.#changes.map(({ atMs, cause, id, summary }) =>
+      h(
+        "li",
+        { title: `${id}: ${summary}` },
+        muted(time(atMs)),
+        h("span", {}, id),
+        muted(cause),
+        h("span", {}, summary)
+      )
+    )
+    return [subheading("Latest changes", this.#watchState), h("ol", { class: "changes" }, ...items)]
+  }
+
+  async #find(filter: string, explains: boolean) {
+    this.#search.abort()
+    this.#search = new AbortController()
+    const signal = AbortSignal.any([this.#closed, this.#search.signal])
+    this.#query = { ...this.#query, filter }
+    this.#page = this.#plan = undefined
+    this.#changes = []
+    if (!(await this.#read([""]))) return
+    void this.#watch(signal)
+    const plan = explains && (await this.#get<Explained>("explain"))
+    if (plan) this.#plan = describePlan(plan)
+  }
+
+  async #read(cursors: ReadonlyArray<string>) {
+    const page = await this.#get<Page>("documents", cursors.at(-1))
+    if (page) [this.#page, this.#cursors, this.#readAtMs] = [page, cursors, Date.now()]
+    return page
+  }
+
+  /** Returns undefined if the request fails, and shows why. */
+  #get<A>(route: string, cursor = "") {
+    const { signal } = this.#search
+    this.#error = undefined
+    return requestJson<A>(route, { ...this.#query, cursor }, { signal }).catch(
+      ({ message }: Error) => {
+        if (!signal.aborted) this.#error = message
+        return undefined
+      }
+    )
+  }
+
+  async #watch(signal: AbortSignal) {
+    this.#watchState = "connecting"
+    while (!signal.aborted) {
+      try {
+        for await (const changes of eventsOf<Array<Change>>(
+          await request("changes", this.#query, { signal })
+        )) {
+          this.#watchState = "live"
+          if (frozen.status) continue
+          this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, changesMax)
+          redraw()
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#watchState = `interrupted: ${(error as Error).message}`
+      }
+      await sleep(2000)
+    }
+  }
+}

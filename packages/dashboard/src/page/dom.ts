@@ -1,0 +1,74 @@
+/**
+ * A minimal virtual DOM. A string always becomes a text node (DA5), and a redraw touches only what differs,
+ * so the focus, the selection and typed text stay.
+ */
+type Props = Readonly<
+  Record<string, string | number | boolean | undefined | ((event: never) => unknown)>
+>
+
+interface VirtualElement {
+  readonly tag: string
+  readonly props: Props
+  readonly children: ReadonlyArray<View>
+}
+
+export type View = VirtualElement | string | false | undefined
+
+/** A prop is an attribute, a handler such as `onclick`, or a `key` that identifies an item of a list. */
+export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<View>): View => ({
+  tag,
+  props,
+  children
+})
+
+const keys = new WeakMap<Node, string>()
+
+const create = (tag: string) =>
+  tag === "svg" || tag === "path"
+    ? document.createElementNS("http://www.w3.org/2000/svg", tag)
+    : document.createElement(tag)
+
+const update = (element: Element, { children, props }: VirtualElement) => {
+  for (const name of element.getAttributeNames())
+    if (props[name] === undefined) element.removeAttribute(name)
+  for (const [name, value] of Object.entries(props)) {
+    if (name === "key") continue
+    if (typeof value === "function") Object.assign(element, { [name]: value })
+    else if (value !== undefined && element.getAttribute(name) !== String(value))
+      element.setAttribute(name, String(value))
+  }
+  patch(element, children)
+}
+
+const patch = (parent: Element, views: ReadonlyArray<View>) => {
+  const unused = new Map(Array.from(parent.childNodes, (node) => [keys.get(node), node]))
+  const nodes = views.flatMap((view, index) => {
+    if (!view) return []
+    const key =
+      typeof view === "string"
+        ? `#${index}`
+        : JSON.stringify([view.tag, view.props["key"] ?? index])
+    const node = unused.get(key) ?? (typeof view === "string" ? new Text() : create(view.tag))
+    unused.delete(key)
+    keys.set(node, key)
+    if (typeof view !== "string") update(node as Element, view)
+    else if (node.textContent !== view) node.textContent = view
+    return node
+  })
+  for (const node of unused.values()) node.remove()
+  let next = parent.firstChild
+  for (const node of nodes) {
+    if (node === next) next = node.nextSibling
+    else parent.insertBefore(node, next)
+  }
+}
+
+let root: () => ReadonlyArray<View>
+
+export const redraw = () => patch(document.body, root())
+
+export const mount = (view: typeof root) => {
+  root = view
+  document.body.replaceChildren()
+  redraw()
+}

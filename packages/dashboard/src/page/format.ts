@@ -1,0 +1,31 @@
+/** Formats quantities and lists, for the page and for the sentences that the server writes. */
+type Quantity = number | null | undefined
+
+const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
+
+const orDash = (format: (value: number) => string) => (value: Quantity) =>
+  typeof value === "number" ? format(value) : "–"
+
+export const number = orDash((value) =>
+  value > 0 && value < 0.95 ? value.toFixed(1) : whole.format(value)
+)
+export const millis = orDash((ms) => `${ms < 10 ? ms.toFixed(1) : number(ms)} ms`)
+export const percent = orDash((ratio) => `${Math.round(100 * ratio)} %`)
+
+export const bytes = (count: number) => {
+  if (count < 1e3) return `${count} B`
+  return count < 1e6 ? `${number(count / 1e3)} kB` : `${(count / 1e6).toFixed(1)} MB`
+}
+
+export const duration = (ms: number) => {
+  if (ms < 240_000) return `${Math.round(ms / 1000)} s`
+  return ms < 7_200_000 ? `${number(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
+}
+
+export const time = (atMs: number) => new Date(atMs).toTimeString().slice(0, 8)
+
+/** "a and b", or "a, b, and 5 more". */
+export const list = (names: ReadonlyArray<string>, type: Intl.ListFormatType = "conjunction") =>
+  new Intl.ListFormat("en", { type }).format(
+    names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} more`] : names
+  )

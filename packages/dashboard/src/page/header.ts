@@ -1,0 +1,115 @@
+/** The top of the page: the verdict, its tools, and the key figures. */
+import type { Status, Verdict } from "../internal/api.ts"
+import { h, type View } from "./dom.ts"
+import { duration, number, time } from "./format.ts"
+import { frozen } from "./freeze.ts"
+import { sleep, token } from "./http.ts"
+import { columns } from "./nodes.ts"
+import { historyLength, sum } from "./series.ts"
+import { button, chart, icon, shapes } from "./widgets.ts"
+
+export const verdictBand = ({ detail, level, summary }: Verdict, status?: Status) =>
+  h(
+    "header",
+    { id: "verdict", "data-level": level },
+    icon(level),
+    h("div", { role: "status" }, h("h1", {}, summary)),
+    h("p", {}, detail, ...(status && level === "unknown" ? otherDashboards(status) : [])),
+    status &&
+      h(
+        "div",
+        { class: "tools" },
+        button("Freeze tables", () => (frozen.status = frozen.status ? undefined : status), {
+          "aria-pressed": frozen.status !== undefined
+        }),
+        button(copyLabel, () => copy(reportOf(frozen.status ?? status))),
+        token.get() !== null && button("Log out", logOut)
+      )
+  )
+
+const logOut = () => {
+  token.clear()
+  location.reload()
+}
+
+/** Nodes that run the same program serve the page on the same port. */
+const otherDashboards = ({ nodes }: Status): ReadonlyArray<View> =>
+  Array.from(new Set(nodes.map(({ address }) => address.replace(/:\d+$/, ""))))
+    .filter((host) => host !== location.hostname && host !== "127.0.0.1")
+    .slice(0, 3)
+    .flatMap((hostname) => [
+      " ",
+      h("a", { href: Object.assign(new URL(location.href), { hostname }).href }, `Try ${hostname}.`)
+    ])
+
+const tabColours = { ok: "#2c9a61", warning: "#d18b00", critical: "#d13a30", unknown: "#89949b" }
+
+export const showInTab = ({ level, summary }: Verdict, cluster = "Distri") => {
+  const title = `${cluster}: ${summary}`
+  if (document.title === title) return
+  document.title = title
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 20 20"><path fill-rule="evenodd" fill="${tabColours[level]}" d="${shapes[level]}"/></svg>`
+  document.querySelector<HTMLLinkElement>("link[rel=icon]")!.href =
+    `data:image/svg+xml,${encodeURIComponent(svg)}`
+}
+
+const barHeights = { ok: 4, warning: 11, critical: 20, unknown: 0 }
+
+export const keyFigures = (status: Status) => {
+  const { intervalMs, verdictHistory: levels, voters } = status
+  const bars = { ok: "", warning: "", critical: "", unknown: "" }
+  for (const [index, level] of levels.entries())
+    bars[level] += `M${historyLength - levels.length + index} 20h1v-${barHeights[level]}h-1z`
+  const figures = {
+    Cloud: status.cluster ?? "–",
+    Leader: status.leader ?? "none",
+    Term: number(status.term),
+    Voters: `${voters.present} of ${voters.total}`,
+    Version: number(status.version),
+    "Writes/s": number(status.writesPerSecond),
+    "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),
+    Durability: status.durability ?? "–",
+    [`Verdict, last ${duration(historyLength * intervalMs)}`]: chart(
+      `healthy in ${levels.filter((level) => level === "ok").length} of ${levels.length} samples`,
+      bars
+    )
+  }
+  return h(
+    "dl",
+    {},
+    ...Object.entries(figures).map(([name, value]) =>
+      h("div", {}, h("dt", {}, name), h("dd", {}, value))
+    )
+  )
+}
+
+const reportOf = ({ atMs, events, nodes, verdict }: Status) =>
+  [
+    `${new Date(atMs).toISOString()} ${verdict.summary} ${verdict.detail}`,
+    "",
+    ...nodes.map(({ metrics, name, refusalReasons, state }) =>
+      [
+        name,
+        state,
+        ...columns.map(({ format, metric, title }) => `${title} ${format(metrics[metric])}`),
+        ...refusalReasons
+      ].join("  ")
+    ),
+    "",
+    ...events.slice(0, 10).map((event) => `${time(event.atMs)} ${event.text}`)
+  ].join("\n")
+
+let copyLabel = "Copy as text"
+
+/** Uses `execCommand`, because `navigator.clipboard` is missing on plain HTTP. */
+const copy = async (text: string) => {
+  const fill = (event: ClipboardEvent) => {
+    event.clipboardData!.setData("text/plain", text)
+    event.preventDefault()
+  }
+  document.addEventListener("copy", fill)
+  copyLabel = document.execCommand("copy") ? "Copied" : "Copying is blocked"
+  document.removeEventListener("copy", fill)
+  await sleep(1500)
+  copyLabel = "Copy as text"
+}

@@ -1,0 +1,41 @@
+/** Requests to the dashboard's server. The token stays in this tab: a cookie would go to all ports of the host. */
+export class Unauthorized extends Error {}
+
+export const token = {
+  get: () => sessionStorage.getItem("token"),
+  // Other characters are not allowed in a header, and are in no valid token.
+  set: (value: string) => sessionStorage.setItem("token", value.trim().replaceAll(/[^!-~]/g, "?")),
+  clear: () => sessionStorage.removeItem("token")
+}
+
+/** Rejects with the server's explanation. */
+export const request = async (route: string, query: Record<string, string>, init?: RequestInit) => {
+  const response = await fetch(`api/${route}?${new URLSearchParams(query)}`, {
+    ...init,
+    cache: "no-store",
+    headers: token.get() ? { authorization: `Bearer ${token.get()}` } : {}
+  })
+  if (response.ok) return response
+  const { detail = `status ${response.status}` } = await response.json().catch(() => ({}))
+  throw response.status === 401 ? new Unauthorized(detail) : new Error(detail)
+}
+
+export const requestJson = async <A>(...args: Parameters<typeof request>): Promise<A> =>
+  (await request(...args)).json()
+
+/** Reads Server-Sent Events. `EventSource` cannot send a token. */
+export async function* eventsOf<A>({ body }: Response): AsyncGenerator<A> {
+  const reader = body!.pipeThrough(new TextDecoderStream()).getReader()
+  let rest = ""
+  for (let read = await reader.read(); !read.done; read = await reader.read()) {
+    const events = (rest + read.value).split("\n\n")
+    rest = events.pop()!
+    for (const event of events) {
+      const [, problem, json] = /^(event: problem\n)?data: (.*)/s.exec(event) ?? []
+      if (problem) throw new Error(JSON.parse(json!).detail)
+      if (json) yield JSON.parse(json)
+    }
+  }
+}
+
+export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))

@@ -1,0 +1,118 @@
+/** The entry point of the page: logs in, polls the server, and lays out the sections. */
+import type { Status, Verdict } from "../internal/api.ts"
+import { collectionsSection } from "./collections.ts"
+import { h, mount, redraw } from "./dom.ts"
+import { time } from "./format.ts"
+import { frozen } from "./freeze.ts"
+import { keyFigures, showInTab, verdictBand } from "./header.ts"
+import { requestJson, sleep, token, Unauthorized } from "./http.ts"
+import { nodesSection } from "./nodes.ts"
+import { servicesSection } from "./services.ts"
+import { eventsSection, faultsSection } from "./sidebar.ts"
+import { errorMessage, form, preformatted } from "./widgets.ts"
+
+const timeoutMs = 6000
+
+let status: Status | undefined
+/** Of the last poll. */
+let failure: Error | undefined
+
+/** Runs until the server asks for a login. */
+const poll = async () => {
+  failure = undefined
+  while (true) {
+    try {
+      status = await requestJson<Status>("status", {}, { signal: AbortSignal.timeout(timeoutMs) })
+      failure = undefined
+    } catch (error) {
+      failure = error as Error
+    }
+    redraw()
+    if (failure instanceof Unauthorized) return
+    await sleep(failure ? 1000 : status!.nextInMs + 10)
+  }
+}
+
+const currentVerdict = (): Verdict => {
+  if (failure === undefined)
+    return status?.verdict ?? { level: "unknown", summary: "Connecting…", detail: "" }
+  return {
+    level: "unknown",
+    summary: "This page cannot reach its server.",
+    detail: status
+      ? `The cloud may be healthy. All below is from ${time(status.atMs)}.`
+      : failure.message
+  }
+}
+
+const logIn = (data: FormData) => {
+  token.set(String(data.get("token")))
+  void poll()
+}
+
+const loginView = () =>
+  h(
+    "main",
+    { key: "login", id: "login" },
+    h("h1", {}, "Log in to the dashboard"),
+    form(
+      logIn,
+      h(
+        "label",
+        {},
+        "Token",
+        h("input", {
+          name: "token",
+          type: "password",
+          autocomplete: "current-password",
+          required: true,
+          autofocus: true
+        })
+      ),
+      h("button", {}, "Log in")
+    ),
+    token.get() !== null &&
+      errorMessage("This token is wrong. Use the one that the dashboard was started with.")
+  )
+
+const cloudView = (live: Status, shown: Status) =>
+  h(
+    "main",
+    {},
+    live.supervisor?.problem &&
+      h("div", { id: "problem", role: "alert" }, preformatted(live.supervisor.problem)),
+    keyFigures(shown),
+    h(
+      "div",
+      { class: "sections" },
+      nodesSection(shown),
+      servicesSection(shown),
+      collectionsSection(shown),
+      h(
+        "div",
+        { class: "side" },
+        faultsSection(live, (supervisor) => (status = { ...status!, supervisor })),
+        eventsSection(shown)
+      )
+    )
+  )
+
+/** `distri dashboard` puts the token into the fragment of its link, which is never sent to a server. */
+const takeTokenFromLink = () => {
+  const given = new URLSearchParams(location.hash.slice(1)).get("token")
+  if (given === null) return
+  token.set(given)
+  history.replaceState(null, "", location.pathname)
+}
+
+takeTokenFromLink()
+addEventListener("hashchange", () => location.reload())
+mount(() => {
+  const verdict = currentVerdict()
+  const needsLogin = failure instanceof Unauthorized
+  showInTab(needsLogin ? { ...verdict, summary: "Log in" } : verdict, status?.cluster)
+  return needsLogin
+    ? [loginView()]
+    : [verdictBand(verdict, status), status && cloudView(status, frozen.status ?? status)]
+})
+void poll()

@@ -1,0 +1,143 @@
+/** The table of nodes. Rows stay where they are: a heading sorts once, when it is pressed. */
+import type { Metric, NodeRow, Status } from "../internal/api.ts"
+import { h } from "./dom.ts"
+import { duration, millis, number, percent } from "./format.ts"
+import { historyLength, max, sum } from "./series.ts"
+import { button, icon, scaleOf, section, sparkline } from "./widgets.ts"
+
+export const columns = [
+  { metric: "behind", title: "Behind", format: number, combine: max },
+  { metric: "running", title: "Running", format: number, combine: sum },
+  { metric: "queued", title: "Queued", format: number, combine: sum },
+  { metric: "requests", title: "Requests/s", format: number, combine: sum },
+  { metric: "refused", title: "Refused/s", format: number, combine: sum },
+  { metric: "loopMs", title: "Event loop", format: millis, combine: max },
+  { metric: "heap", title: "Heap", format: percent, combine: max }
+] as const
+
+const rowsMax = 12
+const severity = { ok: 0, warning: 1, unknown: 2, critical: 3 }
+
+let isUnfolded = false
+let order = { title: "Node", ranks: new Map<string, number>() }
+
+const hasGraph = (metric: Metric) => metric === "requests" || metric === "loopMs"
+const urgency = ({ level, state }: NodeRow) =>
+  state === "leader" || state === "voter" ? 4 : severity[level]
+const rankOf = ({ name }: NodeRow) => order.ranks.get(name) ?? 0
+
+export const nodesSection = ({ intervalMs, nodes }: Status) => {
+  const isLarge = nodes.length > rowsMax
+  const notable = nodes
+    .filter(({ isNotable }) => isNotable)
+    .toSorted((a, b) => urgency(b) - urgency(a))
+  const shown = new Set(isLarge && !isUnfolded ? notable.slice(0, rowsMax) : nodes)
+  const rows = nodes.filter((node) => shown.has(node)).toSorted((a, b) => rankOf(b) - rankOf(a))
+  if (shown.size < nodes.length) rows.push(summaryOf(nodes.filter((node) => !shown.has(node))))
+  const scales = {
+    requests: scaleOf(
+      nodes.map(({ history }) => history.requests),
+      10
+    ),
+    loopMs: scaleOf(
+      nodes.map(({ history }) => history.loopMs),
+      20
+    )
+  }
+  return section(
+    "nodes",
+    "Nodes",
+    `lines: the last ${duration(historyLength * intervalMs)}, up to ${number(scales.requests)} requests/s and ${scales.loopMs} ms`,
+    isLarge &&
+      button(
+        isUnfolded ? "Show fewer" : `Show all ${nodes.length}`,
+        () => (isUnfolded = !isUnfolded)
+      ),
+    h(
+      "table",
+      {},
+      h("thead", {}, headings(nodes)),
+      h("tbody", {}, ...rows.map((node) => row(node, scales)))
+    )
+  )
+}
+
+const headings = (nodes: ReadonlyArray<NodeRow>) => {
+  const heading = (name: string, title: string, rank: (node: NodeRow) => number) => {
+    const direction = name === "name" ? "ascending" : "descending"
+    const sort = () =>
+      (order = { title, ranks: new Map(nodes.map((node) => [node.name, rank(node)])) })
+    return h(
+      "th",
+      { class: name, "aria-sort": order.title === title ? direction : undefined },
+      button(title, sort)
+    )
+  }
+  return h(
+    "tr",
+    {},
+    heading("name", "Node", () => 0),
+    heading("state", "State", ({ level }) => severity[level]),
+    ...columns.flatMap(({ metric, title }) => [
+      heading(metric, title, ({ metrics }) => metrics[metric] ?? -1),
+      hasGraph(metric) && h("td", { class: "graph" })
+    ])
+  )
+}
+
+const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
+  const { address, history, level, metrics, name, overLimit, state } = node
+  const reasons = node.refusalReasons.join(", ")
+  return h(
+    "tr",
+    { key: name, "data-level": level },
+    h("td", { class: "name", title: address }, name),
+    h("td", { class: "state" }, icon(level), h(state === "leader" ? "b" : "span", {}, state)),
+    ...columns.flatMap(({ format, metric, title }) => [
+      h(
+        "td",
+        { class: overLimit.includes(metric) ? `${metric} over` : metric, "data-label": title },
+        format(metrics[metric]),
+        metric === "refused" && reasons && h("small", {}, reasons)
+      ),
+      hasGraph(metric) &&
+        sparkline(
+          title,
+          history[metric],
+          scales[metric],
+          metric === "requests" ? history.refused : []
+        )
+    ])
+  )
+}
+
+/** One row for the folded nodes: sums of counts, and otherwise the highest values. */
+const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
+  const unhealthy = nodes.filter(({ level }) => level !== "ok").length
+  const length = max(nodes.map(({ history }) => history.requests.length))!
+  const highest = (name: keyof NodeRow["history"]) =>
+    Array.from(
+      { length },
+      (_, index) => max(nodes.map(({ history }) => history[name].at(index - length))) ?? null
+    )
+  return {
+    name: `${nodes.length} more`,
+    address: "",
+    level: unhealthy > 0 ? "warning" : "ok",
+    state: unhealthy > 0 ? `${unhealthy} with problems` : "all ready",
+    isNotable: false,
+    metrics: Object.fromEntries(
+      columns.map(({ combine, metric }) => [
+        metric,
+        combine(nodes.map(({ metrics }) => metrics[metric]))
+      ])
+    ),
+    overLimit: nodes.flatMap(({ overLimit }) => overLimit),
+    refusalReasons: [],
+    history: {
+      requests: highest("requests"),
+      refused: highest("refused"),
+      loopMs: highest("loopMs")
+    }
+  }
+}

@@ -1,0 +1,21 @@
+/** Helpers for the samples of a metric. */
+import type { Series } from "../internal/api.ts"
+
+export const historyLength = 100
+
+/** Rounds the value, to keep the JSON small. */
+export const append = (series: Series | undefined, value: number | undefined): Series =>
+  [...(series ?? []), value === undefined ? null : Math.round(10 * value) / 10].slice(
+    -historyLength
+  )
+
+type Samples = ReadonlyArray<number | null | undefined>
+
+/** Skips missing samples. The result is undefined if all are missing. */
+const combine = (pair: (a: number, b: number) => number) => (samples: Samples) => {
+  const known = samples.filter((sample) => typeof sample === "number")
+  return known.length === 0 ? undefined : known.reduce((a, b) => pair(a, b))
+}
+
+export const sum = combine((a, b) => a + b)
+export const max = combine(Math.max)

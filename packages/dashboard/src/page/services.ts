@@ -1,0 +1,141 @@
+/** The table of services, and the form that calls one. */
+import type { Status } from "../internal/api.ts"
+import { h, redraw, type View } from "./dom.ts"
+import { bytes, millis, number } from "./format.ts"
+import { request, sleep } from "./http.ts"
+import {
+  accordion,
+  button,
+  cell,
+  errorMessage,
+  form,
+  muted,
+  type Panel,
+  preformatted,
+  scaleOf,
+  section,
+  sparkline,
+  table
+} from "./widgets.ts"
+
+const callableRow = accordion((name, closed) => new CallPanel(name, closed))
+const readOnlyRow = accordion(() => ({
+  view: () => [
+    muted(
+      "This dashboard is read-only. To call services, start it with the option allowCalls, or with --allow-calls."
+    )
+  ]
+}))
+
+export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
+  const scale = scaleOf(
+    services.map(({ calls }) => calls),
+    10
+  )
+  const rows = services.flatMap(({ calls, isBuiltIn, name, p50Ms, p99Ms, versions }) => {
+    const cells = [
+      cell(number(calls.at(-1))),
+      sparkline("Calls/s", calls, scale),
+      cell(millis(p50Ms)),
+      cell(millis(p99Ms))
+    ]
+    if (isBuiltIn) return h("tr", { key: name, class: "built-in" }, cell(name), ...cells)
+    const note = versions > 1 && h("small", { class: "over" }, `${versions} versions`)
+    return (allowsCalls ? callableRow : readOnlyRow)(name, note, cells)
+  })
+  return section(
+    "services",
+    "Services",
+    `times of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`,
+    rows.length === 0
+      ? muted("No node offers a service.")
+      : table(["Service", "Calls/s", "", "p50", "p99"], rows)
+  )
+}
+
+const repeatEveryMs = 100
+const shownBytesMax = 100_000
+
+class CallPanel implements Panel {
+  readonly #service: string
+  readonly #closed: AbortSignal
+  #isBusy = false
+  #repeats = false
+  #progress = ""
+  #result: View
+  #error: string | undefined
+  #downloadUrl = ""
+
+  constructor(service: string, closed: AbortSignal) {
+    this.#service = service
+    this.#closed = closed
+    closed.addEventListener("abort", () => URL.revokeObjectURL(this.#downloadUrl))
+  }
+
+  view() {
+    return [
+      form(
+        (data) => this.#submit(data),
+        h(
+          "label",
+          { class: "wide" },
+          "Payload as JSON",
+          h("textarea", { name: "payload", rows: 2, placeholder: '{"name": "value"}' })
+        ),
+        h("label", { class: "wide" }, "or from a file", h("input", { name: "file", type: "file" })),
+        h("button", { "aria-disabled": this.#isBusy }, "Call"),
+        h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
+        this.#repeats && button("Stop", () => (this.#repeats = false))
+      ),
+      h("p", { role: this.#repeats ? undefined : "status" }, this.#progress),
+      this.#result,
+      errorMessage(this.#error)
+    ]
+  }
+
+  async #submit(data: FormData) {
+    if (this.#isBusy) return
+    const file = data.get("file") as File
+    const body = file.name ? file : data.get("payload")!
+    this.#isBusy = true
+    this.#repeats = data.has("repeat")
+    this.#result = this.#error = undefined
+    this.#progress = "Calling…"
+    let [succeeded, failed] = [0, 0]
+    do {
+      const startedMs = performance.now()
+      if (await this.#call(body)) succeeded++
+      else failed++
+      this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(performance.now() - startedMs)}`
+      redraw()
+      if (this.#repeats) await sleep(repeatEveryMs)
+    } while (this.#repeats && !this.#closed.aborted)
+    this.#isBusy = false
+  }
+
+  /** Returns whether the call succeeded. */
+  async #call(body: BodyInit) {
+    try {
+      const response = await request("call", { service: this.#service }, { method: "POST", body })
+      this.#result = await this.#show(await response.blob())
+      return true
+    } catch (error) {
+      this.#error = (error as Error).message
+      return false
+    }
+  }
+
+  /** A large or binary reply becomes a download. */
+  async #show(reply: Blob) {
+    const text = await reply.slice(0, shownBytesMax).text()
+    if (reply.size <= shownBytesMax && !text.includes("\uFFFD") && !text.includes("\0"))
+      return text && preformatted(text)
+    URL.revokeObjectURL(this.#downloadUrl)
+    this.#downloadUrl = URL.createObjectURL(reply)
+    return h(
+      "a",
+      { href: this.#downloadUrl, download: this.#service },
+      `Save the reply (${bytes(reply.size)})`
+    )
+  }
+}

@@ -1,0 +1,64 @@
+/** The fault panel of `distri dev`, and the list of events. */
+import type { Status } from "../internal/api.ts"
+import type { Action, SupervisorStatus } from "../Supervisor.ts"
+import { h } from "./dom.ts"
+import { time } from "./format.ts"
+import { requestJson } from "./http.ts"
+import { button, errorMessage, icon, muted, section } from "./widgets.ts"
+
+let faultError: string | undefined
+
+export const faultsSection = (
+  { leader, supervisor }: Status,
+  onChange: (supervisor: SupervisorStatus) => void
+) => {
+  if (supervisor === undefined) return undefined
+  const perform = async (node: string, action: Action) => {
+    faultError = undefined
+    await requestJson<SupervisorStatus>("fault", { node, action }, { method: "POST" }).then(
+      onChange,
+      ({ message }: Error) => (faultError = message)
+    )
+    // The pressed button disappears. Focusing its successor would let a second Enter undo the action.
+    document.getElementById(`fault-${node}`)?.focus()
+  }
+  const items = supervisor.processes.map(({ actions, name, state }) =>
+    h(
+      "li",
+      { key: name, id: `fault-${name}`, tabindex: -1 },
+      h(
+        "span",
+        {},
+        `${name} `,
+        state === "running" ? name === leader && h("b", {}, "leader") : muted(state)
+      ),
+      ...actions.map((action) =>
+        button(action, () => perform(name, action), {
+          key: action,
+          "aria-label": `${action} ${name}`
+        })
+      )
+    )
+  )
+  return section(
+    "faults",
+    "Faults",
+    "only in distri dev",
+    h("ol", {}, ...items),
+    errorMessage(faultError)
+  )
+}
+
+export const eventsSection = ({ events, sinceMs }: Status) => {
+  const items = events.map(({ atMs, level, text }) =>
+    h("li", {}, muted(time(atMs)), icon(level), h("span", {}, text))
+  )
+  return section(
+    "events",
+    "What happened",
+    `since ${time(sinceMs)}`,
+    items.length === 0
+      ? muted("Nothing yet.")
+      : h("ol", { tabindex: 0, "aria-label": "Events" }, ...items)
+  )
+}

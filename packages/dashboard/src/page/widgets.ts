@@ -1,0 +1,157 @@
+/** The small parts that all sections of the page use. */
+import type { Level, Series } from "../internal/api.ts"
+import { h, redraw, type View } from "./dom.ts"
+import { historyLength, max } from "./series.ts"
+
+/** The levels differ in shape, not only in colour: a tick, a triangle, an octagon, a ring. */
+export const shapes: Readonly<Record<Level, string>> = {
+  ok: "M2.2 11.4 4.1 9.5 8 13.3 15.8 4.3 17.8 6 8.1 17.2z",
+  warning: "M10 1.5 19.4 18H.6zM9 7v5.5h2V7zm0 7v2h2v-2z",
+  critical:
+    "M6 1h8l5 5v8l-5 5H6l-5-5V6zm.4 4.2L5.2 6.4 8.8 10l-3.6 3.6 1.2 1.2L10 11.2l3.6 3.6 1.2-1.2L11.2 10l3.6-3.6-1.2-1.2L10 8.8z",
+  unknown: "M2 10a8 8 0 1 0 16 0 8 8 0 1 0-16 0m2.4 0a5.6 5.6 0 1 0 11.2 0 5.6 5.6 0 1 0-11.2 0"
+}
+
+export const icon = (level: Level) =>
+  h(
+    "svg",
+    { class: `icon ${level}`, viewBox: "0 0 20 20", role: "img", "aria-label": level },
+    h("path", { d: shapes[level] })
+  )
+
+export const muted = (text: string) => h("span", { class: "muted" }, text)
+
+export const errorMessage = (text: string | undefined) =>
+  text && h("p", { class: "critical", role: "alert" }, text)
+
+export const preformatted = (text: string) => h("pre", { tabindex: 0 }, text)
+
+/** Redraws the page when `action` has started, and when it has ended. */
+const run = async (action: () => unknown) => {
+  const result = action()
+  redraw()
+  await result
+  redraw()
+}
+
+/** With `aria-disabled` instead of `disabled`, a button keeps the focus. */
+export const button = (
+  label: string,
+  action: () => unknown,
+  props: Readonly<Record<string, string | boolean>> = {}
+) =>
+  h(
+    "button",
+    { type: "button", onclick: () => props["aria-disabled"] || run(action), ...props },
+    label
+  )
+
+/** The data includes the name of the submit button that was pressed. */
+export const form = (submit: (data: FormData) => unknown, ...children: ReadonlyArray<View>) => {
+  const onsubmit = (event: SubmitEvent) => {
+    event.preventDefault()
+    return run(() => submit(new FormData(event.target as HTMLFormElement, event.submitter)))
+  }
+  return h("form", { onsubmit, spellcheck: false, autocapitalize: "off" }, ...children)
+}
+
+export const section = (
+  id: string,
+  title: string,
+  hint: string,
+  ...children: ReadonlyArray<View>
+) =>
+  h(
+    "section",
+    { id, "aria-label": title },
+    h("div", { class: "title" }, h("h2", {}, title), muted(hint)),
+    ...children
+  )
+
+export const cell = (...children: ReadonlyArray<View>) => h("td", {}, ...children)
+
+export const table = (headings: ReadonlyArray<string>, rows: ReadonlyArray<View>) =>
+  h(
+    "table",
+    {},
+    h(
+      "thead",
+      {},
+      h("tr", {}, ...headings.map((heading) => h(heading ? "th" : "td", {}, heading)))
+    ),
+    h("tbody", {}, ...rows)
+  )
+
+/** The content of an opened row. */
+export interface Panel {
+  readonly view: () => ReadonlyArray<View>
+}
+
+/** Returns a function that renders the rows of a table in which one row can be open. */
+export const accordion = (createPanel: (name: string, closed: AbortSignal) => Panel) => {
+  let open: { name: string; panel: Panel; controller: AbortController } | undefined
+  const toggle = (name: string) => {
+    open?.controller.abort()
+    const controller = new AbortController()
+    open =
+      open?.name === name
+        ? undefined
+        : { name, controller, panel: createPanel(name, controller.signal) }
+  }
+  return (name: string, note: View, cells: ReadonlyArray<View>): ReadonlyArray<View> => [
+    h(
+      "tr",
+      { key: `row ${name}` },
+      cell(
+        button(name, () => toggle(name), { "aria-expanded": open?.name === name }),
+        note
+      ),
+      ...cells
+    ),
+    open?.name === name &&
+      h(
+        "tr",
+        { key: `panel ${name}` },
+        h("td", { class: "panel", colspan: cells.length + 1 }, ...open.panel.view())
+      )
+  ]
+}
+
+/** A round number above the highest sample, so that the scale seldom changes. */
+export const scaleOf = (all: ReadonlyArray<Series>, least: number) => {
+  const highest = max([least, ...all.flat()])!
+  const unit = 10 ** Math.floor(Math.log10(highest))
+  return unit * [1, 1.5, 2, 3, 5, 7.5, 10].find((factor) => factor * unit >= highest)!
+}
+
+export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
+  h(
+    "svg",
+    {
+      class: "chart",
+      viewBox: `0 0 ${historyLength} 20`,
+      preserveAspectRatio: "none",
+      role: "img",
+      "aria-label": label
+    },
+    ...Object.entries(paths).map(([name, d]) => h("path", { class: name, d }))
+  )
+
+/** Missing samples are dotted, to tell them from zero. `marks` adds a bar wherever it is above zero. */
+export const sparkline = (label: string, values: Series, scale: number, marks: Series = []) => {
+  const paths = { area: "", line: "", gap: "", marks: "" }
+  values.forEach((value, index) => {
+    const x = historyLength - values.length + index + 1
+    const isFirst = typeof values[index - 1] !== "number"
+    if (value === null) {
+      paths.gap += values[index - 1] === null ? "h1" : `M${x - 1} 19h1`
+      return
+    }
+    const y = (19 - (17 * value) / scale).toFixed(1)
+    paths.line += `${isFirst ? "M" : "L"}${x} ${y}`
+    paths.area += isFirst ? `M${x} 20V${y}` : `L${x} ${y}`
+    if (typeof values[index + 1] !== "number") paths.area += "V20z"
+    if (marks[index]) paths.marks += `M${x} 20V14`
+  })
+  return h("td", { class: "graph" }, chart(`${label}, up to ${scale}`, paths))
+}

@@ -1,0 +1,103 @@
+import { NodeId, type Stats } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import { type State, step } from "../src/internal/overview/overview.ts"
+
+/** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */
+type Poll = Readonly<Record<string, Partial<Stats.Stats> | null>>
+
+const voters = ["a", "b", "c"]
+const load = { inFlight: 0, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.1 }
+const healthy = {
+  incarnation: 1,
+  state: "ready",
+  leader: "a",
+  term: 1,
+  voters,
+  survives: 1,
+  received: 0,
+  accepted: 0,
+  refused: {},
+  services: [],
+  collections: [],
+  load,
+  version: 5,
+  digest: "same"
+}
+
+const after = (...polls: ReadonlyArray<Poll>) =>
+  [{} as Poll, ...polls].reduce<State | undefined>((state, poll, index) => {
+    const atMs = 2000 * index
+    const samples = voters.map((node) => {
+      const stats = {
+        ...healthy,
+        node,
+        uptimeMs: atMs,
+        role: node === "a" ? "leader" : "voter",
+        ...poll[node]
+      } as Stats.Stats
+      const reply = { stats, overloaded: { queue: stats.refused["Overloaded"] ?? 0 } }
+      return {
+        info: { node: NodeId.make(node), address: node, services: [] },
+        reply: poll[node] === null ? undefined : reply
+      }
+    })
+    return step(state, { atMs, samples, error: "refused" })
+  }, undefined)!.overview
+
+const times = (count: number, poll: Poll) => Array.from({ length: count }, () => poll)
+const bLeads = {
+  b: { role: "leader", leader: "b", term: 2, survives: 0 },
+  c: { leader: "b", term: 2 }
+} as const
+const diverged = [{ a: { version: 6 } }, { a: { version: 7 }, b: { version: 6, digest: "other" } }]
+
+it.each<[string, ReadonlyArray<Poll>, RegExp]>([
+  ["a healthy cloud", [], /^ok Writes go on. One more node may be lost. All 3/],
+  ["one missed poll", [{ a: null }], /^ok/],
+  ["an election", times(2, { a: null }), /^warning Writes wait/],
+  ["an endless election", times(5, { a: null }), /^critical .*elect no leader. 2 of 3/],
+  [
+    "a lost voter",
+    times(3, { a: null, ...bLeads }),
+    /^warning .*No other.*a has not answered for 6 s/
+  ],
+  ["a deposed leader", [bLeads], /^warning .*No other/],
+  [
+    "a lost majority",
+    times(2, { a: { survives: -1 }, b: null, c: null }),
+    /^critical .*1 of 3.*Start b or c/
+  ],
+  ["no node", times(2, { a: null, b: null, c: null }), /^critical No node answers.*refused/],
+  ["digests of different polls", [...diverged, {}], /^warning .*a and b differ at version 6/],
+  ["a restart after a difference", [...diverged, { b: { incarnation: 2 } }], /^ok/],
+  [
+    "a full heap",
+    [{ c: { load: { ...load, heapRatio: 0.9 } } }],
+    /^ok .*c needs attention: its heap/
+  ]
+])("[DA3] the verdict on %s", (_, polls, expected) => {
+  assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+it("rates use the node's clock, and a silence or a restart leaves a gap", () => {
+  const { nodes } = after(
+    { a: { received: 90, uptimeMs: 3000 } },
+    { a: null },
+    { a: { incarnation: 2 } }
+  )
+  assert.deepStrictEqual(nodes[0]!.history.requests, [null, 30, null, null])
+})
+
+it("lists causes before effects, and what happened to several nodes once", () => {
+  const overloaded = { received: 4, refused: { Overloaded: 4 } }
+  const { events } = after(...times(2, { a: null, ...bLeads }), {
+    a: null,
+    b: { ...bLeads.b, ...overloaded },
+    c: overloaded
+  })
+  assert.deepStrictEqual(events.map(({ text }) => text).toReversed(), [
+    "a stopped answering.",
+    "b became leader, term 2.",
+    "b and c refused requests: Overloaded (queue)."
+  ])
+})

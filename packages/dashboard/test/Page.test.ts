@@ -1,0 +1,63 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
+import { Platform } from "../../gateway/test/support.ts"
+import { accessibilityViolations } from "./accessibility.ts"
+import { markup, Notes, startDashboard, startNode, token } from "./support.ts"
+
+it.live(
+  "[DA5] logs in, queries and calls by keyboard, and shows markup as text",
+  (context) => {
+    skipIfMissing(context)
+    return Effect.gen(function* () {
+      const client = yield* startNode
+      const add = (_id: string, text: string) =>
+        client.collection(Notes).add({ _id, text, at: new Date(0) })
+      for (let day = 10; day < 22; day++) yield* add(`day ${day}`, "plain")
+      const url = yield* startDashboard(client, { token, allowCalls: true })
+      const { page, problems } = yield* openPage
+      const shows = (selector: string, hasText: string) =>
+        page.locator(selector, { hasText }).first().waitFor()
+      const press = (name: string) => page.locator(`button:text-is("${name}")`).press("Enter")
+      const submit = async (field: string, text: string, button: string) => {
+        await page.fill(`[name=${field}]`, text)
+        await press(button)
+      }
+      const quoted = JSON.stringify(markup)
+
+      yield* Effect.promise(async () => {
+        await page.goto(url)
+        await submit("token", "wrong", "Log in")
+        await shows("[role=alert]", "This token is wrong")
+        await submit("token", token, "Log in")
+        await shows("dd", markup)
+
+        await press("notes")
+        await press("Next")
+        await shows(".documents", "day 21")
+        assert.strictEqual(await page.locator(".documents li").count(), 2)
+        assert.strictEqual(await page.textContent(":focus"), "Next")
+        await shows(".panel .title", "live")
+        await Effect.runPromise(add(markup, markup))
+        await shows(".changes", `${markup}added`)
+        await submit("filter", `{"text":${quoted}}`, "Explain")
+        await shows(".panel", "Uses no index: 13 scanned, 1 matched.")
+        await page.press(".documents button", "Enter")
+        await shows(".documents pre", quoted)
+
+        for (const [service, result] of [
+          ["Echo", "pre"],
+          ["Reject", "[role=alert]"]
+        ] as const) {
+          await press(service)
+          await submit("payload", quoted, "Call")
+          await shows(`#services ${result}`, quoted)
+        }
+        assert.strictEqual(await page.locator("img").count(), 0)
+        assert.include(await page.title(), markup)
+        assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
+      })
+    }).pipe(Effect.scoped, Effect.provide(Platform))
+  },
+  180_000
+)

@@ -1,0 +1,95 @@
+import { type Client, DetailedStats, Transport } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import { simulated } from "../../core/test/simulated.ts"
+import { Platform, test } from "../../gateway/test/support.ts"
+import { makeSampler } from "../src/internal/sampler.ts"
+import { Notes, startDashboard, startNode, token } from "./support.ts"
+
+const send = (url: string, line: string, headers: Record<string, string> = {}) =>
+  Effect.promise(async () => {
+    const [method, path] = line.split(" ")
+    const response = await fetch(`${url}/api/${path}`, { method: method!, headers })
+    return `${response.status} ${await response.text()}`
+  })
+
+test("[DA4] no route gives data without the token, and none changes anything by default", function* () {
+  const client = yield* startNode
+  const url = yield* startDashboard(client, { token })
+  for (const line of ["GET status", "GET documents", "GET explain", "GET changes", "POST call"]) {
+    assert.match(yield* send(url, line), /^401/)
+    assert.match(yield* send(url, line, { authorization: "Bearer wrong" }), /^401/)
+  }
+  const login = { authorization: `Bearer ${token}` }
+  assert.match(yield* send(url, "GET status", login), /^200/)
+  assert.match(yield* send(url, "GET status", { ...login, origin: "http://other.test" }), /^403/)
+  assert.match(yield* send(url, "POST call?service=Echo", login), /^403.*allowCalls/)
+  assert.match(yield* send(url, "POST fault", login), /^404/)
+  const writable = yield* startDashboard(client, { allowCalls: true })
+  assert.match(
+    yield* send(writable, "POST call?service=DeleteDocument"),
+    /^400.*of the application/
+  )
+})
+
+test("[DA4] a dashboard that needs a token does not start without a good one", function* () {
+  const client = yield* startNode
+  const withKey = Effect.provideService(Transport, { ...(yield* Transport), isProven: true })
+  for (const [start, message] of [
+    [startDashboard(client, { listen: "0.0.0.0:0" }), "other machines"],
+    [startDashboard(client, { hosts: ["dashboard.test"] }), "other machines"],
+    [startDashboard(client, { token: "" }), "at least 16"],
+    [withKey(startDashboard(client)), "the cloud has a key"]
+  ] as const)
+    assert.include((yield* Effect.flip(start)).message, message)
+})
+
+test("a filter takes dates as documents show them, and a wrong one is explained", function* () {
+  const client = yield* startNode
+  yield* client.collection(Notes).add({ _id: "1", text: "", at: new Date("2026-03-02") })
+  const url = yield* startDashboard(client)
+  for (const [filter, answer] of [
+    ['{"at":{"$date":"2026-03-02"}}', /^200.*"at":\{"\$date":"2026-03-02T00:00:00.000Z"/],
+    ['{"at":{"$gt":{"$date":"2026-03-02"}}}', /^200 \{"documents":\[\]/],
+    ['{"at":{"$date":"2026-02-30"}}', /^400.*a date is/],
+    ["{text: 1}", /^400.*write JSON like/],
+    ["[]", /^400.*not an object/],
+    ['{"text":{"$nope":1}}', /^400.*\$nope/]
+  ] as const)
+    assert.match(
+      yield* send(url, `GET documents?collection=notes&filter=${encodeURIComponent(filter)}`),
+      answer
+    )
+})
+
+simulated("[DA2] polls once per interval for all pages, and never without one", () =>
+  Effect.gen(function* () {
+    const client = yield* startNode
+    let polls = 0
+    const call: Client["Service"]["call"] = (...args) =>
+      Effect.tap(client.call(...args), () => Effect.sync(() => polls++))
+    const sample = yield* makeSampler({ ...client, call }, 2000)
+    const tenPages = Effect.replicateEffect(sample, 10, { concurrency: 10 })
+    yield* Effect.replicateEffect(Effect.delay(tenPages, 1100), 6)
+    yield* Effect.sleep("10 seconds")
+    assert.strictEqual(polls, 3)
+  }).pipe(Effect.provide(Platform))
+)
+
+simulated("[DA1] asks for Stats if a node does not offer DetailedStats", () =>
+  Effect.gen(function* () {
+    const client = yield* startNode
+    const nodes = Stream.map(
+      client.nodes,
+      (views) =>
+        new Map(
+          Array.from(views, ([node, view]) => {
+            const services = view.info.services.filter(({ name }) => name !== DetailedStats._tag)
+            return [node, { ...view, info: { ...view.info, services } }]
+          })
+        )
+    )
+    const status = yield* Effect.flatten(makeSampler({ ...client, nodes }, 2000))
+    assert.deepStrictEqual([status.nodes[0]!.state, status.hasLifetimeLatencies], ["leader", true])
+  }).pipe(Effect.provide(Platform))
+)

@@ -1,0 +1,29 @@
+/** The gateway's HTTP server without its routes, for `@distri/dashboard`. Not a stable API. */
+import * as Effect from "effect/Effect"
+import type { GatewayOptions } from "./GatewayOptions.ts"
+import * as Dispatcher from "./internal/http/dispatcher.ts"
+import type { Exchange } from "./internal/http/exchange.ts"
+import { Problem } from "./internal/http/problem.ts"
+import { makeResources } from "./internal/http/resources.ts"
+import type { Route } from "./internal/http/route.ts"
+import * as Server from "./internal/http/server.ts"
+import * as Settings from "./internal/settings.ts"
+
+export { bytesType, event, eventsType, type Exchange } from "./internal/http/exchange.ts"
+export { queryDecoder } from "./internal/http/parameters.ts"
+export { badRequest, Problem } from "./internal/http/problem.ts"
+export type { Route } from "./internal/http/route.ts"
+export { parseDate } from "./internal/storedTypes.ts"
+
+const notFound = ({ path }: Exchange) =>
+  Effect.fail(new Problem(404, `there is nothing at ${path}`))
+
+/** Serves `routes` with the gateway's limits, login, and checks of host and origin. Returns the URL. */
+export const serve = Effect.fnUntraced(function* (
+  routes: ReadonlyArray<Route>,
+  options: GatewayOptions
+) {
+  const settings = yield* Settings.make(options)
+  const dispatch = yield* Dispatcher.make(routes, notFound, settings)
+  return yield* Server.listen(settings, makeResources(settings.limits), dispatch)
+})
