@@ -8,11 +8,13 @@ import { backup, restore } from "./Backups.ts"
 import { client } from "./ClientKey.ts"
 import { compat } from "./Compat.ts"
 import { AddressFlag } from "./Connection.ts"
+import { dashboard } from "./Dashboard.ts"
 import { exportCommand } from "./db/Export.ts"
 import { importCommand } from "./db/Import.ts"
 import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, index, update } from "./db/Writes.ts"
 import { engine } from "./Engine.ts"
+import { dev } from "./dev/Dev.ts"
 import { describe, JsonFlag } from "./Output.ts"
 import { enrol, invite, peers } from "./Peers.ts"
 import { ready } from "./Ready.ts"
@@ -59,6 +61,11 @@ export const distri = Command.make("distri").pipe(
   Command.withSubcommands([
     { group: "Cloud", commands: [nodes, stats, top, ready, services, call, compat] },
     { group: "Data", commands: [db, backup, restore, recover, engine] },
+    {
+      group: "Cloud",
+      commands: [dev, dashboard, nodes, stats, top, ready, services, call, compat]
+    },
+    { group: "Data", commands: [db, backup, restore, recover] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),

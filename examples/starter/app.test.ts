@@ -1,0 +1,40 @@
+/** Runs the application on three simulated nodes, while the network fails. A seed reproduces a run exactly. */
+import { Client } from "@distri/core"
+import { Sim } from "@distri/simulation"
+import { Effect, Option } from "effect"
+import { assert, test } from "vitest"
+import { Greet, Visitors } from "./api.ts"
+import { app } from "./app.ts"
+
+type Visitor = Sim.Client<"greet", string>
+
+const visit = ({ call, nodes, untilEnd }: Visitor) =>
+  Effect.gen(function* () {
+    const client = yield* Client
+    const greet = call("greet", client.call(Greet, { name: "Earth" }))
+    yield* untilEnd(greet.pipe(Effect.ignore, Effect.delay("150 millis")))
+  }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
+
+const verify = ({ history, nodes }: Visitor) =>
+  Effect.gen(function* () {
+    const client = yield* Client
+    const { visits } = Option.getOrThrow(yield* client.collection(Visitors).get("Earth")).document
+    const answered = history().filter(({ outcome }) => outcome !== undefined)
+    assert.isAtLeast(visits, answered.length, "a visit was lost")
+    assert.isAtMost(visits, history().length, "a visit was counted twice")
+  }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
+
+test("counts each visit once", { timeout: 120_000 }, () =>
+  Sim.passes({
+    seeds: [1, 2],
+    nodes: 3,
+    clients: 2,
+    duration: "5 seconds",
+    rounds: 25,
+    node: ({ address, others }) => app({ listen: address, seeds: others }),
+    client: visit,
+    verify,
+    faults: Sim.faults({ partitions: true, resets: true, slowness: true }),
+    check: [Sim.noErrors]
+  }).pipe(Effect.runPromise)
+)

@@ -1,0 +1,56 @@
+/** `distri dashboard`: serves the dashboard of a running cloud on this machine. */
+import type { DashboardOptions } from "@distri/dashboard"
+import { DistriNode } from "@distri/node"
+import * as Command from "effect/cli/Command"
+import * as Context from "effect/Context"
+import { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { nodeViews, withClient } from "./Connection.ts"
+import { booleanFlag, textFlag } from "./Flags.ts"
+import { describe, report } from "./Output.ts"
+import { unusable } from "./Program.ts"
+
+export const listenFlag = textFlag(
+  "listen",
+  "HOST:PORT",
+  "Where the dashboard listens. Default 127.0.0.1:7300"
+)
+
+/** Returns the URL of the page. Loads the HTTP server only now, so that other commands start faster. */
+export const serveDashboard = (options: DashboardOptions) =>
+  Effect.gen(function* () {
+    const { Dashboard } = yield* Effect.promise(() => import("@distri/dashboard"))
+    return Context.get(yield* Layer.build(Dashboard.layer(options)), Dashboard).url
+  }).pipe(
+    Effect.catchTag("ListenFailed", ({ address, message, reason }) =>
+      unusable(
+        reason === "AddressInUse"
+          ? `${address} is in use; give the dashboard another address with --listen`
+          : message
+      )
+    )
+  )
+
+export const dashboard = Command.make(
+  "dashboard",
+  {
+    listen: listenFlag,
+    allowCalls: booleanFlag("allow-calls", "Lets the page call services. Default: read-only")
+  },
+  Effect.fnUntraced(function* (flags) {
+    // Fails if no node answers.
+    yield* nodeViews
+    const token = yield* (yield* SecureRandom).uuidV4()
+    const url = `${yield* serveDashboard({ ...flags, token })}/#token=${token}`
+    yield* report({ url }, `Dashboard: ${url}`)
+    return yield* Effect.never
+  }, Effect.scoped)
+).pipe(
+  describe(
+    "Serves a web page that shows the cloud live. The printed link logs you in, and works until Ctrl-C",
+    "distri dashboard --address 10.0.0.1:7400"
+  ),
+  withClient,
+  Command.provide(DistriNode.layer)
+)

@@ -1,0 +1,126 @@
+/** The nodes of `distri dev`: starts and stops their processes, and injects faults. */
+import { Address } from "@distri/core"
+import type { Action, ProcessState } from "@distri/dashboard/Supervisor"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { join } from "node:path"
+import { ProgramProcess } from "./ProgramProcess.ts"
+
+export interface LocalNode {
+  readonly name: string
+  readonly address: Address.Address
+  state: ProcessState
+  process?: ProgramProcess
+  /** Why the node does not serve. */
+  problem?: string | undefined
+}
+
+interface Options {
+  readonly main: string
+  readonly addresses: ReadonlyArray<Address.Address>
+  readonly dataFolder: string
+  readonly scope: Scope.Scope
+  readonly awaitReady: (address: Address.Address) => Effect.Effect<unknown>
+  readonly log: (source: string, line: string) => void
+}
+
+export const actionsByState: Readonly<Record<ProcessState, ReadonlyArray<Action>>> = {
+  starting: [],
+  // Windows has no SIGSTOP.
+  running: process.platform === "win32" ? ["kill", "cut"] : ["kill", "pause", "cut"],
+  stopping: [],
+  failed: ["start"],
+  killed: ["start"],
+  paused: ["resume"],
+  cut: ["reconnect"]
+}
+
+export class LocalCloud {
+  readonly nodes: ReadonlyArray<LocalNode>
+  readonly #options: Options
+
+  constructor(options: Options) {
+    this.#options = options
+    this.nodes = options.addresses.map((address, index) => ({
+      name: `node-${index + 1}`,
+      address,
+      state: "starting"
+    }))
+  }
+
+  stop(node: LocalNode, graceMs: number): Effect.Effect<unknown> {
+    return Effect.suspend(() => {
+      if (node.state === "paused") node.process!.signal("SIGCONT")
+      node.state = "stopping"
+      return node.process?.stop(graceMs) ?? Effect.void
+    })
+  }
+
+  /** Returns without waiting until the node is ready. */
+  restart(node: LocalNode): Effect.Effect<unknown> {
+    const { addresses, dataFolder, log, main, scope } = this.#options
+    const env = {
+      DISTRI_NODES: addresses.join(","),
+      DISTRI_SELF: node.address,
+      DISTRI_NAME: node.name,
+      DISTRI_DATA: join(dataFolder, node.name)
+    }
+    return Effect.flatMap(this.stop(node, 30_000), () => {
+      node.process = new ProgramProcess([main], env, (line) => log(node.name, line))
+      this.#enter(node, "starting")
+      return Effect.forkIn(this.#monitor(node, node.process), scope)
+    })
+  }
+
+  perform(node: LocalNode, action: Action): Effect.Effect<unknown> {
+    if (action === "start") return this.restart(node)
+    const [state, signal] = (
+      {
+        kill: ["killed", "SIGKILL"],
+        pause: ["paused", "SIGSTOP"],
+        resume: ["running", "SIGCONT"],
+        cut: ["cut", undefined],
+        reconnect: ["running", undefined]
+      } as const
+    )[action]
+    return Effect.sync(() => {
+      if (signal) node.process?.signal(signal)
+      this.#enter(node, state)
+    })
+  }
+
+  #enter(node: LocalNode, state: ProcessState) {
+    node.state = state
+    node.problem = undefined
+    if (state !== "starting" && state !== "failed")
+      this.#options.log("dev", `${node.name} is ${state}`)
+    for (const from of this.nodes) {
+      const blocked = this.nodes.filter(
+        (to) => to !== from && (from.state === "cut" || to.state === "cut")
+      )
+      from.process?.blockPorts(blocked.map(({ address }) => Address.parts(address).port))
+    }
+  }
+
+  /** Follows one process of a node until it exits. */
+  #monitor(node: LocalNode, process: ProgramProcess) {
+    const { awaitReady, log } = this.#options
+    const warn = Effect.sync(() => {
+      node.problem = `${node.name} is not ready at ${node.address} yet. Does the program pass "await DistriNode.settings()" to CloudNode.layer?`
+      log("dev", node.problem)
+    }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
+    const ready = Effect.map(Effect.raceFirst(awaitReady(node.address), warn), () => {
+      if (node.process === process && node.state === "starting") this.#enter(node, "running")
+    })
+    return Effect.map(
+      Effect.raceFirst(process.exited, Effect.andThen(ready, Effect.never)),
+      (status) => {
+        if (node.process !== process || node.state === "stopping" || node.state === "killed") return
+        const summary = `${node.name} exited (${status}). It starts again when the program changes.`
+        this.#enter(node, "failed")
+        node.problem = `${summary}\n\n${process.output}`
+        log("dev", summary)
+      }
+    )
+  }
+}

@@ -1,0 +1,94 @@
+/** One process of the user's program, with the versions of the files that it has loaded. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import { type ChildProcess, spawn } from "node:child_process"
+import { extname } from "node:path"
+import { createInterface } from "node:readline"
+import { pathToFileURL } from "node:url"
+import { stripVTControlCharacters } from "node:util"
+import { versionOf } from "./fileVersion.ts"
+
+const agent = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
+
+/** Files in `node_modules` are not watched. An install changes one of these. */
+const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
+const outputLinesMax = 30
+
+export class ProgramProcess {
+  readonly #child: ChildProcess
+  readonly #files = new Map(manifests.map((file) => [file, versionOf(file)]))
+  readonly #exit = Deferred.makeUnsafe<number | string>()
+  readonly #output: Array<string> = []
+
+  /** The exit status, or the signal that ended the process. */
+  readonly exited = Deferred.await(this.#exit)
+
+  constructor(
+    args: ReadonlyArray<string>,
+    env: NodeJS.ProcessEnv = {},
+    onLine?: (line: string) => void
+  ) {
+    const child = spawn(process.execPath, ["--import", agent, ...args], {
+      env: { ...process.env, ...env },
+      stdio: ["ignore", "pipe", "pipe", "ipc"]
+    })
+    this.#child = child
+    const end = (status: number | string) => Deferred.doneUnsafe(this.#exit, Effect.succeed(status))
+    child.on("message", (message: { file?: string; version: string } | null) => {
+      if (message?.file) this.#files.set(message.file, message.version)
+    })
+    child.on("error", ({ message }) => end(message))
+    child.on("close", (status, signal) => end(status ?? signal!))
+    // A process that the program has started may keep the output open.
+    child.on("exit", (status, signal) => setTimeout(end, 2000, status ?? signal!).unref())
+    for (const input of [child.stdout!, child.stderr!])
+      createInterface({ input }).on("line", (line) => {
+        onLine?.(line)
+        if (/^\s+at .*node:internal|^Node\.js v/.test(line)) return
+        if (this.#output.push(line.slice(0, 1000)) > outputLinesMax) this.#output.shift()
+      })
+  }
+
+  /** Parses and links `main` with all its imports, and exits before any of them runs. */
+  static compile(main: string): ProgramProcess {
+    const exit = `import "data:text/javascript,process.exit()"`
+    return new ProgramProcess([
+      "--input-type=module",
+      "--eval",
+      `${exit}; import ${JSON.stringify(pathToFileURL(main))}`
+    ])
+  }
+
+  /** The last lines that the process has printed. */
+  get output(): string {
+    return stripVTControlCharacters(this.#output.join("\n")).trim()
+  }
+
+  /** A file that has changed since the process loaded it. */
+  changedFile(): string | undefined {
+    for (const [file, version] of this.#files) if (versionOf(file) !== version) return file
+    return undefined
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
+  }
+
+  /** Has no effect if the process has exited. */
+  blockPorts(ports: ReadonlyArray<number>): void {
+    this.#child.send(ports, () => {})
+  }
+
+  /** Lets the node drain, and kills it after `graceMs`. */
+  stop(graceMs: number): Effect.Effect<unknown> {
+    const endWith = (signal: NodeJS.Signals) =>
+      Effect.andThen(
+        Effect.sync(() => this.signal(signal)),
+        this.exited
+      )
+    return Effect.timeoutOrElse(endWith("SIGTERM"), {
+      duration: graceMs,
+      orElse: () => endWith("SIGKILL")
+    })
+  }
+}

@@ -1,0 +1,50 @@
+/** Keeps the nodes of `distri dev` on the newest program that compiles (DA7). */
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import { relative } from "node:path"
+import type { LocalCloud, LocalNode } from "./LocalCloud.ts"
+import { ProgramProcess } from "./ProgramProcess.ts"
+import { nextRestarts } from "./restartPolicy.ts"
+
+const isOutdated = ({ process }: LocalNode) =>
+  process === undefined || process.changedFile() !== undefined
+
+export const makeReloader = (main: string, cloud: LocalCloud, log: (text: string) => void) => {
+  let compilation: ProgramProcess | undefined
+  let compileError: string | undefined
+  let isRestarting = false
+
+  const compile = Effect.gen(function* () {
+    compilation = yield* Effect.acquireRelease(
+      Effect.sync(() => ProgramProcess.compile(main)),
+      (process) => process.stop(0)
+    )
+    compileError =
+      (yield* compilation.exited) === 0
+        ? undefined
+        : `The program does not compile. No node restarts until it does.\n\n${compilation.output}`
+    if (compileError !== undefined) log(compileError)
+  }).pipe(Effect.scoped)
+
+  const step = Effect.gen(function* () {
+    const changed = compilation?.changedFile()
+    if (changed !== undefined) log(`${relative(".", changed)} changed`)
+    if (changed !== undefined || compilation === undefined) return yield* compile
+    if (compileError !== undefined) return
+    const due = nextRestarts(cloud.nodes, isOutdated)
+    // A file that changed during this step is compiled first.
+    if (due.length > 0 && compilation.changedFile() !== undefined) return
+    isRestarting ||= due.length > 0
+    yield* Effect.forEach(due, (node) => cloud.restart(node), { concurrency: "unbounded" })
+    if (isRestarting && cloud.nodes.every(({ state }) => state === "running")) {
+      isRestarting = false
+      log(`all nodes run the current ${relative(".", main)}`)
+    }
+  })
+
+  return {
+    // Polls, because file events are unreliable in containers, and with editors that replace files.
+    run: Effect.repeat(step, Schedule.spaced("200 millis")),
+    compileError: () => compileError
+  }
+}
