@@ -1,0 +1,95 @@
+#!/usr/bin/env node
+/** Copies the template into a new folder, and installs its dependencies. JavaScript, so that Node.js 20 runs it. */
+import { spawnSync } from "node:child_process"
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { basename, join, resolve } from "node:path"
+import { fileURLToPath } from "node:url"
+import { parseArgs } from "node:util"
+
+const help = `Creates a Distri application: a service, a collection, a client, a test and deployment files.
+
+  create-distri [FOLDER] [--no-install]
+
+  FOLDER         a new or empty folder. Default: my-app
+  --no-install   does not run "npm install"`
+
+const template = fileURLToPath(new URL("dist", import.meta.url))
+const print = (text) => process.stdout.write(`${text}\n`)
+
+/** A name that is valid for an npm package, a container image and a cloud. */
+const nameOf = (folder) =>
+  basename(resolve(folder))
+    .normalize("NFD")
+    .replaceAll(/\p{M}/gu, "")
+    .toLowerCase()
+    .slice(0, 50)
+    .match(/[a-z\d]+/g)
+    ?.join("-") ?? "my-app"
+
+const copyTemplate = (folder) => {
+  mkdirSync(folder, { recursive: true })
+  for (const entry of readdirSync(template, { withFileTypes: true })) {
+    // npm leaves .gitignore out of a package, so the template has _gitignore.
+    const [from, to] = [join(template, entry.name), join(folder, entry.name.replace(/^_/, "."))]
+    if (entry.isDirectory()) cpSync(from, to, { recursive: true })
+    else writeFileSync(to, readFileSync(from, "utf8").replaceAll("my-app", nameOf(folder)))
+  }
+}
+
+/** npm scripts prefer the project's own `node` to the one on the PATH. */
+const addNodeIfTooOld = (folder) => {
+  const [major, minor] = process.versions.node.split(".").map(Number)
+  if (major >= 24 || (major === 22 && minor >= 19)) return
+  print(
+    `Node.js ${process.versions.node} is too old for Distri, so the project gets its own Node.js 24.`
+  )
+  const file = join(folder, "package.json")
+  const manifest = JSON.parse(readFileSync(file, "utf8"))
+  manifest.devDependencies.node = "24.x"
+  writeFileSync(file, `${JSON.stringify(manifest, undefined, 2)}\n`)
+}
+
+const install = (folder) => {
+  print("Installing the dependencies ...")
+  const { status } = spawnSync("npm install --no-audit --no-fund --loglevel error", {
+    cwd: folder,
+    shell: true,
+    stdio: "inherit"
+  })
+  if (status !== 0)
+    throw new Error(
+      `the files are written, but the installation failed; run "npm install" in ${folder}`
+    )
+}
+
+const main = () => {
+  const { positionals, values } = parseArgs({
+    allowPositionals: true,
+    options: { help: { type: "boolean", short: "h" }, "no-install": { type: "boolean" } }
+  })
+  if (values.help) return print(help)
+  const [folder = "my-app", ...others] = positionals
+  if (others.length > 0) throw new Error("name one folder; put a name with spaces in quotes")
+  if (
+    existsSync(folder) &&
+    readdirSync(folder).some((name) => name !== ".git" && name !== ".DS_Store")
+  )
+    throw new Error(`${folder} is not empty; name a new or empty folder`)
+  copyTemplate(folder)
+  addNodeIfTooOld(folder)
+  if (!values["no-install"]) install(folder)
+  const steps = [
+    `cd ${/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`}`,
+    ...(values["no-install"] ? ["npm install"] : []),
+    "npm run dev      # three nodes and the dashboard",
+    "npm run client   # in a second terminal"
+  ]
+  return print(`\nCreated ${folder}. Next:\n\n  ${steps.join("\n  ")}`)
+}
+
+try {
+  main()
+} catch (error) {
+  process.stderr.write(`error: ${error.message}\n`)
+  process.exitCode = 1
+}

@@ -1,0 +1,46 @@
+/** Writes the template: `examples/starter` with the imports of the package `distri`, and the folder `files`. */
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { parse } from "yaml"
+
+const root = join(import.meta.dirname, "../..")
+const starter = join(root, "examples/starter")
+const read = (...path: ReadonlyArray<string>) => readFileSync(join(...path), "utf8")
+
+const manifest = () => {
+  const { catalog } = parse(read(root, "pnpm-workspace.yaml"))
+  const distri = JSON.parse(read(root, "package.json"))
+  const example = JSON.parse(read(starter, "package.json"))
+  const fromCatalog = (dependencies: object) =>
+    Object.fromEntries(
+      Object.keys(dependencies)
+        .filter((name) => name in catalog)
+        .map((name) => [name, catalog[name]])
+    )
+  return {
+    ...example,
+    name: "my-app",
+    scripts: { ...example.scripts, test: `tsc && ${example.scripts.test}` },
+    dependencies: {
+      ...fromCatalog(example.dependencies),
+      distri: `file:vendor/distri-${distri.version}.tgz`
+    },
+    devDependencies: {
+      ...fromCatalog(example.devDependencies),
+      typescript: distri.devDependencies.typescript
+    }
+  }
+}
+
+export const makeTemplate = (folder: string) => {
+  rmSync(folder, { recursive: true, force: true })
+  cpSync(join(import.meta.dirname, "files"), folder, { recursive: true })
+  for (const file of globSync("*.{ts,md}", { cwd: starter }))
+    writeFileSync(
+      join(folder, file),
+      read(starter, file).replaceAll(/"@distri(\/core)?/g, '"distri')
+    )
+  writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`)
+}
+
+if (import.meta.main) makeTemplate(join(import.meta.dirname, "dist"))
