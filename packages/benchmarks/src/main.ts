@@ -3,6 +3,7 @@ import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
 import { cluster } from "./cluster/cluster.ts"
 import { contention } from "./contention/contention.ts"
+import { dashboard } from "./dashboard/dashboard.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
 import { gateway } from "./gateway/gateway.ts"
@@ -105,6 +106,7 @@ const benchmarks = [
   tlsRequest,
   tlsBulk,
   ...gateway,
+  dashboard,
   peer,
   ...database,
   ...query,

@@ -1,0 +1,33 @@
+/** A node with a dashboard. The client makes the requests of a page, because a browser would compete for the cores. */
+import { Client } from "@distri/core/client/Client"
+import { Dashboard } from "@distri/dashboard"
+import * as DistriNode from "@distri/node/DistriNode"
+import * as Layer from "effect/Layer"
+import * as ManagedRuntime from "effect/ManagedRuntime"
+import type { Contender } from "../Benchmark.ts"
+import * as Request from "../request/distri.ts"
+
+export const serve = async () => {
+  const client = Client.layer({ seeds: [`127.0.0.1:${await Request.serve()}`] })
+  const layer = Layer.provide(Dashboard.layer({ listen: "127.0.0.1:0" }), client)
+  const { url } = await ManagedRuntime.make(Layer.provide(layer, DistriNode.layer)).runPromise(
+    Dashboard
+  )
+  return Number(new URL(url).port)
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const poll = async () => (await fetch(`http://127.0.0.1:${port}/api/status`)).json()
+  const { intervalMs, nodes } = (await poll()) as {
+    intervalMs: number
+    nodes: [{ address: string }]
+  }
+  const run = await Request.connect(Number(nodes[0].address.split(":")[1]))
+  if (!new URL(import.meta.url).searchParams.has("page")) return run
+  return async (load) => {
+    const timer = setInterval(poll, intervalMs + 10)
+    const [result] = await Promise.all([run(load), poll()])
+    clearInterval(timer)
+    return result
+  }
+}
