@@ -59,13 +59,11 @@ export const distri = Command.make("distri").pipe(
     "source <(distri --completions bash)"
   ),
   Command.withSubcommands([
-    { group: "Cloud", commands: [nodes, stats, top, ready, services, call, compat] },
-    { group: "Data", commands: [db, backup, restore, recover, engine] },
     {
       group: "Cloud",
       commands: [dev, dashboard, nodes, stats, top, ready, services, call, compat]
     },
-    { group: "Data", commands: [db, backup, restore, recover] },
+    { group: "Data", commands: [db, backup, restore, recover, engine] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),

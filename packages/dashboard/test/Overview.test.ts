@@ -53,6 +53,8 @@ const diverged = [{ a: { version: 6 } }, { a: { version: 7 }, b: { version: 6, d
 
 it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ["a healthy cloud", [], /^ok Writes go on. One more node may be lost. All 3/],
+  ["a cloud on an engine", [{ a: { voters: [] } }], /^ok .*One more engine server/],
+  ["a lost engine", times(5, { a: { voters: [], survives: -1 } }), /^critical The engine/],
   ["one missed poll", [{ a: null }], /^ok/],
   ["an election", times(2, { a: null }), /^warning Writes wait/],
   ["an endless election", times(5, { a: null }), /^critical .*elect no leader. 2 of 3/],

@@ -30,9 +30,10 @@ export const makeSampler = Effect.fnUntraced(function* (
   let state: Overview.State | undefined
   let dueMs = -Infinity
 
-  const sample = Effect.gen(function* () {
-    const nowMs = yield* monotonicMs
-    if (state === undefined || nowMs >= dueMs) {
+  /** Takes the time of the request, so that all requests that waited for a slow poll share the next one. */
+  const sample = Effect.fnUntraced(function* (requestedMs: number) {
+    if (state === undefined || requestedMs >= dueMs) {
+      const nowMs = yield* monotonicMs
       const before = nowMs - dueMs > pauseMaxMs ? undefined : state
       dueMs = nowMs + intervalMs
       state = Overview.step(before, yield* poll(client))
@@ -40,9 +41,9 @@ export const makeSampler = Effect.fnUntraced(function* (
     return { ...state.overview, intervalMs, nextInMs: Math.max(0, dueMs - (yield* monotonicMs)) }
   })
   // Forked, so that a page that closes does not interrupt the poll.
-  const sampler: Sampler = lock
-    .withPermit(sample)
-    .pipe(Effect.withTracerEnabled(false), Effect.forkIn(scope), Effect.flatMap(Fiber.join))
+  const sampler: Sampler = Effect.flatMap(monotonicMs, (nowMs) =>
+    lock.withPermit(sample(nowMs))
+  ).pipe(Effect.withTracerEnabled(false), Effect.forkIn(scope), Effect.flatMap(Fiber.join))
   return sampler
 })
 

@@ -64,7 +64,7 @@ export const keyFigures = (status: Status) => {
     Cloud: status.cluster ?? "–",
     Leader: status.leader ?? "none",
     Term: number(status.term),
-    Voters: `${voters.present} of ${voters.total}`,
+    Voters: voters.total === 0 ? "–" : `${voters.present} of ${voters.total}`,
     Version: number(status.version),
     "Writes/s": number(status.writesPerSecond),
     "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),

@@ -1,5 +1,5 @@
 /** Says in one sentence whether writes work, with the cause and what helps. The first rule that holds decides. */
-import type { Stats } from "@distri/core/cloud/Stats"
+import { hasEngine, type Stats } from "@distri/core/cloud/Stats"
 import { duration, list, number } from "../../page/format.ts"
 import type { Level, Verdict } from "../api.ts"
 import { isSilent, limits, type TrackedNode } from "./nodes.ts"
@@ -36,7 +36,8 @@ export const verdictOf = (facts: Facts): Verdict => {
       "No node answers.",
       `Start the nodes, or check the network: ${error}`
     )
-  if (leader === undefined) return withoutLeader(facts)
+  const onEngine = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
+  if (leader === undefined) return onEngine ? withoutEngine(facts) : withoutLeader(facts)
   if (divergent.length > 0)
     return verdict(
       "warning",
@@ -44,19 +45,29 @@ export const verdictOf = (facts: Facts): Verdict => {
       `${list(divergent.map(({ node }) => node))} differ at version ${number(divergent[0]!.version)}. Stop neither, and report it as a bug.`
     )
   const { survives } = leader
+  const voter = onEngine ? "engine server" : "node"
   if (survives > 0)
     return verdict(
       "ok",
-      `Writes go on. ${survives === 1 ? "One more node" : `${survives} more nodes`} may be lost.`,
+      `Writes go on. ${survives === 1 ? `One more ${voter}` : `${survives} more ${voter}s`} may be lost.`,
       concern(facts) ?? `All ${nodes.length} nodes answer.`
     )
   return verdict(
     "warning",
-    "Writes go on. No other node may be lost.",
+    `Writes go on. No other ${voter} may be lost.`,
     concern(facts) ??
       (voters.length < 3
-        ? "A cloud needs three nodes to survive the loss of one."
+        ? `A cloud needs three ${voter}s to survive the loss of one.`
         : "The leader has lost contact with a voter.")
+  )
+}
+
+const withoutEngine = ({ leaderlessForMs }: Facts): Verdict => {
+  const detail = `If this lasts, check the servers of the engine. ${unaffected}`
+  return verdict(
+    leaderlessForMs < electionMaxMs ? "warning" : "critical",
+    "The engine has no majority, or no node leads yet.",
+    detail
   )
 }
 
