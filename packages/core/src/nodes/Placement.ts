@@ -105,7 +105,7 @@ export class Placement extends Context.Service<
     /**
      * An optional synchronous fast path for choices that need no probe. If it is absent or returns
      * `undefined`, the client calls `pick`. Call `done` as a method of the returned ticket: it may use
-     * `this`.
+     * `this`. `nowMs` is the current time of the monotonic clock, if the caller has already read it.
      */
     readonly pickNow?: (
       service: string,
@@ -187,6 +187,7 @@ class DefaultTicket implements Ticket {
   readonly #now: () => number
   readonly #service: string
   readonly #startedAtMs: number
+  /** The statistics that the reply updates. Cleared by `done`, so that a second call does nothing. */
   #records: Algorithm.RequestRecords | undefined
 
   constructor(

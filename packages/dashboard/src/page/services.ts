@@ -60,7 +60,7 @@ class CallPanel implements Panel {
   readonly #service: string
   readonly #closed: AbortSignal
   #isBusy = false
-  #repeats = false
+  #isRepeating = false
   #progress = ""
   #result: View
   #error: string | undefined
@@ -85,9 +85,9 @@ class CallPanel implements Panel {
         h("label", { class: "wide" }, "or from a file", h("input", { name: "file", type: "file" })),
         h("button", { "aria-disabled": this.#isBusy }, "Call"),
         h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
-        this.#repeats && button("Stop", () => (this.#repeats = false))
+        this.#isRepeating && button("Stop", () => (this.#isRepeating = false))
       ),
-      h("p", { role: this.#repeats ? undefined : "status" }, this.#progress),
+      h("p", { role: this.#isRepeating ? undefined : "status" }, this.#progress),
       this.#result,
       errorMessage(this.#error)
     ]
@@ -98,7 +98,7 @@ class CallPanel implements Panel {
     const file = data.get("file") as File
     const body = file.name ? file : data.get("payload")!
     this.#isBusy = true
-    this.#repeats = data.has("repeat")
+    this.#isRepeating = data.has("repeat")
     this.#result = this.#error = undefined
     this.#progress = "Calling…"
     let [succeeded, failed] = [0, 0]
@@ -108,8 +108,8 @@ class CallPanel implements Panel {
       else failed++
       this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(performance.now() - startedMs)}`
       redraw()
-      if (this.#repeats) await sleep(repeatEveryMs)
-    } while (this.#repeats && !this.#closed.aborted)
+      if (this.#isRepeating) await sleep(repeatEveryMs)
+    } while (this.#isRepeating && !this.#closed.aborted)
     this.#isBusy = false
   }
 
@@ -117,7 +117,7 @@ class CallPanel implements Panel {
   async #call(body: BodyInit) {
     try {
       const response = await request("call", { service: this.#service }, { method: "POST", body })
-      this.#result = await this.#show(await response.blob())
+      this.#result = await this.#renderReply(await response.blob())
       return true
     } catch (error) {
       this.#error = (error as Error).message
@@ -126,7 +126,7 @@ class CallPanel implements Panel {
   }
 
   /** A large or binary reply becomes a download. */
-  async #show(reply: Blob) {
+  async #renderReply(reply: Blob) {
     const text = await reply.slice(0, shownBytesMax).text()
     if (reply.size <= shownBytesMax && !text.includes("\uFFFD") && !text.includes("\0"))
       return text && preformatted(text)

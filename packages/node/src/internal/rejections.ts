@@ -9,20 +9,20 @@ import * as Layer from "effect/Layer"
 import { AsyncLocalStorage } from "node:async_hooks"
 
 /** Holds the callback that fails the current request. Effect restores the store whenever a fiber resumes. */
-const failRequest = new AsyncLocalStorage<(error: unknown) => void>()
+const failCallbackStorage = new AsyncLocalStorage<(error: unknown) => void>()
 
 /** Before Node.js 24, `AsyncLocalStorage` slows down every promise, so there a rejection is only logged. */
 const isAsyncStorageCheap = Number.parseInt(process.versions.node, 10) >= 24
 
 /** Starts each handler in an async context that holds the `fail` callback of its request. */
 export const layer: Layer.Layer<never> = isAsyncStorageCheap
-  ? Layer.succeed(UncaughtErrorHook, (start, fail) => failRequest.run(fail, start))
+  ? Layer.succeed(UncaughtErrorHook, (start, fail) => failCallbackStorage.run(fail, start))
   : Layer.empty
 
 /** Installs a listener that logs each unhandled rejection, and fails the request that caused it, if known. */
 export const installListener = Effect.map(Effect.context<never>(), (context) => {
   process.on("unhandledRejection", (reason) => {
-    failRequest.getStore()?.(reason)
+    failCallbackStorage.getStore()?.(reason)
     Effect.runForkWith(context)(
       Effect.logError(
         "unhandled promise rejection: add the missing await, or catch it",

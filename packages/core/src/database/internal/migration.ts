@@ -12,14 +12,14 @@ import type { DocumentCodec } from "./documentCodec.ts"
 
 /** The operation that stores the upgraded form of a document, or undefined if it needs none. */
 export const replacementOf = ({ collection, upgrade }: DocumentCodec<unknown>, found: Found) =>
-  Effect.map(upgrade(found), (replace): typeof UpdateDocument.Type | undefined =>
-    replace === found.document
+  Effect.map(upgrade(found), (upgraded): typeof UpdateDocument.Type | undefined =>
+    upgraded === found.document
       ? undefined
       : {
           _tag: "UpdateDocument",
           collection,
-          id: String(replace["_id"]),
-          replace,
+          id: String(upgraded["_id"]),
+          replace: upgraded,
           ifRev: found.rev
         }
   )
@@ -42,12 +42,12 @@ export const migrate = <E>(
 
   const migrateOne = Effect.fnUntraced(function* (
     found: Found
-  ): Effect.fn.Return<"current" | "rewritten", DocumentDecodeError | ReadError | WriteError | E> {
+  ): Effect.fn.Return<"skipped" | "rewritten", DocumentDecodeError | ReadError | WriteError | E> {
     const replacement = yield* replacementOf(codec, found)
-    if (replacement === undefined) return "current"
+    if (replacement === undefined) return "skipped"
     if (yield* tryReplace(execute, replacement)) return "rewritten"
     const latest = yield* get(collection, replacement.id)
-    return Option.isSome(latest) ? yield* migrateOne(latest.value) : "current"
+    return Option.isSome(latest) ? yield* migrateOne(latest.value) : "skipped"
   })
 
   const migrateOrWarn = (found: Found) =>

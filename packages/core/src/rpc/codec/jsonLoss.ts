@@ -70,8 +70,8 @@ const findLoss = (
     return { path, issue: "JSON would lose a date that is not valid; send null" }
   if (Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function")
     return findLoss(value.toJSON(), path, ancestorsOfMembers)
-  const advice = adviceFor(value)
-  if (advice !== undefined) return { path, issue: `JSON would lose ${advice}` }
+  const description = describeLoss(value)
+  if (description !== undefined) return { path, issue: `JSON would lose ${description}` }
   if (typeof value !== "object" || value === null) return undefined
   // JSON turns `undefined` and holes in an array into `null`. An `undefined` property counts as absent.
   const members = Array.isArray(value)
@@ -85,7 +85,7 @@ const findLoss = (
 }
 
 /** If JSON cannot represent `value` itself, describes the value and an alternative. */
-const adviceFor = (value: unknown): string | undefined => {
+const describeLoss = (value: unknown): string | undefined => {
   switch (typeof value) {
     case "undefined":
       return "undefined; send null"
@@ -99,7 +99,7 @@ const adviceFor = (value: unknown): string | undefined => {
     case "object":
       return value === null || Array.isArray(value) || isPlainObject(value)
         ? undefined
-        : adviceForInstance(value)
+        : describeInstanceLoss(value)
     default:
       return undefined
   }
@@ -111,7 +111,7 @@ const isPlainObject = (value: object): boolean => {
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-const adviceForInstance = (value: object): string | undefined => {
+const describeInstanceLoss = (value: object): string | undefined => {
   if (value instanceof Map) return "a Map; send Object.fromEntries(map)"
   if (value instanceof Set) return "a Set; send Array.from(set)"
   if (value instanceof Error) return "an Error; send its message"

@@ -22,7 +22,8 @@ export class CommittedLog {
   recordCommits({ raft }: SimNode): boolean {
     if (raft === undefined || raft.log.commit <= this.lastIndex) return false
     const { log } = raft
-    // A committed index has no entry if the initial snapshot covers it, or because of an injected bug.
+    // The node's log lacks a committed entry if the initial snapshot covers it, or because of an injected
+    // bug. The previous entry's term is then used.
     for (let index = this.lastIndex + 1; index <= log.commit; index++) {
       this.#terms.push(log.term(index) ?? this.#terms.at(-1)!)
       this.#commitTerms.push(raft.term)
