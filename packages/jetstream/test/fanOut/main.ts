@@ -122,6 +122,7 @@ const measure = Effect.fnUntraced(function* (engine: typeof Engine.Type) {
       ),
     { concurrency: 6 }
   )
+  yield* Console.log(`${engine}: measuring`)
   yield* Effect.gen(function* () {
     const { documents } = yield* Client
     for (const collection of ["probes", "load"])
