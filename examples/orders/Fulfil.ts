@@ -33,9 +33,10 @@ export const layer = (isBroken: boolean) => {
   return Fulfil.toLayer(
     Effect.fnUntraced(function* ({ address, card, id, product }) {
       const warehouse = (yield* Warehouse.client)(product)
+      const giveBack = untilDone(warehouse.Return({ order: id }, { discard: true }))
       yield* untilDone(warehouse.Reserve({ order: id })).pipe(
         Effect.filterOrFail(Boolean, () => "sold out" as const),
-        Fulfil.withCompensation(() => untilDone(warehouse.Return({ order: id })))
+        Fulfil.withCompensation(() => Activity.make({ name: "returned", execute: giveBack }))
       )
 
       if (card === "expired") {

@@ -60,10 +60,13 @@ export const audit = Effect.fnUntraced(function* (
       problems.push(`${_id}: ${sold} of ${initialStock} were shipped, but ${stock} are left`)
   }
 
-  const countMails = untilDone(collection(SentMails).count({ _id: { $prefix: "order-" } }))
-  for (let seconds = 0; seconds < 30 && (yield* countMails) < shipped.length; seconds++)
-    yield* Effect.sleep("1 second")
-  const mails = yield* countMails
+  const mails = yield* untilDone(collection(SentMails).count({ _id: { $prefix: "order-" } }))
   if (mails !== shipped.length) problems.push(`${mails} mails for ${shipped.length} shipments`)
   if (problems.length > 0) return yield* Effect.fail(new Error(problems.join("\n")))
+})
+
+/** Returns and mails may still be pending when the last order ends. */
+export const within = (seconds: number) => ({
+  times: seconds,
+  schedule: Schedule.spaced("1 second")
 })

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import * as FreePorts from "../image-cloud/FreePorts.ts"
-import { audit, orderOf, place, stockUp } from "./customers.ts"
+import { audit, orderOf, place, stockUp, within } from "./customers.ts"
 
 const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
   const folder = mkdtempSync(join(tmpdir(), "distri-orders-"))
@@ -86,7 +86,7 @@ export const run = Effect.fnUntraced(function* (count: number, everySeconds: num
     yield* Console.log(
       `${count} orders have ended after ${seconds} s and ${kills} kills: ${summary}`
     )
-    yield* audit(ended, stock)
+    yield* Effect.retry(audit(ended, stock), within(30))
     yield* Console.log("each payment was made once, the stock adds up, and all mails were sent")
   }).pipe(Effect.provide(Layer.provide(Client.layer({ seeds }), DistriNode.layer)))
 }, Effect.scoped)

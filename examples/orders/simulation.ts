@@ -2,7 +2,7 @@
 import { Client } from "@distri/core"
 import { Sim } from "@distri/simulation"
 import { Effect, Layer, Random, References } from "effect"
-import { audit, orderOf, place, stockUp } from "./customers.ts"
+import { audit, orderOf, place, stockUp, within } from "./customers.ts"
 import type { Order, Outcome } from "./shop.ts"
 import * as ShopNode from "./ShopNode.ts"
 
@@ -28,7 +28,7 @@ const auditor = ({ history, nodes }: Customer) =>
   audit(
     history().map(({ input, outcome }) => [input, outcome!.value]),
     stock
-  ).pipe(Effect.provide(Client.layer({ seeds: nodes })))
+  ).pipe(Effect.retry(within(4)), Effect.provide(Client.layer({ seeds: nodes })))
 
 export const options = (isBroken: boolean) => ({
   nodes: 3,
