@@ -18,7 +18,7 @@ const print = (text) => process.stdout.write(`${text}\n`)
 
 /** A name that is valid for an npm package, a container image and a cloud. */
 const nameOf = (folder) =>
-  basename(resolve(folder))
+  basename(folder)
     .normalize("NFD")
     .replaceAll(/\p{M}/gu, "")
     .toLowerCase()
@@ -70,14 +70,13 @@ const main = () => {
   if (values.help) return print(help)
   const [folder = "my-app", ...others] = positionals
   if (others.length > 0) throw new Error("name one folder; put a name with spaces in quotes")
-  if (
-    existsSync(folder) &&
-    readdirSync(folder).some((name) => name !== ".git" && name !== ".DS_Store")
-  )
+  // The check and the copy must see the same folder, also in "missing/../app".
+  const path = resolve(folder)
+  if (existsSync(path) && readdirSync(path).some((name) => name !== ".git" && name !== ".DS_Store"))
     throw new Error(`${folder} is not empty; name a new or empty folder`)
-  copyTemplate(folder)
-  addNodeIfTooOld(folder)
-  if (!values["no-install"]) install(folder)
+  copyTemplate(path)
+  addNodeIfTooOld(path)
+  if (!values["no-install"]) install(path)
   const steps = [
     `cd ${/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`}`,
     ...(values["no-install"] ? ["npm install"] : []),

@@ -13,8 +13,8 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
   onTestFinished(() => fs.rmSync(cwd, { recursive: true }))
   makeTemplate(join(cwd, "dist"))
   fs.copyFileSync(join(import.meta.dirname, "../bin.js"), join(cwd, "bin.mjs"))
-  const create = () =>
-    spawnSync(process.execPath, ["bin.mjs", "My Café", "--no-install"], { cwd, encoding: "utf8" })
+  const create = (folder = "My Café") =>
+    spawnSync(process.execPath, ["bin.mjs", folder, "--no-install"], { cwd, encoding: "utf8" })
   const project = join(cwd, "My Café")
   const read = (file: string) => fs.readFileSync(join(project, file), "utf8")
 
@@ -33,7 +33,9 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
       assert.property({ ...dependencies, ...devDependencies }, imported!)
 
   fs.writeFileSync(join(project, "app.ts"), "mine")
-  const { status, stderr } = create()
-  assert.deepStrictEqual([status, read("app.ts")], [1, "mine"])
-  assert.include(stderr, "is not empty")
+  for (const folder of ["My Café", "missing/../My Café"]) {
+    const { status, stderr } = create(folder)
+    assert.deepStrictEqual([status, read("app.ts")], [1, "mine"])
+    assert.include(stderr, "is not empty")
+  }
 })
