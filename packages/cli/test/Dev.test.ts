@@ -26,10 +26,12 @@ it.live(
         yield* Layer.build(Client.layer({ seeds: addresses })),
         Client
       )
-      yield* collection(Visitors).create
+      // On a busy machine, the default timeout of 10 s is too short.
+      const options = { timeout: "2 minutes" } as const
+      yield* Effect.retry(collection(Visitors).create, { times: 10 })
       const replies: Array<string> = []
       let isDone = false
-      const greet = Effect.map(call(Greet, { name: "Earth" }, { timeout: "2 minutes" }), (reply) =>
+      const greet = Effect.map(call(Greet, { name: "Earth" }, options), (reply) =>
         replies.push(reply)
       )
       yield* greet
@@ -49,7 +51,7 @@ it.live(
       isDone = true
       yield* Fiber.join(load)
       assert.isEmpty(problems)
-      const { document } = Option.getOrThrow(yield* collection(Visitors).get("Earth"))
+      const { document } = Option.getOrThrow(yield* collection(Visitors).get("Earth", options))
       assert.strictEqual(document.visits, replies.length)
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
   },

@@ -26,6 +26,8 @@ it.live(
       const quoted = JSON.stringify(markup)
 
       yield* Effect.promise(async () => {
+        // Otherwise axe may measure a contrast while the verdict changes its colour.
+        await page.emulateMedia({ reducedMotion: "reduce" })
         await page.goto(url)
         await submit("token", "wrong", "Log in")
         await shows("[role=alert]", "This token is wrong")
