@@ -12,7 +12,7 @@ export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2
 export const keyHeader = { "Idempotency-Key": text("Requests with the same key take effect once.") }
 
 /** The `decode` of a route without a body. Ignoring a filter or a guard there would affect other documents. */
-export const noBody = (body: Uint8Array, { request }: Exchange): Effect.Effect<void, Problem> =>
+export const rejectBody = (body: Uint8Array, { request }: Exchange): Effect.Effect<void, Problem> =>
   body.length === 0
     ? Effect.void
     : Effect.fail(

@@ -14,7 +14,7 @@ import { type Exchange, jsonType } from "../http/exchange.ts"
 import {
   callOptions,
   keyHeader,
-  noBody,
+  rejectBody,
   queryDecoder,
   text,
   timeoutHeader
@@ -46,7 +46,7 @@ export const collectionRoutes = (
   return [
     ...[find, add, get, replace, update, remove].map((route) => route(exposed)),
     changesRoute(client, definition, exposed.json)
-  ].map((route) => ({ decode: noBody, ...route }))
+  ].map((route) => ({ decode: rejectBody, ...route }))
 }
 
 const readParameters = {
