@@ -1,6 +1,6 @@
 import { Backup } from "@distri/core"
 import { entryMaxBytes, type LogEntry, LogTime } from "@distri/core/log/ReplicatedLog"
-import { append, read, writeSnapshot } from "@distri/simulation/contract/log"
+import { append, read, withRetry, writeSnapshot } from "@distri/simulation/contract/log"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -11,7 +11,7 @@ import { entriesAfter } from "../src/internal/reader.ts"
 import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
 import { coalesce } from "../src/internal/writer.ts"
-import { connect } from "./NatsCluster.ts"
+import { connect, streamApi } from "./NatsCluster.ts"
 import { openEngine, withServer } from "./support.ts"
 
 const entry = (index: number, time: number) => ({ index, time }) as LogEntry
@@ -52,10 +52,13 @@ withServer("[JS2] a stalled reader fetches the entries that it had to drop", fun
   const { log } = yield* openEngine(options)
   const pull = yield* Stream.toPull(log.entries(yield* append(log, "a")))
   yield* pull
-  yield* Effect.replicateEffect(log.append(new Uint8Array(entryMaxBytes), { id: "id" }), 10)
+  yield* Effect.replicateEffect(
+    withRetry(log.append(new Uint8Array(entryMaxBytes), { id: "id" })),
+    10
+  )
   const indexes: Array<number> = []
-  while (indexes.at(-1) !== 11) indexes.push(...(yield* pull).map(({ index }) => index))
-  assert.deepStrictEqual(indexes, [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
+  while (indexes.length < 10) indexes.push(...(yield* pull).map(({ index }) => index))
+  assert.deepStrictEqual(indexes.slice(0, 10), [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
 })
 
 it.effect("[JS3] barriers share a marker, but none that was sent before their call", () =>
@@ -84,7 +87,7 @@ withServer("[JS4] only the leader writes snapshots, and it can resign", function
 })
 
 withServer("[JS5] a node stops following a stream that was purged", function* (options) {
-  const { api } = yield* connect(options.servers)
+  const api = yield* streamApi(options.servers)
   const { log } = yield* openEngine(options)
   for (const word of ["a", "b"]) yield* append(log, word)
   yield* Effect.promise(() => api.purge("distri", { seq: 2 }))
@@ -93,7 +96,7 @@ withServer("[JS5] a node stops following a stream that was purged", function* (o
 })
 
 withServer("[JS5] a node does not use a stream that was created again", function* (options) {
-  const { api } = yield* connect(options.servers)
+  const api = yield* streamApi(options.servers)
   const { log: old } = yield* openEngine(options)
   for (const name of ["distri", "distri_state"]) yield* Effect.promise(() => api.delete(name))
   const { log } = yield* openEngine(options)

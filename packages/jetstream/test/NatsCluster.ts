@@ -1,5 +1,6 @@
 /** Runs nats-servers on loopback until the scope closes. */
 import type { Address } from "@distri/core/transport/Address"
+import { jetstreamManager } from "@nats-io/jetstream"
 import * as Effect from "effect/Effect"
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
@@ -40,10 +41,11 @@ const startServer = Effect.fnUntraced(function* (folder: string, name: string, l
     child = spawn(installed.command, ["--config", `${base}.conf`], {
       stdio: ["ignore", "ignore", "pipe"]
     })
+    // Opened synchronously: a late write must not create the file while its folder is being removed.
+    child.stderr!.pipe(fs.createWriteStream("", { fd: fs.openSync(`${base}.log`, "a") }))
     let output = ""
     child.once("close", () => resume(Effect.die(new Error(`${name} did not start: ${output}`))))
     child.stderr!.on("data", (text) => {
-      fs.appendFile(`${base}.log`, text, () => {})
       const address = /client connections on (\S+)\n/.exec(
         (output = output.slice(-4096) + text)
       )?.[1]
@@ -60,9 +62,15 @@ export const startSingle = Effect.fnUntraced(function* (settings = "max_payload:
   return (yield* startServer(yield* tempFolder, "nats", lines)).address
 })
 
-/** A connection, with which a test inspects or changes streams as an operator would. */
+/** A connection with the timeouts of a node. */
 export const connect = (servers: string) =>
   Effect.flatMap(resolve({ servers, replicas: 1 }), (settings) => Connection.open(settings, "test"))
+
+/** Changes streams as an operator would. Its calls are not retried, so they wait for a slow disk. */
+export const streamApi = Effect.fnUntraced(function* (servers: string) {
+  const { nats } = yield* connect(servers)
+  return (yield* Effect.promise(() => jetstreamManager(nats, { timeout: 60_000 }))).streams
+})
 
 export type NatsCluster = Effect.Success<ReturnType<typeof start>>
 

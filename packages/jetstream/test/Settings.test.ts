@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { JetStreamOptions } from "../src/index.ts"
 import { resolve, serverIssues, streamIssues } from "../src/internal/settings.ts"
-import { connect } from "./NatsCluster.ts"
+import { streamApi } from "./NatsCluster.ts"
 import { openEngine, withServer } from "./support.ts"
 
 const refusal = (options: JetStreamOptions, cluster?: string) =>
@@ -20,6 +20,16 @@ it.effect("reads servers, login and stream from URLs", () =>
     )
     for (const servers of ["", "http://u:secret@a", "u:secret@a:x", "a/b.c", "a/one,b/two"])
       assert.notInclude((yield* Effect.flip(resolve({ servers }))).message, "secret")
+  })
+)
+
+it.effect("does not quote a password with an unescaped slash as the name of a stream", () =>
+  Effect.gen(function* () {
+    for (const servers of ["u:12/secret@a", "nats://token/secret@a/shop"]) {
+      const { message } = yield* Effect.flip(resolve({ servers, stream: "shop" }))
+      assert.notInclude(message, "secret")
+      assert.include(message, "percent-encode")
+    }
   })
 )
 
@@ -41,7 +51,7 @@ withServer(
 )
 
 withServer("[JS1] [RL15] refuses unsafe and foreign streams", function* (options) {
-  const { api } = yield* connect(options.servers)
+  const api = yield* streamApi(options.servers)
   assert.include(yield* refusal({ ...options, replicas: undefined }), "num_replicas must be 3")
   yield* Effect.scoped(openEngine(options))
   assert.include(yield* refusal({ ...options, replicas: undefined }), "num_replicas is 1")

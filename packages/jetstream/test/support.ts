@@ -23,15 +23,18 @@ export const withServer = (
     options: Single
   ) => Effect.fn.Return<void, unknown, Scope.Scope | SecureRandom.SecureRandom>,
   settings?: string
-) =>
-  it.live(name, ({ skip }) => {
-    skip(NatsCluster.installed === undefined, NatsCluster.notInstalled)
-    return NatsCluster.startSingle(settings).pipe(
+) => {
+  // Inside an Effect, the exception that `skip` throws would be logged as an error.
+  if (NatsCluster.installed === undefined)
+    return it(name, ({ skip }) => skip(NatsCluster.notInstalled))
+  it.live(name, () =>
+    NatsCluster.startSingle(settings).pipe(
       Effect.flatMap((servers) => Effect.gen(() => test({ servers, replicas: 1 }))),
       Effect.scoped,
       Effect.provide([Logger.layer([]), SecureRandom.layerWebCrypto])
     )
-  })
+  )
+}
 
 export const openEngine = (options: JetStreamOptions, node = "a", cluster = "distri") =>
   Layer.build(Layer.provide(JetStreamLog.layer(options), SecureRandom.layerWebCrypto)).pipe(

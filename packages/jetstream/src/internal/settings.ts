@@ -62,6 +62,8 @@ const isServerUrl = (url: URL | null): url is URL =>
   url !== null &&
   /^(nats|tls):$/.test(url.protocol) &&
   url.hostname !== "" &&
+  // An unescaped slash in a password moves the rest of it into the path.
+  !url.pathname.includes("@") &&
   url.search + url.hash === ""
 
 const loginOf = (url: URL | undefined) => {
