@@ -194,6 +194,8 @@ const isCausedByNode = (cause: Cause.Cause<unknown>): boolean => {
  * handler that has `ClusterSchema.WithTransaction`, they are committed together with its result, and so take
  * effect exactly once (WF4). Anywhere else they are executed immediately, as one batch.
  *
+ * **Gotchas**: an activity that suspends commits its writes, and repeats them when it resumes.
+ *
  * @category writing
  */
 export const write = Effect.fnUntraced(function* <E>(

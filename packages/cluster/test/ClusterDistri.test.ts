@@ -208,6 +208,26 @@ simulated(
   }
 )
 
+simulated("[WF4] an activity commits its writes when it suspends, and again when it dies", () => {
+  const execute = Effect.gen(function* () {
+    const notes = Collection.over((yield* Database).documents, Notes)
+    yield* Effect.orDie(ClusterDistri.write(notes.operations.add({})))
+    yield* DurableClock.sleep({ name: "nap", duration: 1000, inMemoryThreshold: 0 })
+    return yield* Effect.die("after the nap")
+  })
+  const note = Activity.make({ name: "note", execute }).annotate(
+    ClusterSchema.WithTransaction,
+    true
+  )
+  return withCloud(
+    Job.toLayer(() => Effect.as(note, 1)),
+    Effect.fnUntraced(function* () {
+      assert.include(yield* failureOf(Job.execute({ id: "one" })), "after the nap")
+      assert.equal(yield* (yield* Client).collection(Notes).count(), 2)
+    })
+  )
+})
+
 simulated("[WF8] a client reaches neither the runners nor their collections", () =>
   withCloud(
     Layer.empty,
