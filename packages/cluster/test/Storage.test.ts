@@ -101,6 +101,19 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
     })
   )
 
+  simulated("[WF4] drops the writes of a transaction whose request was deleted", () =>
+    Effect.gen(function* () {
+      const { messages } = yield* Effect.tap(onDistri(), ownShards)
+      yield* messages.saveRequest(request(1))
+      yield* messages.clearAddress(request(1).envelope.address)
+      yield* Effect.sleep(2 * leaseMs)
+      yield* messages.withTransaction(
+        Effect.andThen(messages.saveRequest(request(2)), messages.saveReply(exit(1, 3)))
+      )
+      assert.isEmpty(yield* read(messages))
+    })
+  )
+
   simulated("gives a restarted runner its shards without waiting for the old lease", () =>
     Effect.gen(function* () {
       const { b: restarted } = yield* Effect.tap(onDistri(), ownShards)

@@ -64,8 +64,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckR
   // Effect would run the handler again and again. Instead the request ends with the error (WF6).
   const refuse = Effect.fnUntraced(function* (reply: Reply.Reply<any>, defect: MessageTooLarge) {
     const { id, requestId } = reply
-    const collected = yield* Transaction.collected
-    collected?.splice(0)
+    yield* Transaction.discard
     yield* base.saveReply(Reply.ReplyWithContext.fromDefect({ id, requestId, defect }))
     if (reply._tag === "WithExit") return
     yield* Effect.forEach(yield* Effect.orDie(reads.getAll([requestId])), delivery.interrupt)
@@ -174,7 +173,8 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
   return Effect.fnUntraced(function* (reply: Reply.Encoded) {
     const { id, requestId } = reply
     const request = yield* requests.get(requestId, local)
-    if (Option.isNone(request)) return
+    // Without a reply the batch has no fence, and another runner may have made its writes already (WF4).
+    if (Option.isNone(request)) return yield* Transaction.discard
     const { entityType, shard } = request.value.document
     const text = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
     const guards = fence(shard)

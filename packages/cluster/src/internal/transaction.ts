@@ -15,6 +15,9 @@ export const collected = Effect.map(Current, ({ isOpen, operations }) =>
   isOpen ? operations : undefined
 )
 
+/** Drops the writes so far. */
+export const discard = Effect.map(collected, (operations) => void operations?.splice(0))
+
 /** Adds the operations to the transaction. Outside a transaction, executes them as a batch. */
 export const write = (
   documents: Documents,
