@@ -63,7 +63,9 @@ export class LocalCloud {
       DISTRI_NODES: addresses.join(","),
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,
-      DISTRI_DATA: join(dataFolder, node.name)
+      DISTRI_DATA: join(dataFolder, node.name),
+      // With a token, each node of the template would serve a dashboard on the same port.
+      DASHBOARD_TOKEN: undefined
     }
     return Effect.flatMap(this.stop(node, 30_000), () => {
       node.process = new ProgramProcess([main], env, (line) => log(node.name, line))
