@@ -8,7 +8,9 @@ import * as ProgramProcess from "../../node/test/ProgramProcess.ts"
 import * as Witness from "./witness.ts"
 
 const help = `Stops a runner with SIGSTOP during a request, until another runner has taken the request over. Then
-lets the first one finish, and checks that it stored nothing. Takes about 30 s, and has no options.`
+lets the first one finish, and checks that it stored nothing. Takes about 30 s, and has no options.
+
+  pnpm check-pause`
 
 const report = (message: string) => Effect.sync(() => process.send!(message))
 

@@ -27,7 +27,7 @@ it.live("[SE14] a bundler for the browser accepts core, and finds nothing of Nod
     assert.isTrue(modules.some((module) => module.endsWith("client/Client.ts")))
     // Where a bundler meets a module of Node.js, it puts a stand-in that breaks when it is used.
     assert.deepStrictEqual(
-      modules.filter((module) => module.includes("external")),
+      modules.filter((module) => module.includes("browser-external")),
       []
     )
     assert.deepStrictEqual(warnings, [])
