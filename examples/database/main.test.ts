@@ -23,7 +23,7 @@ const run = Effect.fnUntraced(
 )
 
 it.live(
-  "pages, changes and copies agree while parcels are written, and after a node is killed",
+  "pages, changes and copies agree while parcels are written, and after a node is killed @long",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("main.ts", "--json")

@@ -161,7 +161,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("loses nothing when a server is told to stop in the middle", () =>
+  runs("loses nothing when a server is told to stop in the middle @long", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGTERM")
       assert.match(ended.stderr, /Server \S+ \(pid \d+\) ended with status 0; the run goes on/)

@@ -15,7 +15,7 @@ const on =
   (args, options) =>
     node(args, options).process
 
-it.live("the scripted demo runs on one machine", () =>
+it.live("the scripted demo runs on one machine @long", () =>
   Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ awaitLine }) =>
     Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All was right/))
   )
@@ -36,7 +36,7 @@ it.live("the program of docs/peers.md prints what the page shows", () =>
 )
 
 it.live.skipIf(Hosts.noRouters !== undefined)(
-  `the photograph is relayed where routers let neither peer dial the other ${Hosts.noRouters ?? ""}`,
+  `the photograph is relayed where routers let neither peer dial the other @long ${Hosts.noRouters ?? ""}`,
   () =>
     Effect.gen(function* () {
       const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))

@@ -107,9 +107,9 @@ describe.skipIf(Hosts.unavailable !== undefined)(
   () => {
     it.live.each([
       ["three machines", threeMachines],
-      ["systemd", systemd],
-      ["Docker Compose", compose],
-      ["Kubernetes", kubernetes]
+      ["systemd @long", systemd],
+      ["Docker Compose @long", compose],
+      ["Kubernetes @long", kubernetes]
     ] as const)("its settings make a cloud: %s", ([, settings]) =>
       Effect.gen(function* () {
         const { names, nodes } = settings()
