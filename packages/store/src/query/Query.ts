@@ -1,6 +1,6 @@
 /** Defines queries and their results: pages, cursors and plans. */
 import * as Schema from "effect/Schema"
-import { FilterSchema } from "../command/Command.ts"
+import { FilterSchema, SortSchema } from "../command/Command.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
@@ -16,7 +16,7 @@ import type { Fields, Value } from "../value/Value.ts"
 export const Query = Schema.Struct({
   collection: Schema.String,
   filter: Schema.optionalKey(FilterSchema),
-  sort: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Literals([1, -1])]))),
+  sort: Schema.optionalKey(SortSchema),
   projection: Schema.optionalKey(
     Schema.Union([
       Schema.Struct({ include: Schema.Array(Schema.String) }),

@@ -5,13 +5,11 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { isConflict } from "@distri/store/apply/conflicts"
 import type { UserOperation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
-import { Refusal } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
 import type { WriteError } from "../../database/DatabaseError.ts"
@@ -28,7 +26,7 @@ import type { WriteOptions } from "../../database/Documents.ts"
 import { requiresLatest, upgradeNeeded } from "../../database/internal/language.ts"
 import type { PreviewRequest } from "../../database/internal/transaction/protocol.ts"
 import * as Transactions from "../../database/internal/transaction/transactions.ts"
-import { withIds } from "../../database/internal/writes.ts"
+import { refuse, withIds } from "../../database/internal/writes.ts"
 import * as WriteSession from "../../database/internal/writeSession.ts"
 import { millisOf } from "../../millisOf.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
@@ -92,7 +90,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
     Effect.withFiber<Written, WriteError | CallError>((fiber) => {
       const refused = Validate.check(prepared)
-      if (refused !== undefined) return Effect.fail(toRefusal(refused))
+      if (refused !== undefined) return refuse(refused)
       const request = Context.get(fiber.context, CurrentRequest)
       return Effect.callback((resume) => {
         const ticket = session.take()
@@ -127,7 +125,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   ): Effect.fn.Return<Written, WriteError | CallError> {
     const prepared = yield* withIds(random, operation)
     const refused = Validate.check(prepared)
-    if (refused !== undefined) return yield* Effect.fail(toRefusal(refused))
+    if (refused !== undefined) return yield* refuse(refused)
     if (idempotencyKey === undefined)
       return yield* session(timeout, (ticket, remaining) =>
         ticket === undefined
@@ -203,5 +201,3 @@ const encode = (operation: UserOperation, { ack, seq, session }: WriteSession.Ti
 
 /** A `Duration`, so that the fast path does not parse a string for every write. */
 const defaultTimeout = Duration.seconds(10)
-
-const toRefusal = Schema.decodeSync(Refusal)
