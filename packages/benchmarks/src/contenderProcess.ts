@@ -1,6 +1,6 @@
 /**
- * One process of a contender (see `Benchmark.ts`): `node contenderProcess.ts MODULE serve` or `... connect
- * PORT`.
+ * Runs the server or the client of a contender (see `Benchmark.ts`):
+ * `node contenderProcess.ts MODULE serve` or `node contenderProcess.ts MODULE connect PORT`.
  *
  * Sends its port to its parent, `harness.ts`, when it is ready. For a `Load` message it performs a run and
  * sends the result. For `usage` it sends the processor time and memory used so far. When the harness exits
@@ -18,8 +18,8 @@ export type Reply =
   | { readonly run: Run }
   | { readonly error: string }
 
-let shutdown: Promise<void> | undefined
-const shutDown = () => (shutdown ??= Programs.close().finally(() => process.exit()))
+let closing: Promise<void> | undefined
+const shutDown = () => (closing ??= Programs.close().finally(() => process.exit()))
 for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, shutDown)
 
 /** Drops the reply if the harness has just exited. The `disconnect` event then stops this process. */
@@ -47,10 +47,10 @@ try {
   const { connect, serve }: Contender = await import(module!)
   const isServer = role === "serve"
   const serverPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
-  const run = isServer ? undefined : await connect(Number(port))
+  const runLoad = isServer ? undefined : await connect(Number(port))
   process.on("message", (request: HarnessRequest) => {
     if (request === "usage") send({ usage: readUsage() })
-    else run!(request).then((run) => send({ run }), sendError)
+    else runLoad!(request).then((run) => send({ run }), sendError)
   })
   send({ port: serverPort })
 } catch (error) {

@@ -1,4 +1,4 @@
-/** Runs PostgreSQL on loopback; with memory storage, with `fsync=off`. Needs Debian's `postgresql`. */
+/** Runs PostgreSQL on loopback. Memory storage turns `fsync` off. Needs Debian's package `postgresql`. */
 import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
@@ -39,7 +39,7 @@ export const servePostgres = async (storage: Programs.Storage): Promise<number> 
 
 export const version = () => Programs.versionOf(join(findBinFolder(), "postgres"))
 
-/** A connection for each caller, because group commit only combines transactions of different connections. */
+/** Opens a pool with a connection per caller: group commit only combines commits of different connections. */
 export const connectPostgres = (port: number, max = connectionsMax) =>
   postgres({ host: "127.0.0.1", port, user: "benchmark", database: "postgres", max })
 

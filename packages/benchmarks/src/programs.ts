@@ -32,7 +32,7 @@ interface RunningProgram {
 
 const runningPrograms = new Set<RunningProgram>()
 const folders: Array<string> = []
-/** Processor time of the programs that have ended. */
+/** Processor time of the programs that `kill` has stopped. */
 let exitedCpuUs = 0
 let isClosed = false
 
@@ -67,7 +67,7 @@ export const start = async (
     runningPrograms.delete(entry)
     if (installHint === undefined) return
     const hint = `to get another version: ${installHint}`
-    onServerExit(new Error(`skipped, ${command} ended with ${status} at its start; ${hint}`))
+    onServerExit(new Error(`skipped, ${command} exited with code ${status} at startup; ${hint}`))
   })
   return child
 }
@@ -134,8 +134,8 @@ export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
 const cpuUsOf = (pid: number): number => {
   const stat = readOrEmpty(`/proc/${pid}/stat`)
   // The name may contain spaces, so split after it. Indexes 11 to 14 are utime, stime, cutime and cstime.
-  const times = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-  const ownTicks = times.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
+  const ownTicks = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)
   const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
   return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), ownTicks * tickUs)
 }

@@ -55,6 +55,7 @@ export const recover = Command.make(
   )
 )
 
+/** One copy of the database. `source` is a node or a data folder. */
 interface Copy {
   readonly source: string
   readonly term: number
@@ -68,6 +69,7 @@ const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   )
   const replied = all.filter(hasReplied).toSorted((a, b) => b.version - a.version)
   const [newest] = replied
+  // Version 1 is a cloud's initial, empty snapshot.
   if (newest === undefined || newest.version <= 1)
     return yield* unusable(
       "no running node has data; name a data folder with --from, or restore a backup"
@@ -81,7 +83,7 @@ const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   const absent = newest.voters.filter((voter) => !replied.some(({ node }) => node === voter))
   const leader = replied.find(({ role, survives }) => role === "leader" && survives >= 0)
   const caveats = [
-    absent.length > 0 && `These voters did not reply, and may have more: ${absent.join(", ")}.`,
+    absent.length > 0 && `These voters did not reply, and may be ahead: ${absent.join(", ")}.`,
     newest.durability === "disk" &&
       "A data folder can hold more than its node has applied: stop the node, and use --from.",
     leader !== undefined &&
@@ -116,7 +118,7 @@ const fromFolders = Effect.fnUntraced(
     const caveats =
       committed < newest.version
         ? [
-            `Writes after version ${formatNumber(committed)} are included, though their callers may not have got a reply.`
+            `Writes after version ${formatNumber(committed)} are included, though their callers may not have received a reply.`
           ]
         : []
     return {

@@ -5,7 +5,7 @@ import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 
-/** A logged-in user. Idempotency keys are scoped by `id`. Add any other fields. @category models */
+/** A logged-in user. Idempotency keys are scoped by `id`. Extend it with your own fields. @category models */
 export interface User {
   readonly id: string
 }
@@ -37,8 +37,8 @@ export interface GatewayLimits {
   /** Bytes of one request body. Default 1 MiB. The limits of the service and the node also apply. */
   readonly bodyBytesMax: number
   /**
-   * Bytes buffered for all clients together. Default 64 MiB each for request bodies, for unsent responses,
-   * and for the requests of WebSockets.
+   * Bytes buffered for all clients together. Default 64 MiB. The limit applies separately to request bodies,
+   * unsent responses and WebSocket requests.
    */
   readonly bufferBytesMax: number
   /** Open event streams and WebSockets. Default 4,000, which one connection to a node can serve. */
@@ -76,7 +76,7 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
    * `hosts` and `origins` apply to them; `authenticate` does not.
    */
   readonly routes?: Layer.Layer<never, E, RoutesR>
-  /** Names the API in `/openapi.json` and `/docs`. Both need no login; `false` removes them. */
+  /** Names the API in `/openapi.json` and `/docs`. Neither needs a login; `false` removes them. */
   readonly docs?:
     | false
     | { readonly title?: string; readonly version?: string; readonly description?: string }

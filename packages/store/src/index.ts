@@ -42,5 +42,6 @@ export * as Place from "./watch/WatchPosition.ts"
 
 /** @deprecated Use `WatchFilter`. */
 export * as Watched from "./watch/WatchFilter.ts"
+
 /** @deprecated Use `findStoredResult`. */
 export { findStoredResult as recall } from "./apply/deduplication.ts"

@@ -1,10 +1,10 @@
-/** Benchmarks durable writes that compete for the same documents, beside Redis and PostgreSQL. */
+/** Benchmarks durable writes that compete for the same documents, in Distri, Redis and PostgreSQL. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, p50, p99, perSecond } from "../metrics.ts"
 
 const moduleUrl = (file: string, task: string) => contenderUrl(import.meta.url, file, { task })
 
-const beside = (task: string, title: string): Benchmark => ({
+const comparison = (task: string, title: string): Benchmark => ({
   name: `contention-${task}`,
   title,
   warmUpOperations: 10_000,
@@ -18,8 +18,8 @@ const beside = (task: string, title: string): Benchmark => ({
 })
 
 export const contention: ReadonlyArray<Benchmark> = [
-  beside("decrement", "Decrements of one counter, if it is above 0"),
-  beside("take", "Takes the job that has waited longest of 10,000, and hides it for a minute"),
+  comparison("decrement", "Decrements of one counter, if it is above 0"),
+  comparison("take", "Dequeues the oldest of 10,000 jobs, with a one-minute visibility timeout"),
   {
     name: "contention-sale",
     title: "64 buyers of 10 lamps",
@@ -29,9 +29,11 @@ export const contention: ReadonlyArray<Benchmark> = [
     inFlight: [64],
     rounds: 20,
     warmUpRounds: 0,
+    // Three ways to avoid overselling in Distri: an update with `if`, an update by filter, a transaction.
     contenders: ["guard", "filter", "transaction"].map((task) => [task, moduleUrl("distri", task)])
   }
 ]
 
+/** The initial value of the counter in `decrement`, so high that it never reaches 0. */
 export const initialStock = 1e9
 export const jobCount = 10_000

@@ -1,4 +1,4 @@
-/** moleculer-web with one alias and its JSON parser, without logs, metrics or validation. */
+/** moleculer-web in the gateway benchmark: one JSON route, without logs, metrics or validation. */
 import { createRequire } from "node:module"
 import { freePorts } from "../freePorts.ts"
 import { makeBroker, people } from "../request/moleculer.ts"
@@ -7,12 +7,12 @@ import { isRemote, startRemote } from "./remoteService.ts"
 export { connect } from "./httpClient.ts"
 
 export const serve = async () => {
-  const remote = isRemote(import.meta.url)
+  const remoteUrl = isRemote(import.meta.url)
     ? `127.0.0.1:${await startRemote("moleculer")}/server`
     : ""
   const [port, brokerPort] = (await freePorts(2)) as [number, number]
-  const broker = makeBroker("gateway", brokerPort, remote)
-  if (remote === "") broker.createService(people)
+  const broker = makeBroker("gateway", brokerPort, remoteUrl)
+  if (remoteUrl === "") broker.createService(people)
   const route = {
     path: "/call",
     aliases: { "POST Echo": "people.echo" },

@@ -1,6 +1,6 @@
 /**
  * Measures how long a fourth node takes to catch up, and how much that slows concurrent writes.
- * `load.inFlight` is the size of the database in megabytes.
+ * This benchmark reuses `Load.inFlight` for the size of the database in megabytes.
  *
  * The time runs from the start of the node's process until the node has applied all writes acknowledged
  * before that start.
@@ -35,7 +35,7 @@ export const connect: Contender["connect"] = async () => {
   const nextKey = makeKeyGenerator()
   const add = Effect.suspend(() => entries.add({ _id: nextKey(), value }))
   let acknowledged = 0
-  const write = Effect.forever(Effect.tap(add, () => Effect.sync(() => (acknowledged += 1))))
+  const writeLoop = Effect.forever(Effect.tap(add, () => Effect.sync(() => (acknowledged += 1))))
   const writeRateDuring = async (wait: Promise<unknown>) => {
     const startMs = performance.now()
     const before = acknowledged
@@ -56,7 +56,7 @@ export const connect: Contender["connect"] = async () => {
   return async ({ inFlight: megabytes, durationMs }): Promise<Run> => {
     await Effect.runPromise(fill(client.collection(Bulk), filledMegabytes, megabytes))
     filledMegabytes = megabytes
-    const writerFiber = Effect.runFork(Effect.replicateEffect(write, writers, concurrently))
+    const writerFiber = Effect.runFork(Effect.replicateEffect(writeLoop, writers, concurrently))
     const rateBefore = await writeRateDuring(sleep(durationMs))
     const joinResult = join()
     const rateDuringJoin = await writeRateDuring(joinResult)
@@ -97,7 +97,7 @@ const fill = (
   }
   const missingMegabytes = Array.from(
     { length: toMegabytes - fromMegabytes },
-    (_, megabyte) => fromMegabytes + megabyte
+    (_, offset) => fromMegabytes + offset
   )
   return Effect.andThen(
     bulk.create,

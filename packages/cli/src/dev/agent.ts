@@ -1,6 +1,6 @@
 /**
- * Runs inside each process of `distri dev`, before the program. Reports the files that the program imports,
- * cuts its connections on request, and exits with the supervisor.
+ * Preloaded (`--import`) into each process that `distri dev` supervises. Reports the files that the program
+ * imports, simulates network partitions on request, and exits when the supervisor does.
  */
 import { subscribe } from "node:diagnostics_channel"
 import { enableCompileCache, registerHooks } from "node:module"
@@ -28,21 +28,24 @@ const reportImports = () => {
   })
 }
 
-/** A connection between two nodes is outgoing at one end, so clients are not affected. */
+/**
+ * Destroys outgoing connections to the ports that the supervisor sends. That partitions the nodes, because
+ * one node dials the other. Connections from clients are incoming, so they stay open.
+ */
 const blockOutgoingConnections = () => {
   const sockets = new Set<Socket>()
   let blockedPorts: ReadonlyArray<number> = []
-  const enforce = (socket: Socket) => {
+  const cutIfBlocked = (socket: Socket) => {
     if (blockedPorts.includes(socket.remotePort!)) socket.destroy()
   }
   subscribe("net.client.socket", (message) => {
     const { socket } = message as { socket: Socket }
     sockets.add(socket)
-    socket.once("connect", () => enforce(socket)).once("close", () => sockets.delete(socket))
+    socket.once("connect", () => cutIfBlocked(socket)).once("close", () => sockets.delete(socket))
   })
   process.on("message", (ports: ReadonlyArray<number>) => {
     blockedPorts = ports
-    sockets.forEach(enforce)
+    sockets.forEach(cutIfBlocked)
   })
 }
 

@@ -1,6 +1,6 @@
 /**
  * The services that a platform provides for peers: keys and authenticated connections. `@distri/node`
- * implements them with certificates and TLS, `@distri/simulation` without.
+ * implements them with certificates and TLS; `@distri/simulation` simulates them.
  *
  * The cloud key is the secret that all nodes share. A credential is the certificate, signed with that key,
  * that binds a peer's name to its public key.
@@ -74,7 +74,10 @@ export class PeerTransport extends Context.Service<
  * @since 0.1.0
  */
 export interface CloudKeys {
-  /** One encryption key for each line of the cloud key file, which has several lines during a rotation. */
+  /**
+   * The master keys that encrypt the data keys of `Vault`. There is one for each cloud key, so several during
+   * a rotation.
+   */
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
   /**
    * Parses an invite, the token that admits one peer. Returns undefined unless it is signed with the cloud

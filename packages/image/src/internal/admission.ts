@@ -39,13 +39,14 @@ export const make = (limits: Limits): Admission => {
   const jobsMax = limits.concurrency + limits.queuedMax
   let jobs = 0
   let bytes = 0
+  /** The exponential moving average of the job duration. */
   let averageMs = retryMinMs
 
   const failOverloaded = (reason: "queue" | "memory") =>
     Effect.fail(
       new Overloaded({
         reason,
-        // Estimates when the current jobs will be done, from the average job duration.
+        // Estimates when the current jobs will be done.
         retryAfterMs: Math.min(
           retryMaxMs,
           Math.max(retryMinMs, (averageMs * jobs) / limits.concurrency)

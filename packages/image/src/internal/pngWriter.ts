@@ -11,19 +11,20 @@ import { crc32 } from "node:zlib"
 import type { Size } from "../pure/CoverSize.ts"
 
 const blockMaxBytes = 65_535
-const sliceBytes = 1 << 19
+const yieldEveryBytes = 1 << 19
 const signature = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 const chunkOverhead = 12 // length, type, checksum
-const headerLength = 13
+const ihdrBytes = 13
 // The zlib stream follows the signature, the IHDR chunk, and the length and type of the IDAT chunk.
-const zlibOffset = signature.length + chunkOverhead + headerLength + 8
+const zlibOffset = signature.length + chunkOverhead + ihdrBytes + 8
 
 const zlibBytes = ({ height, width }: Size): number => {
   const scanlineBytes = (width * 3 + 1) * height
+  // The zlib header, the rows, the block headers and the Adler-32 checksum.
   return 2 + scanlineBytes + 5 * Math.ceil(scanlineBytes / blockMaxBytes) + 4
 }
 
-/** The exact size of the file that `writeStoredPng` writes. */
+/** The exact size of the file that `writeStoredPng` writes: headers, zlib stream, IDAT checksum, IEND. */
 export const storedPngBytes = (size: Size): number =>
   zlibOffset + zlibBytes(size) + 4 + chunkOverhead
 
@@ -62,14 +63,14 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
     const end = (y + 1) * stride
     for (let from = end - stride; from < end;) {
       if (blockFreeBytes === 0) openBlock()
-      const length = Math.min(blockFreeBytes, end - from, sliceBytes)
+      const length = Math.min(blockFreeBytes, end - from, yieldEveryBytes)
       file.set(samples.subarray(from, from + length), offset)
       adler.add(samples, from, from + length)
       offset += length
       blockFreeBytes -= length
       remainingBytes -= length
       from += length
-      if (offset - crcEnd >= sliceBytes) {
+      if (offset - crcEnd >= yieldEveryBytes) {
         updateCrc()
         yield
       }
@@ -85,14 +86,14 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
 
 const writeHeaders = (file: Uint8Array, view: DataView, size: Size) => {
   file.set(signature)
-  const ihdr = new Uint8Array(headerLength)
+  const ihdr = new Uint8Array(ihdrBytes)
   new DataView(ihdr.buffer).setUint32(0, size.width)
   new DataView(ihdr.buffer).setUint32(4, size.height)
   ihdr.set([8, 2], 8) // 8 bits per sample, RGB; deflate, the usual filters, not interlaced
   writeChunk(file, view, signature.length, "IHDR", ihdr)
   view.setUint32(zlibOffset - 8, zlibBytes(size))
   writeType(file, zlibOffset - 4, "IDAT")
-  file.set([0x78, 0x01], zlibOffset)
+  file.set([0x78, 0x01], zlibOffset) // zlib header: deflate with a 32 KiB window
 }
 
 const writeType = (file: Uint8Array, offset: number, type: string) => {
@@ -115,7 +116,7 @@ const writeChunk = (
   )
 }
 
-/** Adler-32, fed piece by piece. */
+/** An incremental Adler-32 checksum. */
 class Adler32 {
   #low = 1
   #high = 0

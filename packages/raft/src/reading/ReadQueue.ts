@@ -4,15 +4,14 @@ import type { LogIndex } from "../LogIndex.ts"
 import type { Configuration } from "../membership/Configuration.ts"
 import { committedIndex } from "../quorum/Joint.ts"
 
-/**
- * A request for the log index that a read must wait for. The response goes to `from`, and repeats `token`.
- */
+/** A read index request. The response goes to `from` and echoes `token`, the id of the request. */
 export interface PendingRead {
   readonly from: IncarnationId
   readonly token: number
 }
 
 interface UnconfirmedRead extends PendingRead {
+  /** The barrier to respond with. */
   readonly index: LogIndex
 }
 
@@ -58,6 +57,7 @@ export class ReadQueue {
 
   /** Removes and returns the reads that a quorum has confirmed by now. */
   confirm(configuration: Configuration): ReadonlyArray<UnconfirmedRead> {
+    // The quorum calculation for match indexes works for sequence numbers too.
     const quorumSequence = committedIndex(configuration, this.#acknowledgedBy)
     if (quorumSequence <= this.#confirmedSequence) return []
     const reads = this.#unconfirmedReads.splice(0, quorumSequence - this.#confirmedSequence)

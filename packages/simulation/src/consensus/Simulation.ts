@@ -32,6 +32,7 @@ import { drawFaults } from "./Swarm.ts"
 
 /** The number of nodes that are not initial voters and may join later. */
 const spareCount = 2
+/** How long the nodes get to converge after the clients stop. The wait repeats while they make progress. */
 const settleMs = 3_000
 /** How many extra waits of ten election timeouts RA18 allows after split votes. Most runs need none. */
 const extraWaitsMax = 2
@@ -118,7 +119,7 @@ const runPhases = (
   for (const node of cloud.nodes) if (node.isProvisioned) node.start()
   advance(cloud, journal, durationMs)
   faults.heal()
-  // If the cluster cannot recover, skip the liveness checks. The safety invariants still apply.
+  // If the cloud cannot recover, skip the liveness checks. The safety invariants still apply.
   const isRecoverable = canRecover(cloud)
   if (isRecoverable) runLivenessPhase(cloud, journal, clientCount > 0)
   for (const client of clients) client.stop()
@@ -142,10 +143,10 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
   const tenTimeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
-  const expectRecoveryWithin = (ms: number, checkLeader: () => string | undefined): void => {
+  const expectRecoveryWithin = (ms: number, leaderProblem: () => string | undefined): void => {
     const { acknowledgedIndex } = history
     const problem = () =>
-      checkLeader() ?? (hasClients ? checkCommits(cloud, acknowledgedIndex) : undefined)
+      leaderProblem() ?? (hasClients ? checkCommits(cloud, acknowledgedIndex) : undefined)
     let term = highestTerm(cloud)
     advance(cloud, journal, ms)
     // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
@@ -203,7 +204,8 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
 }
 
 /**
- * Records an exception as a violation: of the rule that an `InvariantViolation` names, or else as "Thrown".
+ * Records an exception as a violation. An `InvariantViolation` names its rule, `BudgetExceeded` is recorded
+ * under its own name, and any other exception as "Thrown".
  */
 const recordException = (cloud: Cloud, journal: Journal, cause: unknown): void => {
   const message = cause instanceof Error ? cause.message : String(cause)

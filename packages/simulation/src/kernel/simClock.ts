@@ -43,6 +43,7 @@ export const simClock = (process: SimProcess): Clock.Clock => {
       if (ms === Infinity) return Effect.never
       return Effect.callback<void>((resume) => {
         // Every sleep advances time. Otherwise a loop that sleeps for a remaining time of 0 would never end.
+        // A positive delay lasts at least 1 ms, as with `setTimeout` in Node.js.
         const delayMs = ms <= 0 ? 0.001 : Math.max(1, ms)
         const timer = kernel.setTimer(process, delayMs, () => resume(Effect.void))
         return Effect.sync(() => kernel.cancel(timer))

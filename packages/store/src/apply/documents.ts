@@ -44,6 +44,7 @@ export const update = (
   const before = unlessExpired(draft, Tree.get(collection.documents, id))
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
+  // `Changes.of` parses the operators into a tree, whose root is a `Branch`. Any other tag is a refusal.
   const parsed = Work.andThen(checkBefore(op, before), (refused) => refused ?? Changes.of(op))
   return Work.andThen(parsed, (changes) =>
     changes._tag === "Branch"
@@ -122,13 +123,12 @@ export const remove = (
   )
 }
 
-/** Makes an item of the result's `existing`, and counts its size. @category constructors */
+/** Makes an item of the result's `found`, and counts its size. @category constructors */
 export const toFound = (draft: Draft.Draft, { bytes, document, rev }: Stored): Found => {
   draft.returnedBytes += bytes
   return { document, rev }
 }
 
-/** The document that was found, unless it has expired. */
 const unlessExpired = ({ state }: Draft.Draft, existing: Stored | undefined) =>
   existing === undefined || isExpired(existing, state) ? undefined : existing
 
@@ -200,8 +200,7 @@ const makeRoom = (
 ): Work.Work<Collection> => {
   Draft.savepoint(draft)
   return Work.andThen(
-    // A document that holds several of the new document's unique keys is listed several times, but is removed
-    // once.
+    // `expired` lists a document once for each key on which it conflicts.
     Work.reduce([...new Set(expired)], collection, (remaining, stored) =>
       expire(draft, remaining, stored)
     ),

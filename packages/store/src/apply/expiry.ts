@@ -30,22 +30,22 @@ export const expire = (
 }
 
 /**
- * Removes expired documents, earliest first, until `isEnough` returns true or none is left.
+ * Removes expired documents, earliest first, until `shouldStop` returns true or none is left.
  *
  * @category combinators
  */
 export const expireUntil = Work.fn(function* (
   draft: Draft.Draft,
   from: Collection,
-  isEnough: (remaining: Collection) => boolean
+  shouldStop: (remaining: Collection) => boolean
 ): Work.Steps<Collection> {
   const { time } = draft.state
   // Removals must not mutate the tree that is being scanned.
   Draft.savepoint(draft)
-  const entry = scanExpired(from, time)
+  const scan = scanExpired(from, time)
   let remaining = from
-  while (!isEnough(remaining) && entry?.next() === true)
-    remaining = yield* Work.wait(expire(draft, remaining, entry.value))
+  while (!shouldStop(remaining) && scan?.next() === true)
+    remaining = yield* Work.wait(expire(draft, remaining, scan.value))
   return remaining
 })
 
@@ -55,8 +55,8 @@ export const countUnexpired = Work.fn(function* (
   { time }: State
 ): Work.Steps<number> {
   let count = collection.documents.size
-  const entry = scanExpired(collection, time)
-  while (entry?.next() === true) {
+  const scan = scanExpired(collection, time)
+  while (scan?.next() === true) {
     count -= 1
     Work.spend(Work.entryCost)
     if (Work.shouldYield()) yield
@@ -75,12 +75,12 @@ export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Step
   Draft.savepoint(draft)
   for (const [, before] of Tree.entries(draft.state.collections)) {
     const sizeMin = before.documents.size - (expireMax - count)
-    const changed = yield* Work.wait(
+    const after = yield* Work.wait(
       expireUntil(draft, before, (remaining) => remaining.documents.size <= sizeMin)
     )
-    if (changed === before) continue
-    count += before.documents.size - changed.documents.size
-    Draft.putCollection(draft, before, changed)
+    if (after === before) continue
+    count += before.documents.size - after.documents.size
+    Draft.putCollection(draft, before, after)
   }
   return Draft.writtenResult(draft, count, count)
 })
@@ -89,8 +89,8 @@ export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Step
 export const dueMs = ({ collections }: State): number => {
   let earliest = Infinity
   for (const [, collection] of Tree.entries(collections)) {
-    const entry = scanExpired(collection, Infinity)
-    if (entry?.next() === true) earliest = Math.min(earliest, entry.value.expiresMs)
+    const scan = scanExpired(collection, Infinity)
+    if (scan?.next() === true) earliest = Math.min(earliest, scan.value.expiresMs)
   }
   return earliest
 }

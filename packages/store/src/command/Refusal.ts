@@ -1,9 +1,9 @@
 /**
- * Defines the errors of commands, reads and watches. A refused command changes only the database version
- * and the result stored for its sender.
+ * Defines the errors of commands and reads. A refused command changes only the database version and the
+ * result stored for its sender.
  *
  * The replicated state stores a refusal as plain data (`Refused`), because an error object carries a stack,
- * which differs from node to node.
+ * which differs from node to node. Tags and fields are therefore a stored format, as well as a wire format.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
@@ -138,8 +138,8 @@ export class ConditionFailed extends Schema.TaggedError<ConditionFailed>()("Cond
 export const conditionPath = "if"
 
 /**
- * A new member in the encoded union of refusals would change the wire format of every service that declares
- * it, those of applications too. So `ConditionFailed` is encoded as an `InvalidCommand`.
+ * Encodes `ConditionFailed` as an `InvalidCommand`. A new member of the encoded union would change the wire
+ * format of every service that declares these errors, including the services of applications.
  */
 const InvalidCommandOrConditionFailed = InvalidCommand.pipe(
   Schema.decodeTo(Schema.toType(Schema.Union([InvalidCommand, ConditionFailed])), {

@@ -15,7 +15,7 @@ import { rangePrefix, rangeCount, type AccessPath } from "./plan.ts"
 import type { Position } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
 
-/** The next few documents, at least one; undefined at the end. @category models */
+/** Returns the next non-empty batch of documents, or undefined at the end. @category models */
 export type Candidates = () => ReadonlyArray<Stored> | undefined
 
 /**
@@ -80,21 +80,21 @@ const scanIndex = (
   }
 }
 
-/** The key range to scan. Keys that the cursor has passed count as below it, or above it in reverse. */
+/** The key range to scan. Keys that the cursor has passed count as below the range, or above in reverse. */
 const withinKeys = (
   values: ReadonlyArray<Value>,
   { bounds, reverse }: AccessPath,
   isBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Tree.Within<IndexKey> => {
-  const edge = reverse ? 1 : -1
-  const start = values.map(KeyText.of).join("")
-  const compareToPrefix = beginsWith(start)
+  const passedSide = reverse ? 1 : -1
+  const prefix = values.map(KeyText.of).join("")
+  const compareToPrefix = beginsWith(prefix)
   return (key) => {
     const side = compareToPrefix(key)
     if (side !== 0) return side
     const order =
-      bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.shallowValueAt(key, start.length))
-    return order === 0 && isBeforeCursor !== undefined && isBeforeCursor(key) ? edge : order
+      bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.shallowValueAt(key, prefix.length))
+    return order === 0 && isBeforeCursor !== undefined && isBeforeCursor(key) ? passedSide : order
   }
 }
 
@@ -117,9 +117,9 @@ const withinIds = (
 const compareToBounds = (bounds: AccessPath["bounds"], value: Value): number => {
   let order = 0
   for (let at = 0; at < bounds.length; at += 1) {
-    const one = bounds[at]!.order(value)
-    if (one < 0) return -1
-    if (one > 0) order = 1
+    const side = bounds[at]!.order(value)
+    if (side < 0) return -1
+    if (side > 0) order = 1
   }
   return order
 }

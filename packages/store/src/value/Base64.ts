@@ -3,13 +3,13 @@
 const alphabet = new TextEncoder().encode(
   "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
-const padding = 0x3d
+const padding = 0x3d // "="
 const ascii = new TextDecoder()
 
 /** The digit value of each ASCII character, or 64 if it is not in the alphabet. */
 const digits = new Uint8Array(128).fill(64)
-alphabet.forEach((unit, digit) => {
-  digits[unit] = digit
+alphabet.forEach((charCode, digit) => {
+  digits[charCode] = digit
 })
 
 /** @category encoding */
@@ -38,11 +38,11 @@ export const decode = (text: string): Uint8Array | undefined => {
     if (digit === 64) return undefined
     bitBuffer = ((bitBuffer << 6) | digit) & 0xffffff
     if (at % 4 === 0) continue
-    // After the second, third and fourth digit 4, 2 and 0 bits are left for the next byte.
+    // The second, third and fourth digit of a group each complete a byte, and leave 4, 2 and 0 bits over.
     out[to] = bitBuffer >>> (6 - 2 * (at % 4))
     to += 1
   }
   // The unused bits must be zero. Otherwise two strings would decode to the same bytes.
-  const unused = paddingLength === 2 ? 0xf : paddingLength === 1 ? 0x3 : 0
-  return (bitBuffer & unused) === 0 ? out : undefined
+  const unusedMask = paddingLength === 2 ? 0xf : paddingLength === 1 ? 0x3 : 0
+  return (bitBuffer & unusedMask) === 0 ? out : undefined
 }

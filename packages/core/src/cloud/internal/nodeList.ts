@@ -27,10 +27,10 @@ import { coarseSleep } from "../../sharedTimer.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-/** `coarseSleep` rounds this up to a second. */
+/** `coarseSleep` adds up to 500 ms, so polls are about a second apart. */
 const pollEveryMs = 750
 const pollTimeout = "2 seconds"
-/** The most reports per reply. Each is up to 64 KiB. */
+/** The maximum number of reports per reply. Each is up to 64 KiB. */
 const reportsMax = 32
 
 /**
@@ -42,7 +42,7 @@ type Views = ReadonlyMap<NodeId, NodeView>
 
 /**
  * Returns the reports of the nodes in `lacking`, and the node list (`up`) unless the caller's `digest` is
- * current.
+ * current. The service name and the field names are part of the wire format.
  */
 export class ListNodes extends Service.make("distri/ReadRoster", {
   payload: Schema.Struct({
@@ -123,7 +123,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   })
 })
 
-/** A node of an earlier release has no node list, and expects reports from every node. */
+/** A node of a release without `ListNodes` expects reports from every node. */
 const hasEarlierRelease = memoize((views: Views) =>
   Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlierRelease(info))
 )

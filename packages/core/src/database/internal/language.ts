@@ -1,8 +1,8 @@
 /**
  * Keeps commands out of the log that an older node would not understand (WR10).
  *
- * The first write that uses the latest language enables it, if every node supports it. So a cloud can return
- * to the earlier release until then.
+ * The first write that uses the latest language enables it, if every node supports it. Until then, the cloud
+ * can roll back to the earlier release.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -20,7 +20,10 @@ import { type Proposal, type Propose, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
 
-/** Returns a `Propose` that first enables the language, or else falls back to version 1 or refuses. */
+/**
+ * Wraps `propose` to enable the latest language before a write that uses it. If outdated nodes prevent that,
+ * the wrapper downgrades the write to language 1, or refuses it if language 1 cannot express it.
+ */
 export const withLanguageGate = Effect.fnUntraced(function* (
   propose: Propose,
   replica: Replica
@@ -31,12 +34,12 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   const usesLatest = ({ language, operation }: Omit<Command, "sender">) =>
     language > 1 || mayBeInexact(replica.current(), operation)
 
-  /** Tries to enable the latest language. Returns the outdated nodes that prevent that, if any. */
+  /** Tries to enable the latest language. Returns the nodes that prevent that, each with its reason. */
   const enable = Effect.fnUntraced(function* (isRequired: boolean, timeout: Duration.Duration) {
     const outdated = yield* nodes.outdated
     if (outdated.length === 0)
       yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
-    // Another node may have enabled it, and run an earlier attempt of this write.
+    // Catch up before refusing: another node may have enabled it and run an earlier attempt of this write.
     else if (isRequired)
       yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.applied)
     return isEnabled() ? [] : outdated
@@ -46,7 +49,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     const timeout = Duration.fromInputUnsafe(input)
     return enable(operations.some(requiresLatest), timeout).pipe(
       Effect.timeout(timeout),
-      // Whatever became of `SetLanguage`, the caller's write has not started.
+      // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
       Effect.mapError((error) =>
         error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })
       ),
@@ -82,13 +85,14 @@ export const withLanguageGate = Effect.fnUntraced(function* (
 const setLanguage = { _tag: "SetLanguage", language: Language.latest } as const
 const setLanguageId = `language/${Language.latest}`
 
-/** Whether version 1 cannot express the operation, even without the checks of a typed collection. */
+/** Whether language 1 cannot express the operation, even without the checks of a typed collection. */
 export const requiresLatest = (operation: Operation): boolean =>
   Language.of(operation) > 1 && Language.of(Language.withoutSchemaChecks(operation)) > 1
 
 /**
- * Language 2 refuses an `inc` that loses precision. Enabling it rules out a downgrade, so only an increment
- * near 2^53 does so. The margins allow for the increments that are still in flight.
+ * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
+ * loss, but enabling it prevents a rollback, so ordinary increments must not enable it. The thresholds leave
+ * a margin for the increments that are still in flight.
  */
 const mayBeInexact = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
@@ -122,7 +126,7 @@ const adaptProposal = (outdated: ReadonlyArray<string>) => (proposal: Proposal) 
     return { id: proposal.id, command, data: CommandCodec.encode(command) }
   })
 
-/** The error for an operation that the `outdated` nodes cannot apply. */
+/** The error for an operation that the `outdated` nodes cannot apply. Each item is a node and a reason. */
 export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<string>) => {
   const feature = Language.newFeatureOf(Language.withoutSchemaChecks(operation)) ?? "reads"
   return new InvalidCommand({

@@ -21,6 +21,7 @@ import { capWaitMs } from "./watch.ts"
 export interface Options extends PageOptions {
   /** The `etag` of the previous reply. */
   readonly etag?: string
+  /** How long to wait for a different page before replying with the same one. `capWaitMs` limits it. */
   readonly waitMs?: number
 }
 
@@ -70,7 +71,7 @@ export const livePoll = Effect.fnUntraced(function* (
 const etagOf = (documents: ReadonlyArray<Fields>) =>
   Fingerprint.of(JSON.stringify(documents.map(measure))).toString(36)
 
-/** Whether a change concerns a match at or before `boundary`, or any match if there is no boundary. */
+/** Whether a changed document sorts at or before `boundary`. Without a boundary, every change counts. */
 const touchesPage = Work.fn(function* (
   sort: Sort,
   boundary: Fields | undefined,

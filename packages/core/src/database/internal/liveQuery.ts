@@ -27,7 +27,7 @@ import { reject } from "./reads.ts"
 import type { Watches } from "./watch.ts"
 
 /**
- * Opens the changes of a query's matches after `version`. Each call of the returned function continues after
+ * Watches a query's matches for changes after `version`. Each call of the returned function continues after
  * the previous one. With `wait`, the call waits for a change, but may still return none.
  */
 export type OpenChanges<E> = (
@@ -50,14 +50,14 @@ export const localChanges =
     return (wait) =>
       Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 })).pipe(
         Effect.tap(({ token }) => Effect.sync(() => (after = token))),
-        // Near the deadline of a request a poll does not wait, so its caller would spin.
+        // Ignore the request's deadline. Near it a poll returns at once, so the caller would spin.
         Effect.updateService(CurrentRequest, (request) => ({ ...request, deadlineMs: Infinity }))
       )
   }
 
 const documentsMax = 10_000
 const viewMaxBytes = 64 * 1024 * 1024
-/** How many documents may leave a full result before the query is read again. */
+/** How many matches a view holds beyond the result, so that it can replace removed ones without a read. */
 const spareDocuments = 50
 /** Keeps a live query from polling a lagging node, or from reading again, in a tight loop. */
 const backOff = Effect.sleep("20 millis")
@@ -81,7 +81,10 @@ export const make =
       )
     })
 
-/** Fills a view, and emits its first `count` matches. Ends if it is exhausted, or if changes were missed. */
+/**
+ * Fills a view, and emits its first `count` matches as they change. The stream ends when the query must be
+ * read again: the view has run out of spare documents, or the watch has missed changes.
+ */
 const followView = Effect.fnUntraced(function* <E>(
   source: Source<E>,
   query: Query,
@@ -101,15 +104,16 @@ const followView = Effect.fnUntraced(function* <E>(
     yield* update(source, view, events, (event) => applyChange(view, event))
     // The token points at the next change, which may be in the middle of a log entry.
     const { index } = Token.decode(token)!.place
-    const lastChange = events.at(-1)?.version
-    version = LogIndex.make(Math.max(index - 1, version, lastChange ?? 0))
+    const lastEventVersion = events.at(-1)?.version
+    version = LogIndex.make(Math.max(index - 1, version, lastEventVersion ?? 0))
     isConsistent = lastVersion <= version && version < index
     if (!isConsistent && events.length === 0) yield* backOff
     return current()
   })
 
   const initial = current()
-  // Poll before the consumer can pause the stream: a token identifies the log, and a version does not.
+  // Get a resume token before the consumer can pause the stream. Unlike a version, a token identifies its
+  // log, so the next poll detects a log that was replaced during the pause.
   const next = yield* Effect.exit(advance(false))
   return Stream.fromArray(initial).pipe(
     Stream.concat(Stream.fromIterableEffect(next)),

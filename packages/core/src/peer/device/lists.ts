@@ -10,6 +10,7 @@ import type { ResumeToken } from "../../database/Documents.ts"
 import type { CloudError } from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
 
+/** `after` is the cursor: the `next` of the previous page, or "" for the first page. */
 export const streamPages = <A, E>(
   fetchPage: (
     after?: string

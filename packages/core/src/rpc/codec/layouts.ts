@@ -1,4 +1,7 @@
-/** The writer and reader for each kind of value in the binary encoding of `CompactCodec.ts`. */
+/**
+ * The writer and reader for each kind of value in the binary encoding of `CompactCodec.ts`. The bytes are a
+ * wire format, and must not change.
+ */
 import type * as SchemaAST from "effect/SchemaAST"
 import { fail, type Reader, type Writer } from "./compactBytes.ts"
 
@@ -61,16 +64,16 @@ export const tuple = (elements: ReadonlyArray<Layout>): Layout => ({
 /** An array with fixed leading `elements`, as in a tuple, followed by any number of values of `item`. */
 export const array = (elements: ReadonlyArray<Layout>, item: Layout): Layout => {
   const { read, write } = item.isEmpty ? withPaddingByte(item) : item
-  const first = tuple(elements)
+  const leading = tuple(elements)
   return {
     write: (writer, value) => {
       if (!Array.isArray(value) || value.length < elements.length) return fail()
-      if (elements.length > 0) first.write(writer, value.slice(0, elements.length))
+      if (elements.length > 0) leading.write(writer, value.slice(0, elements.length))
       writer.number(value.length - elements.length)
       for (let i = elements.length; i < value.length; i++) write(writer, value[i])
     },
     read: (reader) => {
-      const values = elements.length > 0 ? (first.read(reader) as Array<unknown>) : []
+      const values = elements.length > 0 ? (leading.read(reader) as Array<unknown>) : []
       const count = reader.count()
       for (let i = 0; i < count; i++) values.push(read(reader))
       return values

@@ -1,5 +1,5 @@
 /**
- * Tracks the cluster's committed log for the invariants. For each index it stores the term of the first entry
+ * Tracks the cloud's committed log for the invariants. For each index it stores the term of the first entry
  * that any node committed there, and that node's term at the time. By log matching (RA3), an index and a term
  * identify an entry and all entries before it.
  */

@@ -1,8 +1,8 @@
 /**
  * Enforces the parts of a schema that only the application's code can check, such as `from <= to`.
  *
- * The update is previewed, the resulting documents are validated, and the update is committed on the condition
- * that it still has the same outcome.
+ * The writer previews an update (a dry run), validates the resulting documents, and commits the update on the
+ * condition that it still has the same outcome.
  */
 import * as Effect from "effect/Effect"
 import type { Preview } from "@distri/store/apply/preview"
@@ -48,8 +48,8 @@ export const validate = (operation: UserOperation, { written }: Preview) => {
 }
 
 /**
- * An update assumes the current schema. So this finds the documents that `operation` would
- * update, and returns the replacements of those that were stored under an earlier schema.
+ * Finds the documents that `operation` would update and that are stored under an earlier schema. Returns the
+ * writes that migrate them, which must run first because an update assumes the current schema.
  */
 export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   operation: UserOperation,
@@ -64,7 +64,7 @@ export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
       ...(pickDefined(update, Object.keys(Read.fields)) as Read),
       ...byId
     })) {
-      // The update may repair a document that fits no schema.
+      // Skip a document that fits no schema: the update may repair it.
       const replacement = yield* Effect.orElseSucceed(
         replacementOf(validator, found),
         () => undefined

@@ -85,10 +85,10 @@ export class CommittedEntries {
   readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#signal))
 
   /** Returns one batch of entries starting at `from`, which must not be below `firstIndex`. */
-  read(read: LogIndex): ReadonlyArray<LogEntry> {
+  read(from: LogIndex): ReadonlyArray<LogEntry> {
     const entries: Array<LogEntry> = []
     let bytes = 0
-    for (let index = read; index <= this.lastIndex && entries.length < batchMax; index += 1) {
+    for (let index = from; index <= this.lastIndex && entries.length < batchMax; index += 1) {
       const entry = toLogEntry(this.#log.entry(index), index)
       bytes += entryBytes(entry.data)
       if (bytes > batchMaxBytes && entries.length > 0) break
@@ -105,6 +105,7 @@ const bytesAt = (log: LogView, index: LogIndex): number => {
 
 const noData = new Uint8Array()
 
+/** Converts a Raft entry for readers. `entry` is undefined for the initial snapshot (see `firstIndex`). */
 export const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry =>
   ({
     index,

@@ -4,7 +4,7 @@
  * `makeLocal` serves requests from this node alone; `LogServices` exposes it to other nodes. `make` wraps
  * the local log for this node's database, and forwards the requests that cannot be served locally.
  *
- * A member is a voter or learner. A barrier returns the log index that a linearizable read must wait for.
+ * A member is a voter or learner.
  */
 import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -125,7 +125,7 @@ const barrier = (options: Options): Log["barrier"] =>
       : Effect.raceFirst(remote.barrier(target), Effect.andThen(current.leaderChanged, noLeader))
   })
 
-/** The newest snapshot. A node that no leader replicates to also asks a member. */
+/** The newest snapshot. A replica, or a member without a leader, also asks a random member. */
 const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
   Effect.flatMap(options.local.snapshots.latest, (localRef) => {
     const { raftNode, remote } = options
@@ -152,6 +152,7 @@ const newerSnapshot = (
 
 interface LocalOptions {
   readonly info: Log["info"]
+  /** Undefined while this node is joining. */
   readonly raftNode: () => RaftNode | undefined
   readonly nowMs: () => number
   readonly storage: LogStorage["Service"]
@@ -167,8 +168,8 @@ interface LocalOptions {
 }
 
 /**
- * The log without forwarding. It serves appends while this node is the leader, barriers while this node has
- * a leader, and the entries that it retains.
+ * The log without forwarding. It serves appends while this node is the leader, barriers while this node is
+ * a member with a leader, and the entries that it retains.
  */
 export const makeLocal = (options: LocalOptions): Log => {
   const { compactionNeeded, guard, info, isClosed, nowMs, storage, snapshotNeeded } = options
@@ -316,7 +317,7 @@ const writeSnapshot = Effect.fnUntraced(function* (
   const existing = raftNode.latestSnapshot
   if (existing !== undefined && existing.index >= at) return toRef(existing)
   const { configurations, committed, view } = raftNode
-  // `NotWriter` means a replica: its database pulls entries from other nodes and is ahead of the local log.
+  // A replica's database pulls entries from other nodes, so it can be ahead of the local log.
   if (at > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
   const reference = `${at}-${storage.incarnation}`
   const stored = yield* storage.snapshots
