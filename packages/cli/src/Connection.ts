@@ -40,8 +40,8 @@ export const withClient = <Name extends string, Input, ContextInput, E, R>(
 ) => Command.provide(command, CloudClient)
 
 /**
- * Waits for a reply from any seed, because a node sends the reports of all nodes before its first reply.
- * Addresses each seed directly, since placement would skip a node that is not ready.
+ * Fills the client's node table. One reply from any seed is enough, because a node sends the reports of all
+ * nodes before its first reply. Calls each seed directly, since placement would skip one that is not ready.
  */
 export const discover = Effect.gen(function* () {
   const { call } = yield* Client
@@ -52,7 +52,7 @@ export const discover = Effect.gen(function* () {
       timeout: "5 seconds"
     }).pipe(
       Effect.tapError((error) =>
-        Effect.sync(() => failures.push(`${address}: ${whyNoReply(error)}`))
+        Effect.sync(() => failures.push(`${address}: ${describeError(error)}`))
       )
     )
   yield* Effect.raceAll((yield* seeds).map(ask)).pipe(
@@ -72,10 +72,10 @@ const currentViews = Effect.gen(function* () {
 /** The latest report of each node. */
 export const nodeViews = Effect.andThen(discover, currentViews)
 
-const whyNoReply = (error: CallError) =>
+const describeError = (error: CallError) =>
   (error._tag === "CloudUnreachable" ? error.tried[0]?.why : undefined) ?? error.message
 
-/** The call options for the node of this name or address. Without one, placement chooses. */
+/** The options that pin a call to the node with this name or address. Empty if `name` is undefined. */
 export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   if (name === undefined) return {}
   const all = (yield* nodeViews).map(({ info }) => info)
@@ -96,7 +96,7 @@ export const currentStats = Effect.gen(function* () {
   return Array.from(yield* collectStats, ([address, result]): Stats.Stats | Unreachable => {
     if (result._tag === "Success") return result.success
     const node = views.find(({ info }) => info.address === address)?.info.node ?? address
-    return { node, address, state: "unreachable", error: whyNoReply(result.failure) }
+    return { node, address, state: "unreachable", error: describeError(result.failure) }
   }).toSorted((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }))
 })
 

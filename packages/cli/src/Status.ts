@@ -1,4 +1,4 @@
-/** `distri nodes`, `stats` and `top`: which nodes there are, and what they do. */
+/** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Stats } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
@@ -22,7 +22,7 @@ type Node = Stats.Stats | Unreachable
 const orDash = (cell: (stats: Stats.Stats) => string | number) => (node: Node) =>
   hasReplied(node) ? cell(node) : "-"
 
-const identity: Columns<Node> = {
+const commonColumns: Columns<Node> = {
   NODE: ({ node }) => node,
   STATE: ({ state }) => state,
   ROLE: orDash(({ role }) => role)
@@ -34,12 +34,12 @@ const health = (all: ReadonlyArray<Node>): string => {
   const leader = Stats.leaderOf(replied)
   const hasEngine = replied.length > 0 && replied.every(Stats.hasEngine)
   const voter = hasEngine ? "engine server" : "voter"
-  const stopped = hasEngine
+  const outage = hasEngine
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
     : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
   const writes =
     leader === undefined || leader.survives < 0
-      ? stopped
+      ? outage
       : leader.survives === 0
         ? `Writes work, but stop if one ${voter} fails.`
         : `Writes work, and ${plural(leader.survives, voter)} may fail.`
@@ -60,7 +60,7 @@ export const nodes = Command.make(
   Effect.fnUntraced(function* () {
     const all = yield* nodeStats
     yield* reportAll(all, {
-      ...identity,
+      ...commonColumns,
       ...(all.some(({ address, node }) => address !== node) && {
         ADDRESS: ({ address }: Node) => address
       }),
@@ -99,31 +99,31 @@ export const stats = Command.make(
   withClient
 )
 
-/** One screen of `top`. */
+/** Renders one screen of `top`. Rates are measured since `before`, the previous sample. */
 export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<Node>): string => {
   const replied = all.filter(hasReplied)
-  const newest = Math.max(...replied.map(({ version }) => version))
+  const newestVersion = Math.max(...replied.map(({ version }) => version))
   const perSecond = (counter: (stats: Stats.Stats) => number) =>
     orDash((now) => Stats.rate(before, now, counter) ?? "-")
   const nodeTable = table(all, {
-    ...identity,
+    ...commonColumns,
     "CALLS/S": perSecond(({ received }) => received),
     "REFUSED/S": perSecond(({ accepted, received }) => received - accepted),
     RUNNING: orDash(({ running }) => running),
     QUEUED: orDash(({ queued }) => queued),
     "LOOP P99": orDash(({ load }) => `${Math.round(load.eventLoopP99Ms)} ms`),
     HEAP: orDash(({ load }) => `${Math.round(100 * load.heapRatio)} %`),
-    BEHIND: orDash(({ version }) => newest - version)
+    BEHIND: orDash(({ version }) => newestVersion - version)
   })
   const used = replied.flatMap(({ services }) => services.filter(({ completed }) => completed > 0))
   const rows = Array.from(new Set(used.map(({ name }) => name)), (name) => {
-    const own = (stats: Stats.Stats) => stats.services.find((one) => one.name === name)
-    const calls = (stats: Stats.Stats) => own(stats)?.completed ?? 0
+    const serviceOn = (stats: Stats.Stats) => stats.services.find((one) => one.name === name)
+    const calls = (stats: Stats.Stats) => serviceOn(stats)?.completed ?? 0
     return {
       name,
       total: sumAll(replied.map(calls)),
       perSecond: sumAll(replied.map((now) => Stats.rate(before, now, calls) ?? 0)),
-      p99Ms: Math.max(...replied.map((stats) => own(stats)?.p99Ms ?? 0))
+      p99Ms: Math.max(...replied.map((stats) => serviceOn(stats)?.p99Ms ?? 0))
     }
   }).toSorted((a, b) => b.perSecond - a.perSecond || b.total - a.total)
   const serviceTable = table(rows, {

@@ -1,4 +1,4 @@
-/** Starts the server of a contender of the request benchmarks, as the service behind a gateway. */
+/** Runs a server from the request benchmarks in a child process, as the backend of a gateway. */
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import { contenderUrl } from "../Benchmark.ts"
@@ -6,7 +6,7 @@ import * as Programs from "../programs.ts"
 
 export const isRemote = (module: string) => new URL(module).searchParams.get("service") === "remote"
 
-/** Resolves with the port. */
+/** Resolves with the port on which the server listens. */
 export const startRemote = async (contender: "distri" | "moleculer"): Promise<number> => {
   const main = fileURLToPath(contenderUrl(import.meta.url, "../contenderProcess"))
   const module = contenderUrl(import.meta.url, `../request/${contender}`).href

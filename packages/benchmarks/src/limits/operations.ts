@@ -71,7 +71,7 @@ export const makeOperations = (
     count: (filter: Fields) => documents.count(collection, filter, longTimeout),
     read: (query: Omit<Query, "collection">) =>
       documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
-    /** Opens all watches at once, runs `write`, and waits until each watch has seen a change. */
+    /** Opens `count` watches, runs `write` after the initial event of each, and waits until all see it. */
     watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
       const allOpen = Latch.makeUnsafe()
       let events = 0

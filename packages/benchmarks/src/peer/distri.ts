@@ -77,7 +77,7 @@ export const connect: Contender["connect"] = async (port) => {
       Effect.andThen(viewer.accessResource(id, "large")),
       Effect.filterOrFail(
         ({ path }) => path === options.get("path"),
-        ({ path }) => new Error(`the path was ${path}`)
+        ({ path }) => new Error(`the download was ${path}, not ${options.get("path")}`)
       )
     )
   )

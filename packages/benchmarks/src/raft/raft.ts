@@ -1,6 +1,6 @@
 /**
- * Benchmarks `@distri/raft` alone. No Raft library on npm runs without I/O, so the baseline is plain
- * arrays.
+ * Benchmarks `@distri/raft` alone. No Raft library on npm runs without I/O, so the baseline
+ * (`arrays.ts`) only appends the entries to plain arrays.
  */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, perSecond } from "../metrics.ts"
@@ -9,7 +9,7 @@ const entriesPerSecond = perSecond("entries per second")
 
 const proposalBenchmark = (nodes: number): Benchmark => ({
   name: `raft-${nodes}`,
-  title: `Proposals of 100 bytes through ${nodes} cores in one process`,
+  title: `Proposals of 100 bytes through ${nodes} Raft nodes in one process`,
   loadLabel: "entries in a proposal",
   metrics: [entriesPerSecond, cpu],
   inFlight: [1, 16, 256],
@@ -19,18 +19,18 @@ const proposalBenchmark = (nodes: number): Benchmark => ({
   ])
 })
 
-/** `by` selects the quantity that `growth.ts` varies, `loadLabel` labels it, and `inFlight` lists its values. */
+/** `by` selects the quantity that `growth.ts` varies over `values`, and `loadLabel` labels it. */
 const growthBenchmark = (
   by: string,
   loadLabel: string,
   title: string,
-  inFlight: ReadonlyArray<number>
+  values: ReadonlyArray<number>
 ): Benchmark => ({
   name: `raft-${by}`,
   title,
   loadLabel,
   metrics: [entriesPerSecond],
-  inFlight,
+  inFlight: values,
   contenders: [["distri", contenderUrl(import.meta.url, "growth", { by })]]
 })
 
@@ -46,7 +46,7 @@ export const raft: ReadonlyArray<Benchmark> = [
   growthBenchmark(
     "silent",
     "silent followers",
-    "Cost by followers that get nothing, 5 nodes, 16 entries per proposal",
+    "Cost by silent (unreachable) followers, 5 nodes, 16 entries per proposal",
     [0, 1, 2]
   )
 ]

@@ -1,4 +1,10 @@
-/** The echo of `distri.ts` with the telemetry that `mode` names. The tracer builds spans and exports none. */
+/**
+ * Measures the cost of telemetry on the echo service of `distri.ts`. `mode` is one of:
+ *
+ * - `span`: calls have a parent span, but no tracer is installed.
+ * - `tracer`: client and node also have a tracer, which builds spans and exports none.
+ * - `timeCalls`: the client records the duration of each call as a metric.
+ */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Tracer from "effect/Tracer"

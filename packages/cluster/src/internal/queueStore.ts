@@ -1,6 +1,7 @@
 /**
- * The `PersistedQueueStore`. Taking a job moves its date one lease into the future, and the worker keeps moving
- * it. If the worker dies, the job becomes due again.
+ * Implements Effect's `PersistedQueueStore` on the `Jobs` collection. A worker leases a job by setting its
+ * due time (`at`) to `leaseMs` from now, and renews the lease while it works. If the worker dies, the job
+ * becomes due again.
  */
 import { Database } from "@distri/core/database/Database"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
@@ -36,7 +37,7 @@ const sort = [
   ["at", 1],
   ["position", 1]
 ] as const
-const deletesMax = 1000
+const deleteBatchSize = 1000
 
 const toQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.mapError(
@@ -51,8 +52,8 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: Che
   const deleteOlder = Effect.fnUntraced(function* (state: Job["state"], age?: Duration.Duration) {
     if (age === undefined || !Duration.isFinite(age)) return
     const at = { $lte: DateTime.toDate(DateTime.subtractDuration(yield* DateTime.now, age)) }
-    yield* Effect.repeat(jobs.deleteAll({ state, at }, { limit: deletesMax }), {
-      while: ({ matched }) => matched === deletesMax
+    yield* Effect.repeat(jobs.deleteAll({ state, at }, { limit: deleteBatchSize }), {
+      while: ({ matched }) => matched === deleteBatchSize
     })
   })
 
@@ -87,11 +88,12 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: Che
   })
 })
 
+/** The update that sets `at` to the log entry's timestamp plus `delay`. */
 const dueIn = (delay: Duration.Input) => ({
   currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
 })
 
-/** A completed job only keeps its id reserved. */
+/** A completed job drops its payload. The document stays, to deduplicate later offers of its id. */
 const completed = { set: { state: "completed", item: "" }, ...dueIn(0) }
 const failed = { set: { state: "failed" }, ...dueIn(0) }
 
@@ -113,8 +115,8 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
   const { documents } = yield* Database
   const random = yield* SecureRandom
   const awaitDue = yield* makeAwaitDue
-  // The workers of a queue take turns, so that one job causes one write on each node.
-  const turns = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
+  // One local worker per queue claims at a time, so that a due job causes one write per node, not per worker.
+  const mutexes = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
 
   const update = ({ _id: id, claim }: Job, changes: Operators) =>
     documents
@@ -142,7 +144,7 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     })
     const job = found?.[0]?.document as Job | undefined
     if (job === undefined) return Option.none()
-    // The worker of the last attempt has died.
+    // The lease of the last allowed attempt expired without an outcome.
     if (job.attempts > options.maxAttempts)
       return yield* Effect.as(settle(job, failed), Option.none())
     yield* Effect.addFinalizer((exit) =>
@@ -163,10 +165,10 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
 
   return Effect.fnUntraced(function* (options: TakeOptions) {
     const queue = hashOf(options.name)
-    const turn = yield* RcMap.get(turns, queue)
-    const job = yield* turn.withPermits(1)(next(queue, options))
-    const extend = Effect.ignore(update(job, dueIn(leaseMs)))
-    yield* extend.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
+    const mutex = yield* RcMap.get(mutexes, queue)
+    const job = yield* mutex.withPermits(1)(next(queue, options))
+    const renew = Effect.ignore(update(job, dueIn(leaseMs)))
+    yield* renew.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
     const { element, id } = JSON.parse(job.item) as { element: unknown; id: string }
     return { id, element, attempts: job.attempts }
   }, toQueueError)

@@ -13,9 +13,7 @@ import * as Tracing from "../rpc/Tracing.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
-/**
- * The request deadline: somewhat longer than the longest wait of any service that nodes call on each other.
- */
+/** The timeout sent in each request's head. It exceeds the longest wait of any node-to-node service. */
 const remainingMs = 30_000
 
 /**
@@ -26,11 +24,11 @@ export const callNode =
   (connect: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
-      const node = yield* Effect.mapError(connect, toConnectFailure)
+      const connection = yield* Effect.mapError(connect, toConnectFailure)
       const { body, codecs, target } = yield* Effect.orDie(
-        ServiceCodec.of(service).encode(payload, node)
+        ServiceCodec.of(service).encode(payload, connection)
       )
-      const reply = yield* sendRequest(node, { target, body, remainingMs }).pipe(
+      const reply = yield* sendRequest(connection, { target, body, remainingMs }).pipe(
         Effect.mapError(({ started }) => new CallFailed({ started }))
       )
       const { refusal } = reply.head

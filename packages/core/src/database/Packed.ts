@@ -26,7 +26,7 @@ export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8A
           ? Effect.succeed<unknown>(decoded.value)
           : Effect.fail(
               new SchemaIssue.InvalidValue(
-                { message: `${decoded.issue} at ${decoded.path || "the top"}` },
+                { message: `${decoded.issue} at ${decoded.path || "the root"}` },
                 bytes,
                 options
               )

@@ -36,11 +36,13 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
 /**
  * The first frame that each side sends.
  *
+ * - `distri`: a constant that identifies the frame as Distri's. It is not the protocol version.
  * - `cluster`: the name of the cloud. Nodes always send it. A client that omits it accepts any cloud.
  * - `node`: the sender's id, if the sender is a node.
  * - `limits`: the node's per-connection limits. The client queues requests beyond them.
- * - `tellsPart`: if true, the node's UpdateInfo reports will list only the services that this caller may call.
- * - `seen`: the database version at which the sending node was not on the deny list. See `DenyList`.
+ * - `tellsPart`: if true, the node filters its UpdateInfo reports to the services that this caller may call.
+ * - `seen`: the sending node's database version, with which the receiver detects that its own deny list is
+ *   stale. See `DenyList`.
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
  *
@@ -77,8 +79,8 @@ export class HandshakeFailed extends Schema.TaggedError<HandshakeFailed>()("Hand
 }
 
 /**
- * Why a node rejects a connection. `name` is set if that name is on the deny list. `passes` is true if the
- * rejection is temporary.
+ * Why a node rejects a connection. `name` is the caller's name, if it is on the deny list. `passes` means
+ * transient: a later attempt may succeed.
  */
 const Rejection = Schema.Struct({
   reason: Schema.String,

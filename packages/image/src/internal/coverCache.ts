@@ -2,7 +2,7 @@
  * An LRU cache of decoded covers (the pictures in which data is hidden), so that a cover sent with every call
  * is decoded only once.
  *
- * The key is the SHA-256 of the file, so a caller cannot get another caller's cover.
+ * The key is the SHA-256 of the file, so a hit gives a caller only the pixels of a file that it has sent.
  */
 import type { Pixels } from "./cover.ts"
 
@@ -12,7 +12,7 @@ export interface CoverCache {
 }
 
 export const make = (maxBytes: number): CoverCache => {
-  // A Map remembers insertion order; a hit is inserted anew, so the first entry is the oldest.
+  // A Map keeps insertion order and `get` reinserts each hit, so the first entry is the least recently used.
   const covers = new Map<string, Pixels>()
   let bytes = 0
   return {

@@ -20,10 +20,10 @@ import type * as Scope from "effect/Scope"
 import type { JetStreamError } from "../JetStreamOptions.ts"
 import { refuse, serverIssues, type Settings } from "./settings.ts"
 
-/** A request to a server that has failed gets no reply, so waiting longer would only delay the retry. */
+/** Short, because a crashed server never replies, and waiting longer would only delay the retry. */
 export const requestTimeoutMs = 2000
 
-/** The codes of the JetStream API that Distri tells apart. */
+/** The error codes (`err_code`) of the JetStream API that Distri handles. */
 export const codes = {
   accountFull: 10_002,
   noStorage: 10_047,
@@ -112,7 +112,7 @@ export const retry = <A, E, R>(
     while: (error): boolean => error instanceof NatsError && !error.isPermanent
   })
 
-/** Retries a step of the start, reports a long wait, and explains the last error. */
+/** Retries a startup step for `startTimeoutMs`, logs while it waits, and adds a remedy to the final error. */
 export const retryAtStart =
   ({ replicas, servers, startTimeoutMs, stream }: Settings) =>
   <A, R>(self: Effect.Effect<A, NatsError | JetStreamError, R>) =>

@@ -40,7 +40,7 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
   })
 })
 
-/** Lists the addresses at which `listener` is reachable, IPv4 first. Not cached: a laptop changes networks. */
+/** The addresses at which `listener` is reachable, IPv4 first. Not cached: a laptop changes networks. */
 const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
   const { host, port } = Address.parts(listener)
   if (host !== "0.0.0.0" && host !== "::") return [listener]

@@ -2,8 +2,8 @@
  * Computes the configuration after a membership change, or the reason why the change is invalid. A simple
  * change affects at most one voter, so that every old majority overlaps every new majority (Ongaro's
  * dissertation, §4.1). A larger change enters a joint configuration (Raft §6), in which decisions need a
- * majority of both the old voters (the outgoing half) and the new ones (the incoming half). A second change
- * leaves it.
+ * majority of both the old voters (the outgoing half) and the new ones (the incoming half). A change without
+ * steps leaves the joint configuration.
  *
  * Only `applyChange` rejects a change that has no effect. The functions that it calls accept one.
  */

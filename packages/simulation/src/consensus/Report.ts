@@ -28,7 +28,7 @@ export interface RunOptions {
   readonly schedule?: "swarm" | "duels" | "isolations"
   /** Stops a run that does not end by itself. Default 10,000,000. */
   readonly eventsMax?: number
-  /** Clients that write and read, one operation at a time each. Default: drawn from the seed. */
+  /** The number of clients. Each runs one read or write at a time. Default: drawn from the seed. */
   readonly clients?: number
 }
 
@@ -37,10 +37,13 @@ export interface Violation {
   /** The id in SPEC.md, such as "RA4". */
   readonly rule: string
   readonly detail: string
+  /** Simulated milliseconds since the start. */
   readonly atMs: number
 }
 
+/** The counters of a run. Flags are 0 or 1, so that they can be summed over runs. */
 export interface RunStats {
+  /** Elections won. */
   readonly elections: number
   /** Applied entries, summed over all nodes. */
   readonly appliedEntries: number
@@ -54,6 +57,7 @@ export interface RunStats {
   readonly snapshotInstalls: number
   readonly crashes: number
   readonly disksLost: number
+  /** Applied membership changes, summed over all nodes. */
   readonly confChanges: number
   /** 1 if liveness (RA18) was checked. */
   readonly livenessChecks: number

@@ -4,8 +4,8 @@ import { founding as bootstrapState, type Restored } from "@distri/raft/Restored
 
 /** The initial disk contents: an empty snapshot at `index`, with `voterCount` voters in its configuration. */
 export const initialVoterState = (voterCount: number, index: number): Restored => {
-  const ids = Array.from({ length: voterCount }, (_, index) => `n${index + 1}/1`)
-  const { hardState, snapshot, entries } = bootstrapState(withVoters(ids))
+  const incarnationIds = Array.from({ length: voterCount }, (_, n) => `n${n + 1}/1`)
+  const { hardState, snapshot, entries } = bootstrapState(withVoters(incarnationIds))
   return {
     hardState: { ...hardState, commit: index },
     snapshot: { ...snapshot, index, reference: "founding", digest: String(index) },

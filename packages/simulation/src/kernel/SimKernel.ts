@@ -41,19 +41,22 @@ interface Options {
   readonly realNowMs: () => number
 }
 
-/** The number of events between checks of the real-time budget. Reading the clock costs more than an event. */
+/** Events between two checks of the real-time budget. Reading the clock costs more than an event. */
 const realTimeCheckInterval = 4_096
 
 const externalWakeupsMax = 20
 
+/** The number of dispatched tasks at which the ready queue drops them from its array. */
+const compactionThreshold = 1_024
+
 export class SimKernel {
   nowMs = 0
-  /** The number of tasks dispatched so far. */
+  /** The number of events (dispatched tasks) so far. */
   eventCount = 0
   stopReason: StopReason | undefined = undefined
   readonly hash = new EventHash()
   private readonly options: Options
-  private readonly startedMs: number
+  private readonly realStartMs: number
   private readonly timers = new TimerHeap()
   private readonly externalWakeupNames = new Set<string>()
   private readyQueue: Array<Task> = []
@@ -65,7 +68,7 @@ export class SimKernel {
 
   constructor(options: Options) {
     this.options = options
-    this.startedMs = options.realNowMs()
+    this.realStartMs = options.realNowMs()
   }
 
   /**
@@ -76,7 +79,7 @@ export class SimKernel {
     return [...this.externalWakeupNames]
   }
 
-  /** Runs `body` as part of the simulation. A fiber that runs outside `enter` is reported in `externalWakeups`. */
+  /** Runs `body` as part of the simulation. `externalWakeups` reports any fiber that runs outside it. */
   enter<A>(body: () => A): A {
     const wasInside = this.isInsideSimulation
     this.isInsideSimulation = true
@@ -111,7 +114,6 @@ export class SimKernel {
     this.timers.remove(timer)
   }
 
-  /** Whether the process has a pending timer. */
   hasTimer(process: SimProcess): boolean {
     return this.timers.has(process)
   }
@@ -162,7 +164,7 @@ export class SimKernel {
       this.readyQueue[chosenIndex] = other
     }
     const { owner, run, timer } = this.readyQueue[this.head++]!
-    if (this.head >= 1_024) {
+    if (this.head >= compactionThreshold) {
       this.readyQueue = this.readyQueue.slice(this.head)
       this.head = 0
     }
@@ -194,7 +196,7 @@ export class SimKernel {
     }
     if (this.eventCount > budget.eventsMax) this.stopOverBudget(`${budget.eventsMax} events`)
     const isCheckDue = this.eventCount % realTimeCheckInterval === 0
-    if (isCheckDue && this.options.realNowMs() - this.startedMs > budget.realMs)
+    if (isCheckDue && this.options.realNowMs() - this.realStartMs > budget.realMs)
       this.stopOverBudget(`${budget.realMs} ms of real time`)
   }
 

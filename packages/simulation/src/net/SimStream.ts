@@ -35,7 +35,7 @@ export interface Endpoints {
 }
 
 interface Packet {
-  /** Undefined: the end of the stream. */
+  /** Undefined in a FIN, which ends the stream. */
   readonly bytes: Uint8Array | undefined
   /** The timer of the arrival. Undefined while a partition holds the packet at the sender. */
   timer: Timer | undefined
@@ -51,7 +51,9 @@ export class SimStream {
   private readonly route: Route
   private readonly endpoints: Endpoints
   private readonly inFlight: Array<Packet> = []
+  /** The latest scheduled arrival. No later packet may arrive before it. */
   private lastArrivalMs = 0
+  /** Written but not yet read, whether in flight or in `receiveBuffer`. They fill the window. */
   private unreadBytes = 0
   private receiveBuffer: Array<Uint8Array> = []
   private writeError: Socket.SocketError | undefined = undefined
@@ -97,6 +99,7 @@ export class SimStream {
     this.send(undefined)
   }
 
+  /** Fails the blocked writer and later writes. They get `closedError`, whatever `error` is. */
   stopSending(error: Socket.SocketError): void {
     if (this.writeError !== undefined) return
     this.writeError = error
@@ -113,14 +116,14 @@ export class SimStream {
 
   /** Delivers a random prefix of the bytes in flight now, and drops the rest. */
   truncateInFlight(): void {
-    let bytes = this.route.forward.random.below(
+    let bytesLeft = this.route.forward.random.below(
       1 + this.inFlight.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
     )
     for (const { bytes: sent, timer } of this.inFlight.splice(0)) {
       if (timer !== undefined) this.route.networkProcess.kernel.cancel(timer)
-      if (sent === undefined || bytes === 0) continue
-      this.bufferForReader(sent.subarray(0, bytes))
-      bytes -= Math.min(bytes, sent.length)
+      if (sent === undefined || bytesLeft === 0) continue
+      this.bufferForReader(sent.subarray(0, bytesLeft))
+      bytesLeft -= Math.min(bytesLeft, sent.length)
     }
   }
 
@@ -131,6 +134,7 @@ export class SimStream {
     this.inFlight.splice(0, Infinity, ...sent)
   }
 
+  /** Transmits the packets that a partition held back. The link calls this when the partition heals. */
   readonly resend = (): void => {
     for (const packet of this.inFlight) if (packet.timer === undefined) this.transmit(packet)
   };

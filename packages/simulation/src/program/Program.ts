@@ -34,7 +34,7 @@ export interface SimNode {
   readonly address: string
   /** The addresses of the other nodes. */
   readonly others: ReadonlyArray<string>
-  /** 1 at the first start, incremented at each restart. */
+  /** The start count: 1 at the first start, incremented at each restart. */
   readonly life: number
 }
 
@@ -45,7 +45,7 @@ export interface SimNode {
 export interface SimClient<in out Input, in out Output> {
   /** c1, c2, ... */
   readonly name: string
-  /** 0, 1, ... */
+  /** The client's index: 0 for c1, 1 for c2, ... */
   readonly number: number
   /** The addresses of the nodes. */
   readonly nodes: ReadonlyArray<string>
@@ -118,8 +118,8 @@ export interface Program<in out Input, in out Output, Extra = never> {
     terminations: number
   ) => boolean
   /**
-   * Called once per machine, for nodes and clients. `random` is specific to the machine. `sharedRandom` yields the
-   * same numbers on every machine, for properties that all machines share.
+   * Called once per machine, for nodes and clients. `random` is specific to the machine. `sharedRandom`
+   * yields the same numbers on every machine, for properties that all machines share.
    */
   readonly hardware?: (name: string, random: Random, sharedRandom: Random) => Hardware<Extra>
 }

@@ -37,7 +37,7 @@ export interface Report<Input = unknown, Output = unknown> {
   /** The number of scheduler callbacks and timers that were dispatched. */
   readonly events: number
   readonly simulatedMs: number
-  /** The most repetitions of `SimClient.untilEnd` that one client began. */
+  /** The highest number of rounds (iterations of `SimClient.untilEnd`) that any client started. */
   readonly rounds: number
   /** The last 50 lines of the run's trace: calls, faults, process starts and ends, and log messages. */
   readonly lastEvents: ReadonlyArray<string>

@@ -1,6 +1,6 @@
 /**
- * The update operators that compute a field's new value, with MongoDB's meaning. Those for arrays are in
- * `arrayOperators.ts`.
+ * The update operators that compute a field's new value, with MongoDB's semantics. Those for arrays are in
+ * `arrayOperators.ts`. Every node must compute the same results and error texts, because both are stored.
  */
 import { parsePath, step } from "../filter/Path.ts"
 import * as Canonical from "../value/Canonical.ts"
@@ -20,7 +20,7 @@ export interface Environment {
   readonly language: number
 }
 
-/** The new value of a field; undefined if the field is to be missing. @category models */
+/** The new value of a field; undefined leaves the field absent. @category models */
 export type Computed = { readonly _tag: "Value"; readonly value: Value | undefined } | Issue.Issue
 
 /** Computes the new value of a field from its `current` value in `document`. @category models */
@@ -42,7 +42,7 @@ export const withStorable = <A>(operand: Value, make: (value: Value) => A): A | 
   return measured._tag === "Issue" ? measured : make(normalizeValue(operand))
 }
 
-const extreme =
+const minOrMax =
   (sign: 1 | -1): Operator =>
   (operand) =>
     withStorable<Compute>(
@@ -52,9 +52,9 @@ const extreme =
     )
 
 /** @category operators */
-export const min = extreme(-1)
+export const min = minOrMax(-1)
 /** @category operators */
-export const max = extreme(1)
+export const max = minOrMax(1)
 
 /** @category operators */
 export const setOnInsert: Operator = (operand) =>

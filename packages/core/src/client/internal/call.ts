@@ -34,6 +34,8 @@ import { makeNodeSelector } from "./nodeSelector.ts"
 
 const defaultTimeoutMs = 30_000
 const timeoutMaxMs = 600_000
+/** The allowance for each parameter's framing in an encoded head, such as its length prefix. */
+const paramOverhead = 4
 
 /**
  * What to send: the encoded request, with the codecs for its reply.
@@ -151,7 +153,7 @@ export const makeRunCall = Effect.gen(function* () {
   return withSpans(runCall)
 })
 
-/** Runs a traced call in a client span. A stream already has one, from `streaming.ts`. */
+/** Runs a traced call in a client span. A stream (a call with `onOpen`) gets its span in `streaming.ts`. */
 const withSpans =
   (runCall: RunCall): RunCall =>
   (context, call, options, decode) =>
@@ -162,7 +164,7 @@ const withSpans =
           call.request.target.service
         )
 
-/** Records the duration of calls, except streams and long polls. */
+/** Records the duration of calls, except streams and long polls, which do not count toward the limits. */
 export const withDurations =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
   (context, call, options, decode) => {
@@ -197,7 +199,7 @@ const checkHead = (
   const issue =
     service.length > nameMaxLength || (key?.length ?? 0) > nameMaxLength
       ? `the service name and the idempotency key may each have at most ${nameMaxLength} characters`
-      : params.join("").length + params.length * 4 > paramsMaxLength
+      : params.join("").length + params.length * paramOverhead > paramsMaxLength
         ? `the parameters may have at most ${paramsMaxLength} characters; put the rest into the data`
         : undefined
   return issue === undefined
@@ -206,8 +208,8 @@ const checkHead = (
 }
 
 /**
- * Write errors that apply to one attempt only. The database stores any other result, and returns it to every
- * retry.
+ * The errors of a write that apply to one attempt only. The database stores any other result, and returns it
+ * to every retry.
  */
 const attemptErrors: ReadonlyArray<string> = [
   "Unavailable",

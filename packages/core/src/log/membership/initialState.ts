@@ -1,9 +1,9 @@
 /**
- * Lets a new log start from a snapshot instead of an empty state, which is how a backup becomes a cloud.
+ * Lets a new log start from a snapshot instead of an empty state, which is how a backup is restored.
  *
- * The log gets a new id, so the nodes and resume tokens of the original log are foreign to it. The id is
- * `<initial state>+<time of founding>+<uuid>`, so a node can tell whether another log was founded from the
- * same backup, and whether it replaces the node's own (BK3).
+ * The log gets a new id, so it accepts neither the nodes nor the resume tokens of the original log. The id is
+ * `<InitialState.id>+<restore time in ms>+<uuid>`, a stored and wire format. From it, a node can tell whether
+ * another log was restored from the same backup, and whether that log replaces the node's own (BK3).
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Restored } from "@distri/raft/Restored"
@@ -26,7 +26,7 @@ export interface InitialState {
 export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs: number): LogId =>
   LogId.make(initial === undefined ? uuid : `${initial.id}+${nowMs}+${uuid}`)
 
-/** The id of the initial state that `log` was founded from. Undefined if the log started empty. */
+/** The id of the initial state that `log` was restored from. Undefined if the log started empty. */
 export const initialStateOf = (log: string): string | undefined => /^(\w+)\+/.exec(log)?.[1]
 
 /** Whether `log` was restored from a backup, and `other` was not or was restored earlier. */
@@ -40,7 +40,7 @@ export const replacedError = (address: string): Error =>
     `the cloud at ${address} was restored from a backup, and the folder (data) of this node is from before that; to join it, move the folder away and restart this node. If it is a separate cloud, give it another name (cluster)`
   )
 
-/** Stores the snapshot, and returns the founder's Raft state with it in place of the `empty` one. */
+/** Stores the snapshot, and adds it and `commands` to the Raft bootstrap state `empty`, as committed. */
 export const install = Effect.fnUntraced(function* (
   { commands, index, store, time }: InitialState,
   empty: Restored

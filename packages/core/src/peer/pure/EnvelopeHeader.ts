@@ -1,11 +1,16 @@
 /**
- * Writes and reads the 32 bytes in front of an envelope's encrypted body.
+ * Writes and reads the 32 bytes in front of an envelope's encrypted body. This is a stored format.
  *
  * ```
- * 0    4       5    6     7        8              12         28
- * DSTI version bits flags reserved body length    seal id    CRC-32 of the 28 bytes before
- *      1       0,1  0     0        u32 big-endian 16 bytes
- *              2,4
+ * offset  field        value
+ * 0       magic        "DSTI"
+ * 4       version      1
+ * 5       bits         0, 1, 2 or 4
+ * 6       flags        0
+ * 7       reserved     0
+ * 8       body length  u32, big-endian
+ * 12      seal id      16 bytes
+ * 28      checksum     CRC-32 of bytes 0 to 27, big-endian
  * ```
  *
  * `bits` is 0 if the body is stored directly. Otherwise the body is hidden in that many low bits of each
@@ -23,7 +28,7 @@ import { HeaderDamaged, type HeaderError, NotDistri, UnsupportedVersion } from "
 export const headerBytes = 32
 /** @category constants */
 export const sealIdBytes = 16
-/** What a body holds besides the content: 12 bytes of nonce before, 16 bytes of tag after. @category constants */
+/** The 12-byte nonce before the ciphertext, plus the 16-byte tag after it. @category constants */
 export const bodyOverheadBytes = 28
 
 const version = 1

@@ -19,8 +19,8 @@ export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
 
 /**
- * `part` is the first segment of the path, such as `payload` or `result`. `received` is the received value,
- * if available.
+ * Converts the first issue of a schema error. `part` is the first segment of the path, such as `payload` or
+ * `result`. `received` is the whole value that failed to decode, if available.
  */
 export const mismatchOf = (
   part: string,
@@ -30,17 +30,18 @@ export const mismatchOf = (
   const { message, path = [] } = format(issue).issues[0]!
   const keys = path as ReadonlyArray<PropertyKey>
   const value = keys.reduce(
-    (at, key) => (Predicate.hasProperty(at, key) ? at[key] : undefined),
+    (parent, key) => (Predicate.hasProperty(parent, key) ? parent[key] : undefined),
     received
   )
-  const steps = keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`))
+  const segments = keys.map((key) => (typeof key === "number" ? `[${key}]` : `.${String(key)}`))
+  // Reduces Effect's message to a type: `Expected { readonly "kind": "A", ... }` to `{ kind: "A" }`.
   const readerType = message
     .replace(/^Missing key$/, "a required field")
     .replace(/^Expected never$/, "nothing")
     .replace(/^Expected /, "")
     .replaceAll(/readonly "(\w+)"|, \.\.\./g, "$1")
   return new ValueMismatch({
-    path: part + steps.join(""),
+    path: part + segments.join(""),
     writerType: describeValue(value, readerType),
     readerType
   })
@@ -52,8 +53,8 @@ const describeValue = (value: unknown, readerType: string): string => {
   if (typeof value === "string")
     return readerType.startsWith('"') ? JSON.stringify(value) : "string"
   if (typeof value !== "object" || value === null) return String(value)
-  const tag = /^\{ (\w+):/.exec(readerType)?.[1] ?? "_tag"
-  if (Predicate.hasProperty(value, tag) && typeof value[tag] === "string")
-    return `{ ${tag}: ${JSON.stringify(value[tag])} }`
+  const tagKey = /^\{ (\w+):/.exec(readerType)?.[1] ?? "_tag"
+  if (Predicate.hasProperty(value, tagKey) && typeof value[tagKey] === "string")
+    return `{ ${tagKey}: ${JSON.stringify(value[tagKey])} }`
   return Object.prototype.toString.call(value).slice("[object ".length, -1)
 }

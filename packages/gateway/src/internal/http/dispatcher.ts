@@ -1,4 +1,7 @@
-/** Takes a request through its steps: route, host and origin, login, body, permission, handler. */
+/**
+ * The pipeline of an HTTP request: routing, the Host and Origin checks, authentication, body decoding,
+ * authorization, and the handler.
+ */
 import * as Cause from "effect/Cause"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -23,6 +26,7 @@ export const make = Effect.fnUntraced(function* (
   const byPath = new Map(
     routes.map(({ path }) => [path, routes.filter((route) => route.path === path)])
   )
+  /** Tries the exact path, then the path without its trailing slash, or with `{id}` as its last segment. */
   const routesAt = (path: string) =>
     byPath.get(path) ??
     byPath.get(
@@ -38,11 +42,11 @@ export const make = Effect.fnUntraced(function* (
       (route?.allowsAnyHost ? undefined : checkHost(settings, exchange)) ??
       checkOrigin(settings, exchange)
     if (problem !== undefined) return Effect.fail(problem)
-    const allowed = preflight(exchange)
-    if (allowed !== undefined) return exchange.sendEmpty(allowed)
+    const preflightHeaders = preflight(exchange)
+    if (preflightHeaders !== undefined) return exchange.sendEmpty(preflightHeaders)
     // After the CORS steps, so that a page of another origin can read the status.
     if (isOverLimit && !route?.isUnlimited) return atLimit("requestsMax")
-    if (route !== undefined) return run(settings.auth, route, exchange)
+    if (route !== undefined) return runRoute(settings.auth, route, exchange)
     const { path, request } = exchange
     const allow = routesAt(path)
       ?.map(({ method }) => method)
@@ -63,8 +67,8 @@ export const make = Effect.fnUntraced(function* (
 
   const dispatch: Dispatch = (exchange, isOverLimit) => {
     const { method } = exchange.request
-    const wanted = method === "HEAD" ? "GET" : method
-    const route = routesAt(exchange.path)?.find((route) => route.method === wanted)
+    const routeMethod = method === "HEAD" ? "GET" : method
+    const route = routesAt(exchange.path)?.find((route) => route.method === routeMethod)
     const answered = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
       (cause) => Effect.flatMap(problemOf(cause), (problem) => exchange.sendProblem(problem))
@@ -75,10 +79,10 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload. */
-const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
+const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
   if (permissions === undefined) return handle(exchange, undefined)
-  const login = Effect.suspend(() => auth.authenticate(exchange.request.headers))
-  return Effect.flatMap(login, (user) => {
+  const authenticate = Effect.suspend(() => auth.authenticate(exchange.request.headers))
+  return Effect.flatMap(authenticate, (user) => {
     const body = decode
       ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
       : Effect.void
@@ -94,7 +98,7 @@ const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Excha
         return Effect.void
       }
       exchange.user = user
-      exchange.recheck = Effect.flatMap(login, authorize)
+      exchange.recheck = Effect.flatMap(authenticate, authorize)
       return Effect.flatMap(authorize(user), () => handle(exchange, payload))
     })
   })
@@ -103,5 +107,5 @@ const run = (auth: Auth, { decode, handle, permissions }: Route, exchange: Excha
 export const notFound = (path: string) =>
   new Problem(
     404,
-    `${path} is no route of this gateway, which serves /health/live, /health/ready, /health/writes, and /call/NAME and /collections/NAME for the services and collections in its options`
+    `${path} matches no route of this gateway, which serves /health/live, /health/ready, /health/writes, and /call/NAME and /collections/NAME for the services and collections in its options`
   )

@@ -59,13 +59,13 @@ const findParameters = {
   limit: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax })).annotate({
     description: "Default 100."
   }),
-  skip: Schema.Natural.annotate({ description: "Matches to leave out before the first page." }),
+  skip: Schema.Natural.annotate({ description: "Documents to skip before the first page." }),
   cursor: text("The `next` of the previous page."),
   ...readParameters
 }
 const decodeFind = queryDecoder(findParameters)
 const decodeRead = queryDecoder(readParameters)
-const decodeNone = queryDecoder({})
+const rejectQuery = queryDecoder({})
 
 const find = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
   method: "GET",
@@ -99,7 +99,7 @@ const pageOf = (document: Schema.Top) =>
     next: Schema.optionalKey(text("The `cursor` of the next page. Absent on the last page.")),
     version: LogIndex,
     undecodable: Schema.optionalKey(
-      Schema.Array(text("The id of a match that does not fit the schema."))
+      Schema.Array(text("The id of a matching document that does not fit the schema."))
     )
   })
 
@@ -114,7 +114,7 @@ const get = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
       ...(yield* callOptions(exchange))
     })
     if (Option.isNone(found)) return yield* new DocumentNotFound({ collection: name, id })
-    // No 304 for `If-None-Match`: a cloud that starts anew uses the same revisions for other contents.
+    // No 304 for `If-None-Match`: a cloud that starts with a new log reuses revisions for other contents.
     const { document, rev } = found.value
     yield* exchange.sendJson(toJson(yield* json.encode(document)), { etag: `"${rev}"` })
   }),
@@ -143,14 +143,14 @@ const add = ({ collection, json, name }: Exposed): ApiRoute => ({
   permissions: [{ action: "write", name }],
   decode: (body) => json.document(body),
   handle: Effect.fnUntraced(function* (exchange, document) {
-    yield* decodeNone(exchange)
+    yield* rejectQuery(exchange)
     if (exchange.header("if-match") !== undefined)
       return yield* Effect.fail(badRequest("POST takes no If-Match; replace a document with PUT"))
     const { id, modified, version } = yield* collection.add(
       document as never,
       yield* callOptions(exchange)
     )
-    // Escaped, the id "changes" does not name the route of the change stream.
+    // The id "changes" is percent-encoded, so that its URL does not match the route of the change stream.
     const location = `/collections/${name}/${id === "changes" ? "%63hanges" : encodeURIComponent(id)}`
     yield* exchange.send(201, jsonType, toJson({ id, version, modified }), {
       location,
@@ -228,13 +228,13 @@ const writeById = (
 ): ApiRoute => ({
   method,
   path: `/collections/${name}/{id}`,
-  // The result of a write reveals what the document holds.
+  // Also needs `read`, because the result of a write can reveal the document's contents.
   permissions: [
     { action: "write", name },
     { action: "read", name }
   ],
   handle: Effect.fnUntraced(function* (exchange, body) {
-    yield* decodeNone(exchange)
+    yield* rejectQuery(exchange)
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
     const { document, matched, modified, version } = yield* write(id, body as object, options)
@@ -265,7 +265,7 @@ const idOf = ({ path }: Exchange) =>
     catch: () => badRequest("the id in the URL must be percent-encoded UTF-8; write % as %25")
   })
 
-/** Also takes an `ETag` whose quotes a shell has removed, or that a compressing proxy has made weak. */
+/** Parses `If-Match`. Accepts an `ETag` that a shell has unquoted, or a compressing proxy has made weak. */
 const preconditionOf = (exchange: Exchange): Effect.Effect<Precondition, Problem> => {
   if (exchange.header("if-none-match") !== undefined)
     return Effect.fail(

@@ -5,8 +5,8 @@
  * A vote request states the candidate's term and last entry. If a crash could lose them, a delayed vote might
  * elect the restarted node in the same term with a shorter log.
  *
- * The index that an append response (`AppResp`) acknowledges is checked only if the disk has the message's
- * term, because in a later term the disk may hold another leader's entries.
+ * For an append response (`AppResp`), the acknowledged index is checked only while the persisted term equals
+ * the message's, because the leader of a later term may have truncated the log.
  */
 import type { Message } from "@distri/raft/Message"
 import type { Invariant, SimNode } from "../Invariant.ts"

@@ -3,7 +3,7 @@
  * that state.
  *
  * Each transition returns the next state, or a string that describes an inconsistency. During recovery an
- * inconsistency means damage (WA11). During writing it means a bug.
+ * inconsistency means corruption (WA11). During writing it means a bug.
  */
 import type { HardState } from "@distri/raft/HardState"
 import type { LogIndex } from "@distri/raft/LogIndex"
