@@ -10,6 +10,7 @@ import * as RpcServer from "effect/rpc/RpcServer"
 import * as Scope from "effect/Scope"
 import * as SocketServer from "effect/socket/SocketServer"
 
+/** Starts the server on a free port, and returns the port. */
 export const serve = async (
   server: Layer.Layer<never, never, RpcServer.Protocol>
 ): Promise<number> => {

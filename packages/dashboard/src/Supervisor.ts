@@ -2,7 +2,7 @@
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 
-/** `failed`: the process exited by itself. `cut`: it has no connection to other nodes. @category models */
+/** `failed`: the process exited by itself. `cut`: it is partitioned from other nodes. @category models */
 export type ProcessState =
   | "starting"
   | "running"
@@ -12,7 +12,7 @@ export type ProcessState =
   | "paused"
   | "cut"
 
-/** @category models */
+/** `start` undoes `kill`, `resume` undoes `pause`, and `reconnect` undoes `cut`. @category models */
 export type Action = "kill" | "pause" | "cut" | "start" | "resume" | "reconnect"
 
 /** @category models */
@@ -22,7 +22,7 @@ export interface SupervisorStatus {
     readonly state: ProcessState
     readonly actions: ReadonlyArray<Action>
   }>
-  /** Why the current program does not run on all nodes, with its error output. */
+  /** The program's compile error, or why a node has exited or is not ready. */
   readonly problem: string | undefined
 }
 
@@ -31,7 +31,7 @@ export class Supervisor extends Context.Service<
   Supervisor,
   {
     readonly status: () => SupervisorStatus
-    /** Takes one of the `actions` that `status` lists for this node. */
+    /** Performs one of the `actions` that `status` lists for the process `name`. */
     readonly perform: (name: string, action: Action) => Effect.Effect<void>
   }
 >()("@distri/dashboard/Supervisor") {}

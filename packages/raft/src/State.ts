@@ -20,6 +20,7 @@ import { Outbox } from "./storage/Outbox.ts"
  * batch is durable.
  */
 export interface BatchInFlight {
+  /** The sequence number of the batch. */
   readonly batch: number
   readonly responsesToSelf: ReadonlyArray<Message>
 }
@@ -43,7 +44,7 @@ export class State implements RaftView {
 
   electionElapsed = 0
   heartbeatElapsed = 0
-  /** 0 until the first event: only `step` has randomness. */
+  /** 0 until the first `step`, because the constructor has no random source. */
   randomizedElectionTicks = 0
 
   transferee: IncarnationId | undefined = undefined

@@ -12,8 +12,8 @@ import { selectSizedTask } from "./task.ts"
 const byId = { _tag: "UpdateDocument", collection: "people" } as const
 const byFilter = { _tag: "UpdateDocuments", collection: "people" } as const
 
-/** A task that applies one operation after the other. `make` gets a random id and a counter. */
-const writing =
+/** A task that applies one write per call. `make` gets a random id, the call count and the current state. */
+const writeTask =
   (make: (id: string, count: number, state: State) => Operation) =>
   (state: State, size: number) => {
     let current = state
@@ -38,24 +38,26 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
       current = applyOperation(current, { _tag: "AddDocument", collection: "people", document })
     }
   },
-  update: writing((id, age) => ({ ...byId, id, set: { age } })),
-  guard: writing((id) => ({ ...byId, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
-  push: writing((id) => ({ ...byId, id, push: { tags: { $each: [id], $slice: -5 } } })),
-  take: writing((_, n) => ({
+  update: writeTask((id, age) => ({ ...byId, id, set: { age } })),
+  // A conditional update.
+  guard: writeTask((id) => ({ ...byId, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
+  push: writeTask((id) => ({ ...byId, id, push: { tags: { $each: [id], $slice: -5 } } })),
+  // As in a job queue: returns the first document by age, and moves it to the end.
+  take: writeTask((_, count) => ({
     ...byFilter,
     filter: {},
     sort: [["age", 1]],
     limit: 1,
-    set: { age: 100 + n },
+    set: { age: 100 + count },
     returning: "after"
   })),
-  updateAll: writing((id, age) => ({
+  updateAll: writeTask((id, age) => ({
     ...byFilter,
     filter: { _id: { $gte: id } },
     limit: 10,
     set: { age }
   })),
-  transaction: writing((id, age, state) => {
+  transaction: writeTask((id, age, state) => {
     const read = { collection: "people", filter: { _id: id } }
     const { hash } = Work.finish(
       preview(state, 0, { _tag: "Batch", operations: [] }, read)

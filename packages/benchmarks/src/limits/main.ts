@@ -49,15 +49,15 @@ const run = async (scenario: Scenario): Promise<number> => {
     Array.from({ length: 4 }, () => Cloud.connect([address]))
   )
   let version = 0
-  const noteVersion = Effect.map(
+  const recordVersion = Effect.map(
     client!.call(StatsService, undefined),
     (stats) => (version = stats.version)
   )
-  // A node that takes long to catch up reports that it is ready before it has.
+  // A node may report that it is ready while it is still catching up.
   const caughtUp = Effect.promise(() => Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version }))
   const operations: ReturnType<Scenario> = {
     ...scenario(client!, watchers),
-    "start again": Effect.all([noteVersion, restart, caughtUp]),
+    "the node restarts": Effect.all([recordVersion, restart, caughtUp]),
     "a second node joins": Effect.andThen(join, caughtUp)
   }
   let longestStepMs = 0
@@ -86,7 +86,7 @@ if (!names.every((name) => scenarioNames.includes(name))) {
 }
 let longestStepMs = 0
 for (const name of names) {
-  printRow(name, "step, ms", "with GC", "in all")
+  printRow(name, "step, ms", "with GC", "elapsed")
   longestStepMs = Math.max(longestStepMs, await run(scenarios[name]!).finally(Programs.stopAll))
 }
 print(`longest step: ${longestStepMs.toFixed(0)} ms of ${stepMaxMs} allowed`)

@@ -17,6 +17,10 @@ interface Step {
   readonly cpuMs: number
 }
 
+const tickMs = 2
+/** Steps up to this CPU time are not stalls. */
+const stallThresholdMs = 3
+
 const steps: Array<Step> = []
 const gcEntries: Array<PerformanceEntry> = []
 new PerformanceObserver((list) => gcEntries.push(...list.getEntries())).observe({ type: "gc" })
@@ -31,7 +35,7 @@ setInterval(() => {
   const next = readClocks()
   steps.push({ startMs: last.wallMs, endMs: next.wallMs, cpuMs: next.cpuMs - last.cpuMs })
   last = next
-}, 2).unref()
+}, tickMs).unref()
 
 /** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
 const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Step) => {
@@ -45,13 +49,13 @@ const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Step) => {
 }
 
 process.on("message", () => {
-  const longSteps = steps.splice(0).filter(({ cpuMs }) => cpuMs > 3)
+  const longSteps = steps.splice(0).filter(({ cpuMs }) => cpuMs > stallThresholdMs)
   const longest: LongestStep = {
     ms: Math.max(0, ...longSteps.map(cpuMsWithoutGc)),
     withGcMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
   }
   gcEntries.length = 0
-  // This evaluation is not a step of the node.
+  // Excludes this handler's own time from the next step.
   last = readClocks()
   process.send?.(longest)
 })

@@ -1,18 +1,19 @@
-/** mingo in the query benchmarks. It reads an array, has no indexes, and its search ignores only case. */
+/** Runs the query benchmarks on mingo, which evaluates MongoDB queries by scanning an array. */
 import { aggregate, find } from "mingo"
 import { makePeople, randomStreet, type Person } from "../database/documents.ts"
 import { selectSizedTask } from "../database/task.ts"
 
-const over = (run: (people: Array<Person>) => unknown) => (size: number) => {
+const queryTask = (run: (people: Array<Person>) => unknown) => (size: number) => {
   const people = [...makePeople(size)]
   return () => run(people)
 }
 
 const pipeline = (...stages: Array<Record<string, unknown>>) =>
-  over((people) => aggregate(people, stages))
+  queryTask((people) => aggregate(people, stages))
 
+/** Ignores case, but unlike Distri's search, not accents. */
 const search = (anchor: string) =>
-  over((people) => {
+  queryTask((people) => {
     const $regex = new RegExp(anchor + randomStreet(people.length), "i")
     return find(people, { "address.street": { $regex } }).all()
   })
@@ -32,13 +33,14 @@ export const connect = selectSizedTask(import.meta.url, {
     { $limit: 10 }
   ),
   distinct: pipeline({ $group: { _id: "$name" } }, { $sort: { _id: 1 } }),
-  skip: over((people) =>
+  skip: queryTask((people) =>
     find(people, {})
       .skip(people.length / 2)
       .limit(10)
       .all()
   ),
   contains: search(""),
+  // Named after the indexes that Distri uses for these searches. mingo has no indexes.
   folded: search("^"),
   suffixes: search("")
 })

@@ -1,4 +1,7 @@
-/** The `MessageStorage` of one runner: its writes, joined with `messageReads.ts` and `delivery.ts`. */
+/**
+ * Implements Effect Cluster's `MessageStorage` for one runner. The writes are here, and the other operations
+ * are in `messageReads.ts` and `delivery.ts`.
+ */
 import { Database } from "@distri/core/database/Database"
 import type { Found } from "@distri/core/database/Documents"
 import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
@@ -53,6 +56,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckR
     clearAddress: (address) =>
       deleteRequests({ filter: { entity: MessageReads.entityOf(address) } }, Infinity),
     deleteProcessed: ({ completedBefore, entityType, limit }) => {
+      // A filter accepts only finite numbers. The negation also catches NaN.
       if (!(completedBefore > -Infinity)) return Effect.succeed(0)
       const finishedAt = { $lt: Math.min(completedBefore, Number.MAX_VALUE) }
       const filter = { isPending: false, entityType, finishedAt }
@@ -61,7 +65,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckR
     withTransaction: (effect) => Transaction.run(documents, effect)
   })
 
-  // Effect would run the handler again and again. Instead the request ends with the error (WF6).
+  // Replaces an oversized reply with the error, or Effect would rerun the handler forever (WF6).
   const refuse = Effect.fnUntraced(function* (reply: Reply.Reply<any>, defect: MessageTooLarge) {
     const { id, requestId } = reply
     yield* Transaction.discard
@@ -126,11 +130,11 @@ const makeSaveRequest = Effect.fnUntraced(function* (
       deliverAt: deliverAt ?? 0,
       isPending: true
     }
-    // Usually the unique index finds a duplicate. That is too late in a transaction, and needs room.
+    // The insert detects a duplicate. If storage is full or a transaction defers the insert, read first.
     const room = yield* Effect.result(checkRoom)
-    let looksFirst = room._tag === "Failure" || (yield* Transaction.collected) !== undefined
-    for (; ; looksFirst = true) {
-      const original = looksFirst ? yield* findOriginal(document, key) : undefined
+    let readsFirst = room._tag === "Failure" || (yield* Transaction.collected) !== undefined
+    for (; ; readsFirst = true) {
+      const original = readsFirst ? yield* findOriginal(document, key) : undefined
       if (original !== undefined) {
         const lastReceivedReply = yield* reads.lastReplyOf(original)
         return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
@@ -140,11 +144,12 @@ const makeSaveRequest = Effect.fnUntraced(function* (
         Transaction.write(documents, [{ _tag: "AddDocument", collection, document }])
       )
       if (added._tag === "Success") return Success()
-      if (looksFirst || reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
+      if (readsFirst || reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
     }
   }, toPersistenceError)
 })
 
+/** Saves a control message (an interrupt, or the acknowledgement of a chunk) in its request's document. */
 const makeSaveControl = Effect.gen(function* () {
   const { documents } = yield* Database
   const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
@@ -173,7 +178,7 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
   return Effect.fnUntraced(function* (reply: Reply.Encoded) {
     const { id, requestId } = reply
     const request = yield* requests.get(requestId, local)
-    // Without a reply the batch has no fence, and another runner may have made its writes already (WF4).
+    // The request was deleted, so no reply is stored, and the handler's writes must not commit (WF4).
     if (Option.isNone(request)) return yield* Transaction.discard
     const { entityType, shard } = request.value.document
     const text = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
@@ -187,7 +192,7 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
         set: { lastReply: id, sent: sequence },
         if: { isPending: true, sent: { $not: { $gte: sequence } } }
       })
-      // Also in a transaction, because the handler waits for the acknowledgement.
+      // A chunk bypasses the transaction, because the handler waits for its acknowledgement.
       yield* documents.execute({ _tag: "Batch", operations: [...guards, advance, add] })
     } else {
       const finishedAt = Snowflake.timestamp(Snowflake.Snowflake(id))
@@ -203,6 +208,8 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
 
 /** The most documents that one write deletes. */
 const matchesMax = 10_000
+/** Requests deleted per batch. A batch has at most 100 operations, and one deletes the replies. */
+const pageMax = 99
 
 const deleteReplies = (ids: ReadonlyArray<string>) =>
   ({
@@ -233,14 +240,14 @@ const makeDeletes = Effect.gen(function* () {
   /** Returns how many were deleted: none, if one of them has changed since it was read. */
   const deletePage = Effect.fnUntraced(
     function* (found: ReadonlyArray<Found<Request>>) {
-      const own = yield* Effect.forEach(found, ({ document, rev }) =>
+      const deletes = yield* Effect.forEach(found, ({ document, rev }) =>
         requests.operations.delete(document._id, { ifRev: rev })
       )
       const replies = {
         ...deleteReplies(found.map(({ document }) => document._id)),
         limit: matchesMax
       }
-      let written = yield* documents.execute({ _tag: "Batch", operations: [...own, replies] })
+      let written = yield* documents.execute({ _tag: "Batch", operations: [...deletes, replies] })
       while (written.matched >= matchesMax) written = yield* documents.execute(replies)
       return found.length
     },
@@ -256,7 +263,7 @@ const makeDeletes = Effect.gen(function* () {
   ) {
     let deleted = 0
     while (deleted < limit) {
-      const { found } = yield* requests.read(query, { limit: Math.min(99, limit - deleted) })
+      const { found } = yield* requests.read(query, { limit: Math.min(pageMax, limit - deleted) })
       if (found.length === 0) break
       deleted += yield* deletePage(found)
     }

@@ -32,7 +32,7 @@ export const parseResourceName = (rawName: string): Effect.Effect<string, Invali
 }
 
 export const PeerName = Schema.String.check(
-  Schema.makeFilter((name) => isClientName(name) || "no peer can have this name")
+  Schema.makeFilter((name) => isClientName(name) || "it is not a valid peer name")
 )
 
 /** A viewer's message to the owner, sent with a request. */
@@ -95,7 +95,7 @@ export const GrantStatus = Schema.Struct({
   name: ResourceName,
   limit: Views,
   used: Schema.Natural,
-  /** 0 once the grant has ended. */
+  /** The views left. 0 unless `state` is `active`. */
   remaining: Schema.Natural,
   state: Schema.Literals(["active", "exhausted", "revoked", "expired"]),
   expires: Schema.NullOr(Schema.DateTimeUtcFromMillis)
@@ -105,7 +105,8 @@ export type GrantStatus = typeof GrantStatus.Type
 
 /**
  * One event of a watched list. A `list` event carries all items. It comes first, and again if the reader
- * falls so far behind that the nodes no longer have the changes it missed.
+ * falls so far behind that the nodes no longer have the changes it missed. The other events report that one
+ * item was added (`entered`), updated (`changed`) or removed (`left`).
  *
  * @category models
  * @since 0.1.0

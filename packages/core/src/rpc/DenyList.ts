@@ -7,9 +7,9 @@
  * **Gotchas**
  *
  * The copy may be stale. After downtime, this node could reject a node that has since been allowed again,
- * possibly the leader that would deliver the update. Each node's hello (its handshake frame) therefore
- * includes its database version as `seen`, unless it is on its own copy of the list. If the receiver's entry
- * for that node dates from that version or earlier, the entry must have been removed since, and is ignored.
+ * possibly the leader that would deliver the update. A node that is not on its own copy of the list therefore
+ * sends its database version in its hello, as `seen`. The receiver ignores an entry for the sender that was
+ * added at or before that version, because the entry must have been removed since.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -30,7 +30,7 @@ interface Waiter {
 export class DenyList {
   #deniedAtVersion: ReadonlyMap<string, number> = new Map()
   readonly #waitersByName = new Map<string, Set<Waiter>>()
-  /** The version that this node has applied. */
+  /** The version that this node has applied. While that is unknown: undefined, or an empty `log`. */
   localVersion: () => LogVersion | undefined = () => undefined
   /** Opens when another node rejects this node because of the deny list. */
   readonly selfDenied = Latch.makeUnsafe(false)

@@ -2,8 +2,8 @@
  * The limits of a transport. A layer reads them once, when it is built.
  *
  * Together they bound the memory of a node: there are at most `ConnectionsMax` connections. Each buffers
- * at most `OutgoingMaxBytes` for sending, and at most eight times the received part of one incomplete frame
- * (`growthFactor` in `pure/Framing.ts`).
+ * `OutgoingMaxBytes` or one longer frame for sending, and one incomplete frame for receiving. The buffer of
+ * that frame is at most eight times the bytes received so far (`growthFactor` in `pure/Framing.ts`).
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"

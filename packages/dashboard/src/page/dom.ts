@@ -1,6 +1,6 @@
 /**
  * A minimal virtual DOM. A string always becomes a text node (DA5), and a redraw touches only what differs,
- * so the focus, the selection and typed text stay.
+ * so the focus, the selection and typed text are preserved.
  */
 type Props = Readonly<
   Record<string, string | number | boolean | undefined | ((event: never) => unknown)>
@@ -14,7 +14,7 @@ interface VirtualElement {
 
 export type View = VirtualElement | string | false | undefined
 
-/** A prop is an attribute, a handler such as `onclick`, or a `key` that identifies an item of a list. */
+/** Creates a virtual element. A prop is an attribute, a handler such as `onclick`, or a list item's `key`. */
 export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<View>): View => ({
   tag,
   props,

@@ -27,10 +27,13 @@ const readOnlyRow = accordion(() => ({
   ]
 }))
 
+/** The minimum top of the sparklines' scale, in calls per second. */
+const scaleMin = 10
+
 export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
   const scale = scaleOf(
     services.map(({ calls }) => calls),
-    10
+    scaleMin
   )
   const rows = services.flatMap(({ calls, isBuiltIn, name, p50Ms, p99Ms, versions }) => {
     const cells = [
@@ -46,14 +49,14 @@ export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }:
   return section(
     "services",
     "Services",
-    `times of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`,
+    `latency of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`,
     rows.length === 0
       ? muted("No node offers a service.")
       : table(["Service", "Calls/s", "", "p50", "p99"], rows)
   )
 }
 
-const repeatEveryMs = 100
+const repeatDelayMs = 100
 const shownBytesMax = 100_000
 
 class CallPanel implements Panel {
@@ -108,7 +111,7 @@ class CallPanel implements Panel {
       else failed++
       this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(performance.now() - startedMs)}`
       redraw()
-      if (this.#isRepeating) await sleep(repeatEveryMs)
+      if (this.#isRepeating) await sleep(repeatDelayMs)
     } while (this.#isRepeating && !this.#closed.aborted)
     this.#isBusy = false
   }

@@ -26,6 +26,7 @@ export const make = (key: KeyFile.CloudKey): CloudKeys => {
   }
 }
 
+/** Stored secrets are encrypted with this key, so the derivation must not change. */
 const deriveEncryptionKey = (signer: crypto.KeyObject) => {
   const seed = Buffer.from(signer.export({ format: "jwk" }).d!, "base64url")
   return Redacted.make(new Uint8Array(crypto.hkdfSync("sha256", seed, "", "distri/seal/1", 32)))

@@ -17,7 +17,7 @@ export class Link {
   readonly name: string
   /** Identifies the link in the hash of a run. */
   readonly id: number
-  /** The maximum extra delay per packet, which faults add. */
+  /** Active faults delay each packet by up to this much. */
   extraMs = 0
   readonly random: Random
   readonly profile: NetProfile
@@ -73,8 +73,8 @@ export class Link {
     const { delayMinMs, delayMaxMs, lossRatio, resendMs } = this.profile
     const isLost = this.random.chance(lossRatio)
     const fraction = this.random.next()
-    const maxMs = delayMaxMs - delayMinMs + this.extraMs + (isLost ? resendMs : 0)
+    const jitterMaxMs = delayMaxMs - delayMinMs + this.extraMs + (isLost ? resendMs : 0)
     this.busyUntilMs = Math.max(this.busyUntilMs, nowMs) + bytes / this.bytesPerMs
-    return this.busyUntilMs - nowMs + delayMinMs + fraction * maxMs
+    return this.busyUntilMs - nowMs + delayMinMs + fraction * jitterMaxMs
   }
 }

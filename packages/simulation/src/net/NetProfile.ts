@@ -13,14 +13,14 @@ export interface NetProfile {
   readonly delayMinMs: number
   readonly delayMaxMs: number
   /**
-   * The share of packets that are lost and then retransmitted. Such a packet, and those behind it, are up to
+   * The fraction of packets that are lost and retransmitted. Such a packet, and those behind it, are up to
    * `resendMs` late.
    */
   readonly lossRatio: number
   readonly resendMs: number
-  /** The share of writes that arrive in two pieces, split at a random byte. */
+  /** The fraction of writes that arrive in two pieces, split at a random byte. */
   readonly splitRatio: number
-  /** The range of the timeout after which a sender with unacknowledged packets drops the connection. */
+  /** The range of TCP's user timeout: a sender drops the connection if data is unacknowledged this long. */
   readonly giveUpMinMs: number
   readonly giveUpMaxMs: number
 }

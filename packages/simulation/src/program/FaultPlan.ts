@@ -29,7 +29,7 @@ export interface FaultPlan {
   readonly crashes?: boolean
   /** Simultaneous power loss on all nodes or on a majority. */
   readonly blackouts?: boolean
-  /** Crashes may lose the disk. */
+  /** Crashes that also erase the node's disk. Independent of `crashes`. */
   readonly lostDisks?: boolean
   /** Graceful restarts, of one node or of all nodes in turn. */
   readonly restarts?: boolean
@@ -49,6 +49,7 @@ interface Names {
   readonly all: ReadonlyArray<string>
 }
 
+/** `at` is the start of the fault, in simulated ms. `Fault.ts` explains the other fields. */
 type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
 const split: FaultGenerator = (random, at, { all, nodes }) => {
@@ -195,9 +196,9 @@ const clockJump: FaultGenerator = (random, at, { all }) => ({
   byMs: (random.chance(0.5) ? 1 : -1) * random.integer(1, random.pick([100, 10_000, 4_000_000]))
 })
 
-/** An entry that is listed several times is drawn more often. */
-const allowedGenerators = (plan: FaultPlan, nodes: number): ReadonlyArray<FaultGenerator> => [
-  ...(plan.partitions === true ? [split, isolation, ...(nodes > 3 ? [ring] : [])] : []),
+/** A generator that is listed several times is drawn more often. */
+const allowedGenerators = (plan: FaultPlan, nodeCount: number): ReadonlyArray<FaultGenerator> => [
+  ...(plan.partitions === true ? [split, isolation, ...(nodeCount > 3 ? [ring] : [])] : []),
   ...(plan.slowness === true ? [slowLink, storm] : []),
   ...(plan.resets === true ? [reset, reset] : []),
   ...(plan.crashes === true ? [crash(false), crash(false)] : []),

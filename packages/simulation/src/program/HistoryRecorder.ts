@@ -9,7 +9,7 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 import { type Journal, formatValue } from "./Journal.ts"
 import type { SimClient } from "./Program.ts"
 
-/** A client's call, or round (one repetition of `SimClient.untilEnd`), that is in progress. */
+/** A call or round in progress. A round is one iteration of `SimClient.untilEnd`. */
 export interface PendingCall {
   readonly client: string
   readonly description: string

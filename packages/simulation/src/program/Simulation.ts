@@ -22,9 +22,9 @@ import { findStalls } from "./stalls.ts"
 
 const checkIntervalMs = 100
 
-/** The report of a run, and the fibers and tasks that have been woken from outside the simulation so far. */
 export interface RunResult {
   readonly report: Report<any, any>
+  /** The fibers and tasks woken from outside the simulation so far. The list can grow after the run. */
   readonly externalWakeups: () => ReadonlyArray<string>
 }
 
@@ -95,7 +95,7 @@ const runPhases = (
   faults.heal()
   world.advance(livenessPhaseMs(options))
   recorder.isStopping = true
-  // A node that crashed repeatedly may have to wait before the cloud admits it again.
+  // Also waits for all nodes to be up: the cloud may be slow to readmit one that crashed repeatedly.
   world.advance(
     2 * livenessPhaseMs(options),
     () => areClientsDone() && nodes.every(({ services }) => services !== undefined)

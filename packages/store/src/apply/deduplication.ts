@@ -149,9 +149,9 @@ const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, 
 
 /** Counts the results with a sequence number above `ack`. */
 const countAfter = (results: Session["results"], ack: number) => {
-  const result = Tree.scan(results, { within: (seq) => (seq <= ack ? -1 : 0) })
+  const scan = Tree.scan(results, { within: (seq) => (seq <= ack ? -1 : 0) })
   let count = 0
-  while (result.next()) count += 1
+  while (scan.next()) count += 1
   return count
 }
 
@@ -160,7 +160,7 @@ const overheadBytes = 200
 
 /**
  * Estimates the memory of a stored result, at one byte per character of its strings. A node checks the total
- * before it appends a command. The estimate is in neither snapshots nor `state/Digest.ts`.
+ * before it appends a command. The formula may change: neither snapshots nor the state's digest contain it.
  *
  * @category getters
  */

@@ -6,7 +6,7 @@
  * uses.
  *
  * If the chosen index does not provide the sort order, the matches are sorted in memory. With more than
- * `sortMax` matches, the reader falls back to an index that does. If there is none, it refuses the query
+ * `sortMax` matches, the reader falls back to an index in sort order. Without one, it refuses the query
  * regardless of the limit, because every page would cost a full sort.
  */
 import * as Limits from "../command/Limits.ts"
@@ -45,11 +45,11 @@ export interface PageRead {
 
 /** @category models */
 export interface ReadOptions {
-  /** Documents on the page; default 100, at most 1,000. */
+  /** The maximum number of documents on the page; default 100, at most 1,000. */
   readonly limit?: number | undefined
   /** Matches to leave out before the first page; default 0. Has no effect with `resume`. */
   readonly skip?: number | undefined
-  /** The `next` of the previous page of the same query. */
+  /** The cursor: the `next` of the previous page of the same query. */
   readonly resume?: Resume | undefined
 }
 
@@ -82,6 +82,7 @@ class PageReader implements Reader<PageRead> {
   private readonly located: Located
   private readonly resume: Resume | undefined
   private readonly page: PageBuilder
+  /** An index in sort order, used if there are too many matches to sort in memory. */
   private fallback: AccessPath | undefined
   private matches: Matches
   /** Set if the matches must be sorted in memory. */

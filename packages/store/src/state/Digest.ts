@@ -4,6 +4,8 @@
  *
  * The digest is cheap because every collection maintains the sum of its documents' hashes, and a sum
  * does not depend on order.
+ *
+ * Snapshots store the digest and are verified against it, so its computation must not change.
  */
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
@@ -26,7 +28,7 @@ export const documentHash = ({ fingerprint, rev }: Stored): number => {
 /** Returns the hash of the state as 13 hexadecimal digits. @category getters */
 export const digest = (state: State): string => Work.finish(digestInSteps(state))
 
-/** Like `digest`, with pauses between the sessions that have changed. @category getters */
+/** Like `digest`, but can pause (`Work.ts`) while it hashes the sessions. @category getters */
 export const digestInSteps = (state: State): Work.Work<string> =>
   Work.andThen(ofSessions(state.sessions), (sessionsSum) => hashState(state, sessionsSum))
 
@@ -83,7 +85,7 @@ const indexSummary = ({ bytes, entries, keys, multi, name, unique }: Index) => [
 /** Scratch space for two 53-bit numbers. Hashing them as strings would take ten times as long. */
 const units = new Uint16Array(8)
 
-/** Splits `number` into four 16-bit words. Each assignment truncates to the lowest 16 bits. */
+/** Splits `number` into four 16-bit units. Each assignment truncates to the lowest 16 bits. */
 const writeUnits = (at: number, number: number) => {
   const high = Math.floor(number / 2 ** 32)
   units[at] = number

@@ -11,11 +11,12 @@ import type { WatchPosition } from "./WatchPosition.ts"
 
 /** @category models */
 export interface Token {
-  /** Identity of the log that `place` is in. */
+  /** The id of the log. */
   readonly log: string
   readonly collection: string
-  /** The log index at which the collection was created. */
+  /** The log index at which the collection was created. It differs if the collection is recreated. */
   readonly uid: LogIndex
+  /** The position at which the watch resumes. */
   readonly place: WatchPosition
 }
 
@@ -25,12 +26,12 @@ export const encode = ({ collection, log, place, uid }: Token): string =>
 
 /** Returns undefined unless `text` is exactly what `encode` produces for some token. @category decoding */
 export const decode = (text: string): Token | undefined => {
-  if (text.length > textMax) return undefined
+  if (text.length > tokenLengthMax) return undefined
   const parts = text.split(".")
-  const [kind, uid, index, op, collection] = parts
+  const [prefix, uid, index, op, collection] = parts
   // The log's id may contain dots.
   const log = parts.slice(5).join(".")
-  if (kind !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
+  if (prefix !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
   const [created, at, change] = [parseBase36(uid), parseBase36(index), parseBase36(op)]
   if (created === undefined || at === undefined || change === undefined) return undefined
   // A position cannot precede the creation of its collection.
@@ -44,7 +45,7 @@ export const decode = (text: string): Token | undefined => {
 }
 
 const format = "w1"
-const textMax = 1024
+const tokenLengthMax = 1024
 
 const toBase36 = (number: number) => number.toString(36)
 

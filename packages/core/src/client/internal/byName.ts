@@ -29,7 +29,11 @@ type CallArguments = [
   options?: CallOptions | undefined
 ]
 
-const uncounted: ReadonlySet<string> = new Set(
+/**
+ * The built-in services that, like streams, do not count towards a node's load. An untyped call has no
+ * service definition, so the client assumes that all other services count.
+ */
+const exemptFromLimits: ReadonlySet<string> = new Set(
   [Watch, WatchText, LiveQuery, StatsService].map(({ _tag }) => _tag)
 )
 
@@ -47,14 +51,12 @@ export const make = (runCall: RunCall): Calls => {
         )
       if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
       const { codecs, target: defaultTarget } = cachedTarget(service)
-      // An untyped call has no schema to fingerprint, so the field carries its stream kind instead.
+      // An untyped call has no schema to fingerprint, so `fingerprint` carries its stream kind instead.
       const target: EncodedRequest["target"] =
         params.length === 0 && streamKind === undefined
           ? defaultTarget
           : { service, mode: "bytes", params, ...(streamKind && { fingerprint: streamKind }) }
-      // Streams, long polls and stats requests do not count towards a node's load. The client does not have the
-      // definitions of other services, so it assumes that they count.
-      const countsTowardLimits = !streamKind && !uncounted.has(service)
+      const countsTowardLimits = !streamKind && !exemptFromLimits.has(service)
       return runCall(
         context,
         { request: { target, body, codecs }, countsTowardLimits, onOpen },

@@ -18,8 +18,8 @@ export type Caller = "local" | "remote"
 export interface RetryPlan {
   readonly timeoutMs: number
   /**
-   * When to fail with `Ambiguous` (outcome unknown): just before the timeout, so that the error still reaches
-   * the caller.
+   * How long until the write fails with `Ambiguous` (outcome unknown). Slightly less than the timeout, so
+   * that the error still reaches the caller.
    */
   readonly giveUpMs: number
   /**
@@ -36,8 +36,8 @@ export const redirectMinMs = 1000
 const redirectAfterMaxMs = 2000
 
 /**
- * How long `Unavailable` is retried: long enough for a repeated election. After that, another node is more
- * likely to help.
+ * How long `Unavailable` is retried: long enough for a second election round. After that, another node is
+ * more likely to help.
  */
 const unavailableMaxMs = 5000
 
@@ -53,7 +53,7 @@ export const makePlan = (timeout: Duration.Input, caller: Caller): RetryPlan => 
 
 type Append<A> = Effect.Effect<A, AppendError>
 
-/** Runs `first`, and then retries `append` while the log rejects it for a transient reason. */
+/** Retries `append` while the log rejects it for a transient reason. `first` replaces the first attempt. */
 export const retryRejected = <A>(plan: RetryPlan, append: Append<A>, first = append): Append<A> =>
   Effect.catchIf(first, isRetryable, () =>
     Effect.retry(append, { while: isRetryable, schedule: rejectionBackoff(plan.timeoutMs) })

@@ -12,6 +12,7 @@ import type { LiveResult } from "../Queries.ts"
 import type { TypedQueries } from "../TypedQueries.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
 
+/** Applies the `onUndecodable` policy to documents that do not match the schema. */
 type Report = (
   errors: ReadonlyArray<DocumentDecodeError>,
   policy: OnUndecodable | undefined
@@ -37,7 +38,7 @@ export const make = <S extends DocumentSchema, E>(
     Stream.fromEffect(unsupported("live"))
 })
 
-/** A document that stays in the result is decoded and reported only once, and keeps its identity. */
+/** Decodes a live query's results. An unchanged document is decoded once, and stays the same object. */
 const makeDecodeResult = <D>(codec: DocumentCodec<D>, report: Report, policy?: OnUndecodable) => {
   const cache = new WeakMap<Found, Result.Result<Found<D>, DocumentDecodeError>>()
   return Effect.fnUntraced(function* (result: LiveResult) {

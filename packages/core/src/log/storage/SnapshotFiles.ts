@@ -1,6 +1,6 @@
 /**
  * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete. It is
- * named after the snapshot's `reference`, and holds chunks, each after a 4-byte checksum, and a footer
+ * named after the snapshot's `reference`, and holds checksummed chunks and a footer
  * (`pure/SnapshotLayout.ts`).
  *
  * A snapshot is written before the log record that refers to it, so the latest few unreferenced files are
@@ -150,10 +150,10 @@ const readChunks = (file: DiskFile, reference: string, bytes: number, offset: nu
         failUnreadable(reference, error)
       )
       if (!Layout.isChunkIntact(chunk, index, length)) {
-        return yield* failCorrupt(reference, `piece ${index}`)
+        return yield* failCorrupt(reference, `chunk ${index}`)
       }
-      const begin = index * Layout.chunkBytes
-      return [[chunk.subarray(4 + from - begin)], Option.some(begin + length - 4)] as const
+      const data = chunk.subarray(Layout.checksumBytes + from - index * Layout.chunkBytes)
+      return [[data], Option.some(from + data.length)] as const
     })
   )
 
@@ -214,8 +214,8 @@ const writeChunks = Effect.fnUntraced(function* <E>(
   data: Stream.Stream<Uint8Array, E>
 ) {
   const hash = Sha256.make()
-  const chunk = new Uint8Array(4 + Layout.chunkBytes)
-  let filled = 4
+  const chunk = new Uint8Array(Layout.checksumBytes + Layout.chunkBytes)
+  let filled = Layout.checksumBytes
   let index = 0
   let at = 0
 
@@ -225,7 +225,7 @@ const writeChunks = Effect.fnUntraced(function* <E>(
     yield* file.writeAt(at, contents)
     at += filled
     index += 1
-    filled = 4
+    filled = Layout.checksumBytes
     if (index % unsyncedChunksMax === 0) yield* file.sync
   }, Effect.mapError(toWriteError))
 
@@ -242,8 +242,8 @@ const writeChunks = Effect.fnUntraced(function* <E>(
       }
     })
   )
-  if (filled > 4) yield* flush()
-  const footer = { bytes: at - 4 * index, digest: Layout.hex(hash.digest()) }
+  if (filled > Layout.checksumBytes) yield* flush()
+  const footer = { bytes: at - Layout.checksumBytes * index, digest: Layout.hex(hash.digest()) }
   yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), toWriteError)
   return footer
 })

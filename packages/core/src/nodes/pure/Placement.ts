@@ -41,7 +41,7 @@ export interface SkippedNode {
  * - `Probe`: probe both nodes for at most `waitMs`, pass the replies to `recordLoad`, then call
  *   `chooseByScore`.
  * - `None`: `tried` says why each candidate was skipped. `retryAfterMs` is the time until the first
- *   overloaded node has room, if there is such a node.
+ *   overloaded node may be tried again, if there is such a node.
  *
  * @category models
  */
@@ -64,6 +64,7 @@ interface Request {
 interface ChoiceRequest extends Request {
   /** Nodes with a live connection. */
   readonly candidates: ReadonlyArray<NodeView>
+  /** Nodes that this request has already tried. */
   readonly exclude: ReadonlySet<NodeId>
 }
 
@@ -118,10 +119,10 @@ const usableCandidates = (
   request: ChoiceRequest
 ): ReadonlyArray<NodeView> => {
   const { candidates } = request
-  let usable = 0
+  let usableCount = 0
   for (const view of candidates)
-    if (view.status === "up" && skipReason(state, request, view) === undefined) usable++
-  if (usable === candidates.length) return candidates
+    if (view.status === "up" && skipReason(state, request, view) === undefined) usableCount++
+  if (usableCount === candidates.length) return candidates
   const notSkipped = candidates.filter((view) => skipReason(state, request, view) === undefined)
   const up = notSkipped.filter((view) => view.status === "up")
   return up.length > 0 ? up : notSkipped
@@ -143,8 +144,8 @@ const skipReason = (
 }
 
 /**
- * Leaves out nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `trialNode`: a node
- * whose ejection has ended, and which gets this request as a test.
+ * Ejects nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `trialNode` is a node
+ * whose ejection has ended: it gets this request, as in a half-open circuit breaker.
  */
 const withoutOutliers = (
   state: NodeStats.State,

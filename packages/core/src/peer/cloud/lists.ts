@@ -1,7 +1,7 @@
 /**
- * The node-side handlers for lists. Any client may list the peers and the catalog of published resources. A
- * peer may watch only the requests for grants, the grants, and the connection requests (`calls`) that it is
- * a party to (PE7).
+ * The node-side handlers that list and watch the peer directory. Any client may list the peers and the
+ * catalog of published resources. The `follow` handlers are long polls for resource requests, grants and
+ * connection requests (`calls`), and return only those that the calling peer is a party to (PE7).
  */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -47,9 +47,9 @@ const toPageReply = <D extends { readonly _id: string }, A>(
   next: next && found.at(-1)?.document._id
 })
 
-type RoleWatchPosition = Payload<typeof Protocol.FollowGrants>
+type FollowPayload = Payload<typeof Protocol.FollowGrants>
 
-export const followRequests = Effect.fnUntraced(function* ({ after, role }: RoleWatchPosition) {
+export const followRequests = Effect.fnUntraced(function* ({ after, role }: FollowPayload) {
   const { id } = yield* currentPeer
   const filter = role === "owner" ? { owner: id, state: "open" } : { viewer: id }
   return yield* pollChanges(collections.requests, filter, after, (request) => ({
@@ -58,7 +58,7 @@ export const followRequests = Effect.fnUntraced(function* ({ after, role }: Role
   }))
 }, transaction)
 
-export const followGrants = Effect.fnUntraced(function* ({ after, role }: RoleWatchPosition) {
+export const followGrants = Effect.fnUntraced(function* ({ after, role }: FollowPayload) {
   return yield* pollChanges(
     collections.grants,
     { [role]: (yield* currentPeer).id },
@@ -109,8 +109,8 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
     return { changes, token: reply.token }
   }
 
-  const start = documents.watch({ collection, filter, from: "start" })
-  const events = yield* Stream.runCollect(Stream.takeUntil(start, ({ kind }) => kind === "ready"))
+  const watch = documents.watch({ collection, filter, from: "start" })
+  const events = yield* Stream.runCollect(Stream.takeUntil(watch, ({ kind }) => kind === "ready"))
   const initial = events.filter((event) => event.kind === "initial")
   changes.push({
     kind: "list",

@@ -1,7 +1,7 @@
 /**
- * Writes and reads the primitives of the binary encoding of `CompactCodec.ts`.
+ * Writes and reads the primitives of the binary wire format of `CompactCodec.ts`.
  *
- * The first byte of a number selects its encoding:
+ * The first byte of a number, its tag, selects its encoding:
  *
  * | first byte | number                      |
  * | ---------- | --------------------------- |
@@ -15,12 +15,15 @@
  * A string is written as its length in UTF-16 units. Its characters follow after all values, in UTF-8 blocks
  * that many strings share, because encoding a block costs little more than encoding one string. The reader
  * reads blocks from the end of the message: they are stored in reverse order, and each is followed by its
- * byte length, encoded as above but with the first byte last.
+ * byte length, encoded as above but with the tag last.
  */
 
 const uint16Tag = 253
 const int32Tag = 254
 const floatTag = 255
+/** The longest encodings of a number and of a block's byte length, with their tags. */
+const numberBytesMax = 9
+const blockTrailerBytesMax = 5
 
 /** Up to these lengths, a loop over the characters is faster than a call of the platform's UTF-8 codec. */
 const loopWriteLengthMax = 32
@@ -70,6 +73,7 @@ const isLowSurrogate = (unit: number): boolean => (unit & 0xfc00) === 0xdc00
 export class Writer {
   #bytes = new Uint8Array(0)
   #view = new DataView(this.#bytes.buffer)
+  /** The offset of the current message in `#bytes`. */
   #start = 0
   #position = 0
   /** The current block of characters, and the full blocks. `finish` writes them after the values. */
@@ -87,7 +91,7 @@ export class Writer {
   }
 
   number(value: number): void {
-    const position = this.#reserve(9)
+    const position = this.#reserve(numberBytesMax)
     const integer = value | 0
     if (integer !== value || (integer === 0 && Object.is(value, -0))) {
       this.#bytes[position] = floatTag
@@ -152,15 +156,16 @@ export class Writer {
     this.#blocks = []
   }
 
+  /** Copies a short ASCII block in a loop. For any other block `i !== length`, and the encoder writes it. */
   #writeBlock(block: string): void {
     const { length } = block
     if (length > inPlaceLengthMax) {
       const encoded = encoder.encode(block)
-      const position = this.#reserve(encoded.length + 5)
+      const position = this.#reserve(encoded.length + blockTrailerBytesMax)
       this.#bytes.set(encoded, position)
       return this.#endBlock(position, encoded.length)
     }
-    const position = this.#reserve(3 * length + 5)
+    const position = this.#reserve(3 * length + blockTrailerBytesMax)
     const bytes = this.#bytes
     let i = length <= loopWriteLengthMax ? 0 : length + 1
     for (; i < length; i++) {
@@ -190,6 +195,7 @@ export class Writer {
     }
   }
 
+  /** Ensures capacity for `bytes` more, and returns the write position. May replace `#bytes`. */
   #reserve(bytes: number): number {
     if (this.#position + bytes > this.#bytes.length) this.#grow(bytes)
     return this.#position

@@ -3,7 +3,8 @@
  * that index.
  *
  * For each (index, term) seen in any log, the check records the entry and the preceding entry's term. If
- * every log agrees with these records, RA3 follows by induction, so only new entries need checking.
+ * every log agrees with these records, RA3 follows by induction, so only new entries need checking. The
+ * check also requires that terms and timestamps never decrease along a log.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"

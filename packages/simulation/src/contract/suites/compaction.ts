@@ -1,8 +1,4 @@
-/**
- * Contract tests for log compaction (`trim`).
- *
- * `barrier` returns an index at or after every acknowledged entry.
- */
+/** Contract tests for log compaction (`trim`). */
 import { Compacted, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -57,7 +53,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
     yield* leader.trim(last!)
     const error = yield* awaitReadError(leader, first!)
     assert(error instanceof Compacted, "entries covered by the snapshot are compacted")
-    assert(error.snapshot.index >= error.first - 1, "the snapshot reaches the first entry")
+    assert(error.snapshot.index >= error.first - 1, "no gap separates snapshot and log")
     assertEqual(
       deduplicate(textsOf(yield* read(leader, first! + 1, last!))),
       ["b", "c"],

@@ -1,11 +1,17 @@
 /**
  * Writes and reads the records of the write-ahead log. A record is a 32-byte header, a body, and zero
- * padding up to the next 4 KiB page. The header's fields, by offset:
+ * padding up to the next 4 KiB page. This is a stored format: a change needs a new `formatVersion`.
  *
- * ```
- *  0 magic   4 format, kind   8 sequence   16 length of the body   20 checksum of the record before
- * 24 checksum of the header up to here   28 checksum of the header up to here, and the body
- * ```
+ * | offset | header field                           |
+ * | ------ | -------------------------------------- |
+ * | 0      | magic number, "drec" in ASCII          |
+ * | 4      | format version                         |
+ * | 6      | kind, as an index into `kinds`         |
+ * | 8      | sequence number                        |
+ * | 16     | length of the body                     |
+ * | 20     | checksum of the previous record        |
+ * | 24     | checksum of bytes 0 to 23              |
+ * | 28     | checksum of bytes 0 to 27 and the body |
  *
  * The header has its own checksum, so the length of a torn (partly written) record can be trusted. Recovery
  * may drop a bad record only if a 512-byte sector within that length is still all zeros (WA5).
@@ -32,6 +38,7 @@ export interface Header {
   readonly kind: Kind
   /** The sequence number: 1, 2, 3, ... without gaps, across segments and restarts. */
   readonly sequence: number
+  /** The length of the body, in bytes. */
   readonly length: number
   /** The checksum of the previous record, which chains the records together. */
   readonly previousChecksum: number
@@ -102,7 +109,7 @@ export const isIntact = (
 ): boolean =>
   header.checksum === checksumOf(bytes, position, position + headerBytes + header.length, salt)
 
-/** Whether a sector that belongs to the record was never written. */
+/** Whether a sector of the record is all zeros, as it is if it was never written. */
 export const hasZeroSector = (bytes: Uint8Array, position: number, header: Header): boolean => {
   const end = position + headerBytes + header.length
   for (let sector = position; sector < end; sector += sectorBytes) {

@@ -1,6 +1,8 @@
 /**
  * The layout of a snapshot file: chunks of 256 KiB, each preceded by its 4-byte checksum, and then a footer.
  * A reader can start at any offset and still detects corruption before it returns a chunk.
+ *
+ * This is a stored format: a change needs a new `formatVersion`.
  */
 import * as Crc32c from "@distri/store/value/Crc32c"
 import {
@@ -12,16 +14,19 @@ import {
 } from "./FormatMarker.ts"
 
 export const chunkBytes = 256 * 1024
-const strideBytes = chunkBytes + 4
+export const checksumBytes = 4
+const strideBytes = chunkBytes + checksumBytes
 const digestBytes = 32
 
 /**
  * The footer holds the format marker (`FormatMarker.ts`), the snapshot's length and SHA-256, and its own
  * checksum.
  */
-export const footerBytes = markerBytes + 8 + digestBytes + 4
+export const footerBytes = markerBytes + 8 + digestBytes + checksumBytes
+const footerChecksumAt = footerBytes - checksumBytes
 
 export interface Footer {
+  /** The length of the snapshot, without checksums and footer. */
   readonly bytes: number
   /** SHA-256, in hexadecimal. */
   readonly digest: string
@@ -29,18 +34,18 @@ export interface Footer {
 
 /** The size of the file for a snapshot that is `bytes` long. */
 export const fileBytes = (bytes: number): number =>
-  bytes + 4 * Math.ceil(bytes / chunkBytes) + footerBytes
+  bytes + checksumBytes * Math.ceil(bytes / chunkBytes) + footerBytes
 
 /**
- * Locates the chunk that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length` are
- * the chunk's range in the file, including its checksum.
+ * Locates the chunk that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length`
+ * are the chunk's range in the file, including its checksum.
  */
 export const chunkAt = (
   offset: number,
   bytes: number
 ): { readonly index: number; readonly position: number; readonly length: number } => {
   const index = Math.floor(offset / chunkBytes)
-  const length = Math.min(chunkBytes, bytes - index * chunkBytes) + 4
+  const length = Math.min(chunkBytes, bytes - index * chunkBytes) + checksumBytes
   return { index, position: index * strideBytes, length }
 }
 
@@ -49,14 +54,14 @@ export const chunkAt = (
  * chunk at the wrong position fails verification.
  */
 export const writeChunkChecksum = (chunk: Uint8Array, index: number): void => {
-  const checksum = Crc32c.of(chunk.subarray(4), index)
+  const checksum = Crc32c.of(chunk.subarray(checksumBytes), index)
   new DataView(chunk.buffer, chunk.byteOffset).setUint32(0, checksum, true)
 }
 
 export const isChunkIntact = (chunk: Uint8Array, index: number, length: number): boolean =>
   chunk.length === length &&
   new DataView(chunk.buffer, chunk.byteOffset).getUint32(0, true) ===
-    Crc32c.of(chunk.subarray(4), index)
+    Crc32c.of(chunk.subarray(checksumBytes), index)
 
 export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
   const footer = new Uint8Array(footerBytes)
@@ -70,7 +75,7 @@ export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
       16
     )
   }
-  view.setUint32(footerBytes - 4, Crc32c.of(footer.subarray(0, footerBytes - 4)), true)
+  view.setUint32(footerChecksumAt, Crc32c.of(footer.subarray(0, footerChecksumAt)), true)
   return footer
 }
 
@@ -79,11 +84,11 @@ export const decodeFooter = (footer: Uint8Array, size: number): Footer | undefin
   if (footer.length !== footerBytes) return undefined
   if (readMarker(footer, magicNumbers.snapshot) !== formatVersion) return undefined
   const view = new DataView(footer.buffer, footer.byteOffset)
-  const checksum = Crc32c.of(footer.subarray(0, footerBytes - 4))
-  if (view.getUint32(footerBytes - 4, true) !== checksum) return undefined
+  const checksum = Crc32c.of(footer.subarray(0, footerChecksumAt))
+  if (view.getUint32(footerChecksumAt, true) !== checksum) return undefined
   const bytes = view.getUint32(markerBytes, true) + view.getUint32(markerBytes + 4, true) * 2 ** 32
   if (fileBytes(bytes) !== size) return undefined
-  return { bytes, digest: hex(footer.subarray(markerBytes + 8, footerBytes - 4)) }
+  return { bytes, digest: hex(footer.subarray(markerBytes + 8, footerChecksumAt)) }
 }
 
 export const hex = (bytes: Uint8Array): string =>
