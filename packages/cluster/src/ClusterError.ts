@@ -22,7 +22,7 @@ export class ClusterStorageFull extends Schema.TaggedError<ClusterStorageFull>()
   }
 }
 
-/** A runner tried to store a reply without the lock of the shard. @category errors */
+/** An Effect Cluster runner tried to store a reply without holding the shard's lock. @category errors */
 export class ShardLost extends Schema.TaggedError<ShardLost>()("ShardLost", {
   shard: Schema.String
 }) {

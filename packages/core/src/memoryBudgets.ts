@@ -1,6 +1,6 @@
 /**
  * Divides a process's memory into byte budgets for the components of a node (LI5). If the heap size is
- * unknown, each component gets its maximum.
+ * unknown, each budget is at its cap, or unlimited if it has none.
  */
 const mebibyte = 1024 * 1024
 
@@ -24,12 +24,11 @@ export const memoryBudgets = (heapBytes = Infinity) => {
     groups: heapDividedBy(16, 128),
     /** Results of writes, kept for retries until the writer acknowledges them. */
     results: heapDividedBy(16, 64),
-    /** Request bodies that one database service processes at once. Decoding can make them fifty times larger. */
+    /** Request bodies that one database service processes at once. Decoding can expand them 50-fold. */
     decoding: heapDividedBy(256),
     /**
-     * The default for both the retained Raft log and one log file on disk. A small heap gives it a larger
-     * fraction (1/8, up to 16 MiB): with a shorter log, a follower would need
-     * a snapshot after a short pause.
+     * The default size of the retained Raft log, and of one segment file. The log gets a larger fraction of
+     * a small heap, so that a follower can catch up after a short pause without a snapshot.
      */
     log: Math.max(heapDividedBy(16, 64), heapDividedBy(8, 16)),
     /** Bodies of requests and replies. They live outside the heap, but their budget scales with it. */

@@ -8,8 +8,8 @@ import * as Vips from "./internal/vips.ts"
 import { landscape } from "./pure/Landscape.ts"
 
 /**
- * A JPEG of 600 x 400 that looks like a photograph and has the size of one, about 80 kB. Always
- * the same for one release of sharp.
+ * A JPEG of 600 x 400 pixels and about 80 kB, which looks and compresses like a photograph. Its bytes change
+ * only with the version of the image library `sharp`.
  *
  * @category constructors
  * @since 0.1.0

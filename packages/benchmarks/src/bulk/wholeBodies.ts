@@ -41,19 +41,19 @@ export const connect: Contender["connect"] = async (port) => {
 }
 
 const send = (socket: Socket, body: Uint8Array) => {
-  const length = Buffer.allocUnsafe(4)
-  length.writeUInt32BE(body.length)
+  const prefix = Buffer.allocUnsafe(4)
+  prefix.writeUInt32BE(body.length)
   socket.cork()
-  socket.write(length)
+  socket.write(prefix)
   socket.write(body)
   socket.uncork()
 }
 
 /** Takes chunks as they arrive, and calls `onBody` with each body that is complete. */
 const makeBodyReader = (onBody: (body: Uint8Array) => void) => {
-  const length = new Uint8Array(4)
+  const prefix = new Uint8Array(4)
   /** The buffer being filled: the length prefix or the body. */
-  let target = length
+  let target = prefix
   let filledBytes = 0
   return (chunk: Uint8Array) => {
     for (let offset = 0; offset < chunk.length;) {
@@ -63,11 +63,11 @@ const makeBodyReader = (onBody: (body: Uint8Array) => void) => {
       offset += part.length
       if (filledBytes < target.length) return
       filledBytes = 0
-      if (target === length) {
-        target = Buffer.allocUnsafeSlow(Buffer.from(length.buffer).readUInt32BE())
+      if (target === prefix) {
+        target = Buffer.allocUnsafeSlow(Buffer.from(prefix.buffer).readUInt32BE())
       } else {
         onBody(target)
-        target = length
+        target = prefix
       }
     }
   }

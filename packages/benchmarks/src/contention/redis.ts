@@ -1,4 +1,4 @@
-/** Redis in the contention benchmarks: a Lua script for each operation, and a sync before each reply. */
+/** Redis in the contention benchmarks: a Lua script for each operation, and an fsync before each reply. */
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
@@ -19,6 +19,7 @@ const scripts: Readonly<Record<string, string>> = {
   decrement: `
     if tonumber(redis.call("GET", "stock")) < 1 then return redis.error_reply("sold out") end
     return redis.call("DECR", "stock")`,
+  // A job's score is the time at which it becomes visible, in seconds. Taking it hides it for a minute.
   take: `
     local job = redis.call("ZRANGE", "jobs", 0, 0)[1]
     local now = redis.call("TIME")
@@ -33,8 +34,8 @@ export const connect: Contender["connect"] = async (port) => {
     "jobs",
     Array.from({ length: jobCount }, (_, n) => ({ score: 0, value: `job ${n}` }))
   )
-  const script = await client.scriptLoad(
+  const scriptSha = await client.scriptLoad(
     scripts[new URL(import.meta.url).searchParams.get("task")!]!
   )
-  return loopPromise(() => client.evalSha(script))
+  return loopPromise(() => client.evalSha(scriptSha))
 }

@@ -11,7 +11,7 @@ const tasks: Tasks = {
       const query = new Query(scanFilter)
       let matchCount = 0
       for (const document of documents) if (query.test(document)) matchCount += 1
-      if (matchCount === 0) throw new Error("nothing was found")
+      if (matchCount === 0) throw new Error("no document matches the filter")
     })
   }
 }

@@ -1,4 +1,4 @@
-/** The load of all gateway contenders. It uses plain sockets, because `node:http` is slower than the servers. */
+/** The gateway benchmark's load generator. It uses raw sockets: `node:http` would be the bottleneck. */
 import * as net from "node:net"
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
@@ -21,7 +21,7 @@ export const connect: Contender["connect"] = async (port) => async (load) => {
   return run
 }
 
-/** `post` resolves when the echo has arrived. */
+/** Opens a keep-alive connection. `post` resolves when the echo has arrived. */
 const open = (port: number) => {
   let pending: { readonly resolve: () => void; readonly reject: (error: Error) => void }
   let response = ""

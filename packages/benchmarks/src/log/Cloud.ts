@@ -56,7 +56,7 @@ export const startNode = async (
   let lastOutput = ""
   node.stdout!.on("data", (text) => (lastOutput = String(text)))
   const earlyExit = once(node, "exit").then(([status]) => {
-    throw new Error(`node ${address} ended with ${status} before it was ready: ${lastOutput}`)
+    throw new Error(`node ${address} exited with ${status} before it was ready: ${lastOutput}`)
   })
   await Promise.race([earlyExit, once(node, "message")])
   earlyExit.catch(() => {})
@@ -78,7 +78,7 @@ export const entriesOf = (client: Client["Service"]) => client.collection(Entrie
 
 /** The address of the leader. Waits for one. */
 export const leaderOf = (client: Client["Service"]): Promise<string> =>
-  pollUntil("there was a leader", async () => {
+  pollUntil("a leader", async () => {
     const stats = await Effect.runPromise(client.collectStats)
     return [...stats].find(
       ([, result]) => Result.isSuccess(result) && result.success.role === "leader"
@@ -92,7 +92,7 @@ export const awaitCaughtUp = (
   written: { readonly version: number }
 ): Promise<true> => {
   const fetchStats = client.call(StatsService, undefined, { node: address, timeout: "2 seconds" })
-  return pollUntil(`${address} had caught up`, async () => {
+  return pollUntil(`${address} to catch up`, async () => {
     const stats = await Effect.runPromise(Effect.result(fetchStats))
     return Result.isSuccess(stats) && stats.success.version >= written.version ? true : undefined
   })
@@ -110,5 +110,5 @@ const pollUntil = async <A>(
     if (result !== undefined) return result
     await sleep(20)
   }
-  throw new Error(`it took over ${timeoutMs / 1000} s until ${description}`)
+  throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${description}`)
 }

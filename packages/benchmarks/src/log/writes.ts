@@ -1,5 +1,5 @@
 /**
- * The values that all contenders (the systems compared) write: 200 bytes, each under a key of its own.
+ * The write workload of all contenders (the systems compared): values of 200 bytes under unique keys.
  *
  * After each run, the number of stored values must equal the number of acknowledged writes. A contender
  * that loses writes gets an error instead of a result.
@@ -46,7 +46,7 @@ const withCountCheck = async (
     acknowledged += run.operations
     const storedCount = await count()
     if (storedCount !== acknowledged)
-      throw new Error(`${storedCount} values, and ${acknowledged} acknowledged`)
+      throw new Error(`${acknowledged} writes were acknowledged, but ${storedCount} are stored`)
     return { ...run, leader: await leader?.() }
   }
 }

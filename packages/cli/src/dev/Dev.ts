@@ -19,6 +19,8 @@ import { actionsByState, LocalCloud } from "./LocalCloud.ts"
 import { makeReloader } from "./Reloader.ts"
 
 const nodesMax = 50
+/** How long a node may drain when `distri dev` exits. */
+const graceMs = 2000
 
 export const dev = Command.make(
   "dev",
@@ -48,7 +50,7 @@ export const dev = Command.make(
       log
     })
     yield* Effect.addFinalizer(() =>
-      Effect.forEach(cloud.nodes, (node) => cloud.stop(node, 2000), { concurrency: "unbounded" })
+      Effect.forEach(cloud.nodes, (node) => cloud.stop(node, graceMs), { concurrency: "unbounded" })
     )
     const reloader = makeReloader(main, cloud, (text) => log("dev", text))
     const url = yield* serveDashboard({ listen, allowCalls: true, interval: "1 second" }).pipe(
@@ -87,7 +89,7 @@ const requireLoopback = (address: Address.Address) =>
     ? Effect.void
     : unusable(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
 
-/** The addresses of `--address`, then the ports after its last one. */
+/** One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. */
 const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   const { isProven, listen } = yield* Transport
   if (isProven) return yield* unusable("distri dev runs without a key; unset DISTRI_KEY")
@@ -116,7 +118,7 @@ const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   return addresses
 })
 
-/** Each size of cloud has its own folder, because fewer nodes might be no majority of the stored voters. */
+/** Each node count has its own folder: a smaller cloud might lack a quorum of a larger one's voters. */
 const makeDataFolder = (count: number) =>
   Effect.try({
     try: () => {
@@ -166,7 +168,7 @@ const supervisorOf = (cloud: LocalCloud, compileError: () => string | undefined)
       )
   })
 
-/** A missing browser is no error: the URL has been printed. */
+/** A missing browser is not an error: the URL has been printed. */
 const openWhenStarted = Effect.fnUntraced(function* (url: string, { nodes }: LocalCloud) {
   while (nodes.some(({ state }) => state === "starting")) yield* Effect.sleep("200 millis")
   const { platform } = process

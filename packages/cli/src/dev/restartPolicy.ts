@@ -2,8 +2,9 @@
 import type { ProcessState } from "@distri/dashboard/Supervisor"
 
 /**
- * Nodes that do not serve restart together, because none gets ready without a majority. A node that serves
- * restarts alone, and only while no other is starting or has failed. A node with a fault is left as it is.
+ * Starting and failed nodes restart together, because none becomes ready without a majority. Running nodes
+ * restart one at a time, and only while no node is starting or has failed. Nodes that the user has killed,
+ * paused or partitioned are skipped.
  */
 export const nextRestarts = <Node extends { readonly state: ProcessState }>(
   nodes: ReadonlyArray<Node>,

@@ -77,6 +77,6 @@ export class RaftTransport extends Context.Service<
 export const callAt = ({ callAddress, call }: RaftTransport["Service"], address: string): Caller =>
   (callAddress ?? call)(address)
 
-/** The name of the node at `address`, as far as any node has reported it. */
+/** The name of the node at `address`, or undefined if it is not known yet. */
 export const nodeAt = ({ nodeAt }: RaftTransport["Service"], address: string): string | undefined =>
   nodeAt === undefined ? address : nodeAt(address)

@@ -37,13 +37,15 @@ export interface ResourceSource {
 
 /** @category models @since 0.1.0 */
 export interface PublishOptions {
-  /** Whether to keep a published resource that this call does not list. Default: withdraw it. */
+  /** Whether a resource that this call does not list stays published. By default it is unpublished. */
   readonly keep?: ((name: string) => boolean) | undefined
 }
 
-/** The names that are new or have new bytes, and those that were withdrawn. @category models @since 0.1.0 */
+/** The result of `Peer.publishInfo`. @category models @since 0.1.0 */
 export interface Published {
+  /** The names of the resources that are new or have new content. */
   readonly changed: ReadonlyArray<string>
+  /** The names of the resources that were unpublished. */
   readonly removed: ReadonlyArray<string>
 }
 
@@ -61,7 +63,7 @@ export interface GrantOptions {
 
 /** A change to a grant. Omitted fields stay unchanged. @category models @since 0.1.0 */
 export interface GrantChange extends GrantOptions {
-  /** How many views the grant allows in all, including those already used. If none remain, the grant ends. */
+  /** The total number of allowed views, including those already used. If none remain, the grant ends. */
   readonly views?: number | undefined
   readonly revoke?: boolean | undefined
 }
@@ -71,7 +73,7 @@ export type Path = "direct" | "relayed"
 
 /** @category models @since 0.1.0 */
 export interface AccessOptions {
-  /** Called when a download begins or resumes, and after each received piece. Counts are in bytes. */
+  /** Called when a download begins or resumes, and after each received chunk. Counts are in bytes. */
   readonly onProgress?:
     | ((progress: {
         readonly received: number

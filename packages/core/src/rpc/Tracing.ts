@@ -48,7 +48,7 @@ export const fromTraceparent = (text: string): Tracer.ExternalSpan | undefined =
   return Tracer.externalSpan({ traceId, spanId: spanId!, sampled: (parseInt(flags!, 16) & 1) > 0 })
 }
 
-/** OpenTelemetry's value for an attribute that is unknown, or would have too many values. */
+/** OpenTelemetry's value for an attribute that is unknown, or whose cardinality would be too high. */
 export const other = "_OTHER"
 
 /** The value of the attribute `error.type`: the error's tag. */

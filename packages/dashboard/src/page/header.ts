@@ -1,4 +1,4 @@
-/** The top of the page: the verdict, its tools, and the key figures. */
+/** The top of the page: the verdict (the cloud's overall health), the toolbar, and the key metrics. */
 import type { Status, Verdict } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, number, time } from "./format.ts"
@@ -32,7 +32,7 @@ const logOut = () => {
   location.reload()
 }
 
-/** Nodes that run the same program serve the page on the same port. */
+/** Links to the dashboards of other hosts. Assumes that they use this page's port. */
 const otherDashboards = ({ nodes }: Status): ReadonlyArray<View> =>
   Array.from(new Set(nodes.map(({ address }) => address.replace(/:\d+$/, ""))))
     .filter((host) => host !== location.hostname && host !== "127.0.0.1")
@@ -44,6 +44,7 @@ const otherDashboards = ({ nodes }: Status): ReadonlyArray<View> =>
 
 const tabColours = { ok: "#2c9a61", warning: "#d18b00", critical: "#d13a30", unknown: "#89949b" }
 
+/** Shows the verdict in the browser tab's title and favicon. */
 export const showInTab = ({ level, summary }: Verdict, cluster = "Distri") => {
   const title = `${cluster}: ${summary}`
   if (document.title === title) return

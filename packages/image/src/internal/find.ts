@@ -20,6 +20,7 @@ import * as Vips from "./vips.ts"
 /** The largest file that `Carrier.find` reads, and therefore the largest that `Carrier.hide` writes. */
 export const fileMaxBytes = 128 * 1024 * 1024
 
+const reservedBytesPerPixel = 4
 const deflateRatioMax = 1032
 const losslessFormats = ["png", "webp"]
 
@@ -28,7 +29,7 @@ export const extractBody = Effect.fnUntraced(function* (
   reserve: Reserve
 ): Effect.fn.Return<SealedBody, ImageError> {
   const size = yield* inspect(file)
-  yield* reserve(4 * CoverSize.countPixels(size))
+  yield* reserve(reservedBytesPerPixel * CoverSize.countPixels(size))
   const sampleCount = size.width * size.height * 3
   const headerSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
   const header = EnvelopeHeader.read(
@@ -56,25 +57,25 @@ const inspect = Effect.fnUntraced(function* (
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
   const format = formatOf(file)
   if (!losslessFormats.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
-  const header = yield* Vips.run(
+  const metadata = yield* Vips.run(
     () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
   )
-  const pixels = CoverSize.countPixels(header)
+  const pixels = CoverSize.countPixels(metadata)
   const canHoldBody =
-    header.format === format &&
-    header.channels >= 3 &&
+    metadata.format === format &&
+    metadata.channels >= 3 &&
     pixels <= CoverSize.pixelsMax &&
     pixels * 3 >= CoverSize.headerSamples
   if (!canHoldBody) return yield* new NotDistri()
   if (format === "png" && pixels * 3 > file.length * deflateRatioMax) {
     return yield* new ImageDamaged()
   }
-  return header
+  return metadata
 })
 
-/** Decodes the top rows that contain the first `samples` samples, without colour conversion. */
-const decodeFirstSamples = (file: Uint8Array, size: CoverSize.Size, samples: number) =>
+/** Decodes the top rows that contain the first `count` samples, without colour conversion. */
+const decodeFirstSamples = (file: Uint8Array, size: CoverSize.Size, count: number) =>
   Vips.run(
     () =>
       Vips.open(file, {
@@ -86,7 +87,7 @@ const decodeFirstSamples = (file: Uint8Array, size: CoverSize.Size, samples: num
           left: 0,
           top: 0,
           width: size.width,
-          height: Math.ceil(samples / 3 / size.width)
+          height: Math.ceil(count / 3 / size.width)
         })
         .removeAlpha()
         .raw()

@@ -33,8 +33,8 @@ export const onVoteRequest = (state: State, message: Vote): void => {
     state.electionElapsed = 0
     state.vote = message.from
   }
-  // A grant carries the requested term. A rejection carries this node's term, in case the candidate is
-  // behind.
+  // A granted vote carries the requested term, which for a pre-vote may be ahead of this node's. A rejection
+  // carries this node's term, in case the candidate is behind.
   respondToVote(state, message, granted ? message.term : state.term, granted)
 }
 
@@ -51,7 +51,7 @@ export const respondToVote = (state: State, message: Vote, term: Term, granted: 
   else state.outbox.sendAfterPersist(response)
 }
 
-/** A grant needs no commit index: the winner commits earlier entries with an entry of its own term. */
+/** A granted vote needs no commit index: the winner commits earlier entries with one of its own term. */
 const noCommit = { commit: 0, commitTerm: 0 }
 
 /** The commit index and its term, as sent in vote requests and rejections. */

@@ -13,7 +13,7 @@ import type { LogIndex } from "../LogIndex.ts"
 const initialCapacity = 8
 
 export class Inflights {
-  readonly #max: number
+  readonly #maxCount: number
   readonly #maxBytes: number
   #lastIndexes: Array<LogIndex> = []
   #sizes: Array<number> = []
@@ -22,8 +22,8 @@ export class Inflights {
   #count = 0
   #bytes = 0
 
-  constructor(max: number, maxBytes: number) {
-    this.#max = max
+  constructor(maxCount: number, maxBytes: number) {
+    this.#maxCount = maxCount
     this.#maxBytes = maxBytes
   }
 
@@ -36,7 +36,7 @@ export class Inflights {
   }
 
   get isFull(): boolean {
-    return this.#count >= this.#max || this.#bytes >= this.#maxBytes
+    return this.#count >= this.#maxCount || this.#bytes >= this.#maxBytes
   }
 
   /**

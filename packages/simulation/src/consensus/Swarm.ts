@@ -2,10 +2,13 @@
  * Draws the faults of a run from a random subset of the fault kinds, with random weights (Groce et al.,
  * "Swarm testing", 2012). A run that has only delays finds different bugs from a run with every fault at
  * once.
+ *
+ * `Fault.ts` describes the faults. In the lists below, an entry that appears twice is drawn more often.
  */
 import { Random } from "../random/Random.ts"
 import type { CrashPoint, Fault } from "./Fault.ts"
 
+/** `at` is when the fault begins, in simulated ms. */
 type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
 /** Node names. `all` includes the spare nodes, which may join later. */
@@ -164,7 +167,6 @@ const membership: FaultGenerator = (random, at, { all }) => ({
   peer: random.pick(all)
 })
 
-/** An entry that is listed twice is drawn more often. */
 const generators: ReadonlyArray<FaultGenerator> = [
   partition,
   isolation,
@@ -203,10 +205,10 @@ export const drawFaults = (
   let faultCount = 0
   for (let at = random.next() * 1_000; at < durationMs; at += 2 * intervalMs * random.next()) {
     let roll = random.next() * total
-    const kind = weights.findIndex((weight) => (roll -= weight) < 0)
+    const index = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const faultRandom = new Random(seed, `faults/${faultCount++}`)
-    faults.push(...[generators[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
+    faults.push(...[generators[Math.max(index, 0)]!(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -29,7 +29,7 @@ export interface Limits {
 export interface Engine<R = never> {
   /** Starts an empty log. */
   readonly open: (limits?: Limits) => Effect.Effect<Subject, never, Scope.Scope | R>
-  /** Stops all nodes of the most recently opened log at once, and restarts them with their persisted state. */
+  /** Stops all nodes of the last opened log at once, and restarts them from their persisted state. */
   readonly reopen?: Effect.Effect<Subject, never, Scope.Scope | R>
   /** Sets the clock that timestamps entries. Omit it if the test cannot control that clock. */
   readonly setTime?: (ms: number) => Effect.Effect<void>

@@ -1,5 +1,5 @@
 /**
- * The contract tests that every implementation ("engine") of `ReplicatedLog` must pass (RL1-RL14 and RL16).
+ * The contract tests that every implementation of `ReplicatedLog` must pass (RL1-RL14 and RL16).
  * Each test is an Effect that dies if the engine violates the rule.
  *
  * A test file provides the engine and runs each test in its own scope:

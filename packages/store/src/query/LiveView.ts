@@ -17,11 +17,12 @@ type Found = Page["found"][number]
 
 /** @category models */
 export class LiveView {
-  /** The size of the documents that the view holds, and of their keys. */
+  /** The JSON size of the view's documents before projection, plus the size of their sort keys. */
   bytes = 0
 
   private readonly query: Prepared
   private readonly capacity: number
+  /** Lets `Tree` update the nodes of `sorted` in place. */
   private readonly edit = Tree.makeEdit()
   private readonly byId = new Map<string, { key: OrderKey.OrderKey; bytes: number }>()
   private sorted: Tree.Tree<OrderKey.OrderKey, Found>
@@ -65,7 +66,7 @@ export class LiveView {
     this.bytes -= entry.bytes
   }
 
-  /** Records that more matches follow the last document of the view, which must not be empty. */
+  /** Sets the boundary to the last document, because more matches follow it. The view must not be empty. */
   truncate(): void {
     this.boundary = OrderKey.last(this.sorted)
   }

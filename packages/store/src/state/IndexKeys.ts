@@ -25,7 +25,7 @@ export interface Keys {
   readonly _tag: "Keys"
   /** Sorted, distinct and never empty. */
   readonly keys: ReadonlyArray<IndexKey>
-  /** Whether there was an array under one of the paths. */
+  /** Whether a path meets an array or indexes `$suffixes`. MongoDB calls such an index "multikey". */
   readonly multi: boolean
 }
 
@@ -42,17 +42,18 @@ export const checkDefinition = (
   if (keys.length === 0 || keys.length > Limits.indexKeysMax)
     return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
   for (let at = 0; at < keys.length; at += 1) {
+    // Language 1 has no text indexes, so it rejects a path that ends in `$folded` or `$suffixes`.
     const path = parsePath(language === 1 ? keys[at]! : TextIndex.fieldOf(keys[at]!))
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
     if (keys.indexOf(keys[at]!) < at) return invalid(`keys[${at}]`, "the index has this path twice")
   }
-  const suffixPaths = keys.filter((key) => TextIndex.kindOf(key) === "$suffixes").length
-  if (suffixPaths > 1)
+  const suffixPathCount = keys.filter((key) => TextIndex.kindOf(key) === "$suffixes").length
+  if (suffixPathCount > 1)
     return invalid(
       "keys",
       "an index has at most one $suffixes path; create an index for each field"
     )
-  if (suffixPaths > 0 && unique)
+  if (suffixPathCount > 0 && unique)
     return invalid("unique", "an index on $suffixes cannot be unique; use $folded")
   return undefined
 }
@@ -122,7 +123,7 @@ export const singleValueAt = (
 }
 
 /** The path leads to an array, or through one. */
-export const multiValued: unique symbol = Symbol("several")
+export const multiValued: unique symbol = Symbol("multiValued")
 
 /** The path of a field, and how the index transforms its text, if at all. */
 interface IndexPath extends Path {
@@ -170,19 +171,18 @@ const encodeElements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArra
 
 /** Measures the keys without building them. `longest` ignores whole arrays, which have no length limit. */
 const measure = (prefix: string, suffix: string, elements: ReadonlyArray<string>) => {
-  const ends = prefix.length + suffix.length
+  const sharedLength = prefix.length + suffix.length
   const isWide = KeyText.isWide(prefix) || KeyText.isWide(suffix)
   let bytes = 0
   let longest = ""
   for (const each of elements) {
-    const length = ends + each.length
+    const length = sharedLength + each.length
     bytes += isWide || KeyText.isWide(each) ? 2 * length : length
     if (each.length > longest.length && !KeyText.isArray(each)) longest = each
   }
   return { bytes, longest }
 }
 
-/** Truncates long paths, because the refusal is stored in the state. */
 const refuseTwoArrays = (index: string, one: IndexPath, other: IndexPath): OperationRefused => {
   if (one.kind === "$suffixes" || other.kind === "$suffixes") {
     const { text } = one.kind === "$suffixes" ? other : one
@@ -228,6 +228,7 @@ const refuseTotalBytes = (index: string, { text }: Path, bytes: number): Operati
 
 const idOf = ({ _id }: Document) => _id
 
+/** Truncates long paths, because the refusal is stored in the state. */
 const invalidDocument = (errorPath: string, message: string): OperationRefused => {
   const { issue, path } = Issue.inField(Issue.make(message), errorPath)
   return { _tag: "InvalidDocument", path, issue }

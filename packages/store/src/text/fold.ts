@@ -2,8 +2,8 @@
  * Folds text for search: removes case and accents, so that "Émile", "EMILE" and "emile" are the same.
  *
  * `normalize` and `toLowerCase` follow the Unicode version of the runtime, which may differ between nodes.
- * So folding uses a fixed table (QA8). It maps each code point regardless of its neighbours, so a part of a
- * text folds to a part of the folded text.
+ * So folding uses a fixed table (QA8). It maps each code point regardless of its neighbours, so a substring
+ * folds to a substring of the folded text.
  */
 import { isAscii } from "../value/Text.ts"
 import * as Work from "../Work.ts"
@@ -12,7 +12,7 @@ import { foldTable } from "./foldTable.ts"
 /** @category combinators */
 export const fold = (text: string): string => {
   Work.spend(text.length)
-  // The case of ASCII is the same in every version of Unicode.
+  // ASCII case mapping is the same in every version of Unicode.
   if (isAscii(text)) return text.toLowerCase()
   replacements ??= loadReplacements()
   let folded = ""

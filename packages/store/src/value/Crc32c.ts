@@ -29,8 +29,8 @@ const table7 = nextTable(table6)
 const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 /**
- * Computes the checksum. `initial` is the checksum of the preceding bytes, so `of(b, of(a))` covers both. A
- * random `initial` acts as a salt: a matching checksum cannot be computed without it.
+ * Computes the checksum. `initial` is the checksum of the preceding bytes, so `of(b, of(a))` is the
+ * checksum of `a` followed by `b`. A random `initial` acts as a salt.
  *
  * @category constructors
  */
@@ -39,10 +39,10 @@ export const of = (bytes: Uint8Array, initial = 0): number => {
   if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~initial) >>> 0
   // An `Int32Array` must be aligned to four bytes.
   const start = -byteOffset & 3
-  const count = ((length - start) >>> 3) * 2
-  const words = new Int32Array(buffer, byteOffset + start, count)
+  const wordCount = ((length - start) >>> 3) * 2
+  const words = new Int32Array(buffer, byteOffset + start, wordCount)
   let remainder = updateBytewise(bytes, 0, start, ~initial)
-  for (let at = 0; at < count; at += 2) {
+  for (let at = 0; at < wordCount; at += 2) {
     const low = remainder ^ words[at]!
     const high = words[at + 1]!
     remainder =

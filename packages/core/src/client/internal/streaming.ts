@@ -41,7 +41,7 @@ export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
     })
   )
 
-/** The result of a service that only takes a stream. */
+/** The result of a service that takes a stream and returns a single value. */
 export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
   Effect.flatMap(call, (call) =>
     openStream(call).pipe(
@@ -71,8 +71,8 @@ const openStream = Effect.fnUntraced(function* ({
     if (reply === undefined) return failBroken("Lost")
     const { refusal } = reply.head
     if (refusal === undefined) return codecs.decode(reply)
-    const isRedirect = refusal._tag === "Draining" || refusal._tag === "NotReady"
-    return isRedirect ? failBroken("Draining") : Effect.fail(refusal)
+    const isUnavailable = refusal._tag === "Draining" || refusal._tag === "NotReady"
+    return isUnavailable ? failBroken("Draining") : Effect.fail(refusal)
   }
   const result = yield* Effect.cached(Effect.flatMap(Deferred.await(finalReply), outcomeOf))
 
@@ -124,18 +124,19 @@ export const prepare = (
     open: (onOpen) => send(fields, onOpen)
   }))
 
-/** Splits a payload into its stream and its other fields. Throws if `method` is wrong for this service. */
+/** Splits a payload into its stream and its other fields. Dies if `method` is wrong for this service. */
 const split = Effect.fnUntraced(function* (
   method: "stream" | "upload",
   service: Service.Any,
   payload: unknown
 ) {
-  const { inputField, streamKind, input: item } = Parts.of(service)
+  const { inputField, streamKind, input: itemSchema } = Parts.of(service)
   if (method !== methodFor(streamKind))
     throw new TypeError(
       `${service._tag} has ${Parts.describeStreamKind(streamKind)}: use ${methodFor(streamKind)}(...) to call it`
     )
-  if (item === undefined) return { fields: payload, input: undefined }
+  if (itemSchema === undefined) return { fields: payload, input: undefined }
+  // Without `inputField`, the payload itself is the stream.
   const { [inputField ?? ""]: input, ...fields } = Object(
     inputField === undefined ? { "": payload } : payload
   )

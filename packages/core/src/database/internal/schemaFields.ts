@@ -27,8 +27,8 @@ export const schemaAt = (
 
 const childSchema = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   // The stored form is the last link of the encoding chain.
-  const from = ast.encoding?.at(-1)?.to
-  if (from !== undefined) return childSchema(from, name)
+  const encoded = ast.encoding?.at(-1)?.to
+  if (encoded !== undefined) return childSchema(encoded, name)
   switch (ast._tag) {
     case "Suspend":
       return childSchema(ast.thunk(), name)
@@ -71,12 +71,13 @@ export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined
   return names
 }
 
-const declaredFieldsIn = (ast: SchemaAST.AST, depth: number): DeclaredFields | undefined => {
-  if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || depth === 0) return undefined
+/** Descends at most `levels` levels. Deeper objects are set as a whole. */
+const declaredFieldsIn = (ast: SchemaAST.AST, levels: number): DeclaredFields | undefined => {
+  if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || levels === 0) return undefined
   const names = new Map<string, DeclaredFields | undefined>()
   for (const { name, type } of ast.propertySignatures) {
     if (typeof name !== "string" || name.includes(".")) return undefined
-    names.set(name, declaredFieldsIn(withoutUndefined(type), depth - 1))
+    names.set(name, declaredFieldsIn(withoutUndefined(type), levels - 1))
   }
   return names
 }
@@ -88,25 +89,20 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
   return types.length === 1 ? types[0]! : ast
 }
 
-/**
- * The update that gives every declared field its new value.
- *
- * `mergedPaths`: the paths of objects whose fields are set individually. `hasEmptiedObject`: whether some
- * object is set to an empty one, which would erase its undeclared fields.
- */
+/** The update that gives every declared field its new value. */
 export interface Difference {
   readonly set: Fields
   readonly unset: ReadonlyArray<string>
+  /** The paths of objects whose fields are set individually. */
   readonly mergedPaths: ReadonlyArray<string>
+  /** Whether some object is set to an empty one, which would erase its undeclared fields. */
   readonly hasEmptiedObject: boolean
 }
 
-/**
- * `stored`: the current document, if it was read. `replacedPaths`: the paths of objects to replace as a
- * whole.
- */
 export interface DifferenceOptions {
+  /** The current document, if it was read. */
   readonly stored?: Fields | undefined
+  /** The paths of objects to replace as a whole. */
   readonly replacedPaths?: ReadonlyArray<string>
 }
 

@@ -38,22 +38,22 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<LogWriter, never, Scope | SecureRandom> {
   let state = initial
   const currentState = (): LogState => {
-    invariant(state !== undefined, "WA1: a log begins before it is written")
+    invariant(state !== undefined, "WA1: a log is initialized before it is written")
     return state
   }
-  const log = yield* WriteAheadLog.make(folder, segmentBytes, tail, () =>
+  const wal = yield* WriteAheadLog.make(folder, segmentBytes, tail, () =>
     encodeHead(currentState())
   )
 
   /** Appends `body`, and makes `next` the current state once the record is durable. */
   const append = (body: WriteAheadLog.Body, next: LogState) =>
-    Effect.map(log.append(body), () => {
+    Effect.map(wal.append(body), () => {
       state = next
     })
   const removeObsoleteFiles = (keepFrom: LogIndex) =>
     Effect.andThen(
       Effect.suspend(() => onSnapshot(currentState())),
-      log.compact(keepFrom)
+      wal.compact(keepFrom)
     )
 
   let failure: StorageFailed | undefined
@@ -66,15 +66,15 @@ export const make = Effect.fnUntraced(function* (
     ).pipe(Effect.uninterruptible)
 
   return {
-    isFull: log.isFull,
+    isFull: wal.isFull,
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
       runUnlessFailed("the log could not be initialized", () => {
-        invariant(state === undefined, "WA1: a log begins once")
+        invariant(state === undefined, "WA1: a log is initialized only once")
         const lastIndex = (entries[0]?.index ?? snapshot.index + 1) - 1
         const head: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
-        const first = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
-        state = assertConsistent(afterBatch(head, first))
-        return log.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.lastIndex))
+        const firstBatch = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
+        state = assertConsistent(afterBatch(head, firstBatch))
+        return wal.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.lastIndex))
       }),
 
     write: (batches: ReadonlyArray<Batch>) =>

@@ -16,7 +16,7 @@ export class NodeTiming {
     this.skewMs = this.random.between(-1, 1) * profile.clockSkewMs
   }
 
-  /** The wall clock of the node. */
+  /** The node's wall clock at the simulated time `nowMs`, in ms since 1970. The start date is arbitrary. */
   clockMs(nowMs: number): number {
     return Math.round(1_700_000_000_000 + nowMs + this.skewMs)
   }
@@ -25,6 +25,7 @@ export class NodeTiming {
     return this.random.next() * this.profile.tickMs
   }
 
+  /** The delay until the next Raft tick. */
   tickMs(): number {
     return this.profile.tickMs + this.random.next() * this.profile.tickJitterMs
   }

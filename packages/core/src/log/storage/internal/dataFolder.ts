@@ -1,4 +1,7 @@
-/** The file names in a data folder, and functions to read, atomically replace and remove a whole file. */
+/**
+ * The file names in a data folder, and functions to read, atomically replace and remove a whole file. The
+ * names are part of the on-disk format.
+ */
 import * as Effect from "effect/Effect"
 import type { Disk, DiskFailed } from "../Disk.ts"
 
@@ -14,7 +17,10 @@ export const pathOf = ({ directory }: Folder, name: string): string => `${direct
 export const segmentName = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
-/** The marker file of a folder that stores a snapshot before its first record, as a restore does (BK8). */
+/**
+ * A restore writes a snapshot before the log's first record (BK8). In between, this marker file tells
+ * recovery that the missing segments were never written, rather than lost.
+ */
 export const initializingName = "initializing"
 
 export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)
@@ -49,16 +55,16 @@ export const replaceFile = Effect.fnUntraced(function* (
   name: string,
   bytes: Uint8Array
 ) {
-  const part = pathOf(folder, `${name}.part`)
+  const tempPath = pathOf(folder, `${name}.part`)
   yield* removeFile(folder, `${name}.part`)
   yield* Effect.scoped(
     Effect.gen(function* () {
-      const file = yield* folder.disk.open(part, "create")
+      const file = yield* folder.disk.open(tempPath, "create")
       yield* file.writeAt(0, bytes)
       yield* file.sync
     })
   )
-  yield* folder.disk.rename(part, pathOf(folder, name))
+  yield* folder.disk.rename(tempPath, pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
 })
 
