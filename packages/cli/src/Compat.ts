@@ -78,6 +78,7 @@ const findServices = (moduleExports: object): ReadonlyArray<Service.Any> => {
   return [...visited].filter(Rpc.isRpc)
 }
 
+/** The services of an `RpcGroup`, or the values of a module namespace, plain object or array. */
 const childrenOf = (value: unknown): Iterable<unknown> => {
   if (Predicate.hasProperty(value, "requests") && value.requests instanceof Map)
     return value.requests.values()

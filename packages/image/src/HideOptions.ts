@@ -5,15 +5,15 @@
 import * as Schema from "effect/Schema"
 
 /**
- * - `carrier`: `lsb`, a PNG with the body in its low bits (default); `none`, only the encrypted bytes, a
- *   quarter of the PNG's size.
- * - `bits`: how many low bits of each colour byte hold the body. 1 doubles the PNG's size; 4 halves it and
- *   can be seen in smooth areas. Default 2.
+ * - `carrier`: `lsb`, a PNG with the body in its low bits (default); `none`, the encrypted bytes without a
+ *   picture, a quarter of the default PNG's size.
+ * - `bits`: how many low bits of each colour byte hold the body. Default 2. With 1, the PNG is twice as
+ *   large. With 4, it is half as large, and noise is visible in smooth areas.
  * - `cover.bytes`: a JPEG, PNG, WebP, TIFF or AVIF file, at most 16 MiB and 24 megapixels. Default:
  *   the cover of `Carrier.layer`. A cover's metadata is dropped; its orientation is applied.
- * - `cover.size`: `crop`, a window of the cover as large as the body needs (default, fastest);
- *   `fit`, the whole cover scaled to that size; `keep`, the cover's own size. Each is enlarged when the
- *   body needs more.
+ * - `cover.size`: `crop`, the centre of the cover, as large as the body needs (default, fastest);
+ *   `fit`, the whole cover scaled to that size; `keep`, the cover's own size. A cover that is too small for
+ *   the body is enlarged.
  * - `compression`: `store` does not compress; `small` gives files 30 % smaller and
  *   takes ten times as long. Default: `store`, or `small` if the PNG would exceed `CarrierOptions.fileMax`.
  *

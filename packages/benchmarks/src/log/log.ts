@@ -10,7 +10,7 @@ const operationMetrics = [perSecond(), p50, p99, cpu]
 
 const seconds: Metric = { name: "seconds", better: "less", compute: ({ seconds }) => seconds }
 const outageMs: Metric = {
-  name: "ms until answered",
+  name: "outage, ms",
   better: "less",
   compute: ({ seconds }) => seconds * 1000
 }
@@ -78,10 +78,10 @@ const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string):
 
 export const log: ReadonlyArray<Benchmark> = [
   writeBenchmark("disk", "Writes of 200 bytes, on the disks of a majority"),
-  writeBenchmark("memory", "Writes of 200 bytes, in the memories of a majority"),
+  writeBenchmark("memory", "Writes of 200 bytes, in memory on a majority"),
   {
     name: "log-read",
-    title: "Reads by id through the client (each ratio: of local reads)",
+    title: "Reads by id through the client (ratios are relative to local reads)",
     metrics: operationMetrics,
     inFlight: [1, 64],
     warmUpOperations: 20_000,
@@ -112,7 +112,7 @@ export const log: ReadonlyArray<Benchmark> = [
     metrics: [
       seconds,
       perSecond("MB per second"),
-      extraMetric("writeRatePercent", "writes kept, %", "more")
+      extraMetric("writeRatePercent", "write rate, % of before", "more")
     ],
     inFlight: [100],
     contenders: ["1", "64"].map((writers) => [

@@ -1,4 +1,4 @@
-/** LokiJS in the benchmark of live queries. Its view has no limit, so it keeps all documents in order. */
+/** LokiJS in the benchmark of live queries. Its views have no `limit`, so this one sorts all documents. */
 import Loki from "lokijs"
 import { makePeople, randomBelow, type Person } from "../database/documents.ts"
 import { selectSizedTask } from "../database/task.ts"
@@ -12,7 +12,7 @@ export const connect = selectSizedTask(import.meta.url, {
     let age = 100
     return () => {
       people.update({ ...people.data[randomBelow(size)]!, age: ++age })
-      if (view.data()[0]?.age !== age) throw new Error("the view is wrong")
+      if (view.data()[0]?.age !== age) throw new Error("the view missed the update")
     }
   }
 })

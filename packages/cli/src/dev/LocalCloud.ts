@@ -11,11 +11,12 @@ export interface LocalNode {
   readonly address: Address.Address
   state: ProcessState
   process?: ProgramProcess
-  /** Why the node does not serve. */
+  /** The message that the dashboard shows if the node has failed or is slow to start. */
   problem?: string | undefined
 }
 
 interface Options {
+  /** The path of the user's program. */
   readonly main: string
   readonly addresses: ReadonlyArray<Address.Address>
   readonly dataFolder: string
@@ -24,6 +25,7 @@ interface Options {
   readonly log: (source: string, line: string) => void
 }
 
+/** The actions that the dashboard offers. `cut` partitions a node from the other nodes. */
 export const actionsByState: Readonly<Record<ProcessState, ReadonlyArray<Action>>> = {
   starting: [],
   // Windows has no SIGSTOP.
@@ -64,12 +66,12 @@ export class LocalCloud {
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,
       DISTRI_DATA: join(dataFolder, node.name),
-      // With a token, each node of the template would serve a dashboard on the same port.
+      // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
       DASHBOARD_TOKEN: undefined
     }
     return Effect.flatMap(this.stop(node, 30_000), () => {
       node.process = new ProgramProcess([main], env, (line) => log(node.name, line))
-      this.#enter(node, "starting")
+      this.#setState(node, "starting")
       return Effect.forkIn(this.#monitor(node, node.process), scope)
     })
   }
@@ -87,11 +89,11 @@ export class LocalCloud {
     )[action]
     return Effect.sync(() => {
       if (signal) node.process?.signal(signal)
-      this.#enter(node, state)
+      this.#setState(node, state)
     })
   }
 
-  #enter(node: LocalNode, state: ProcessState) {
+  #setState(node: LocalNode, state: ProcessState) {
     node.state = state
     node.problem = undefined
     if (state !== "starting" && state !== "failed")
@@ -104,7 +106,7 @@ export class LocalCloud {
     }
   }
 
-  /** Follows one process of a node until it exits. */
+  /** Marks the node as running once it is ready, and as failed if `process` exits unexpectedly. */
   #monitor(node: LocalNode, process: ProgramProcess) {
     const { awaitReady, log } = this.#options
     const warn = Effect.sync(() => {
@@ -112,14 +114,14 @@ export class LocalCloud {
       log("dev", node.problem)
     }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
     const ready = Effect.map(Effect.raceFirst(awaitReady(node.address), warn), () => {
-      if (node.process === process && node.state === "starting") this.#enter(node, "running")
+      if (node.process === process && node.state === "starting") this.#setState(node, "running")
     })
     return Effect.map(
       Effect.raceFirst(process.exited, Effect.andThen(ready, Effect.never)),
       (status) => {
         if (node.process !== process || node.state === "stopping" || node.state === "killed") return
         const summary = `${node.name} exited (${status}). It starts again when the program changes.`
-        this.#enter(node, "failed")
+        this.#setState(node, "failed")
         node.problem = `${summary}\n\n${process.output}`
         log("dev", summary)
       }

@@ -1,5 +1,5 @@
 /**
- * Defines the built-in Stats services. Separate from their handlers, so that clients can import them.
+ * Defines the built-in Stats services. Their handlers are elsewhere, so clients need not import them.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
@@ -8,7 +8,7 @@ import * as Service from "../rpc/Service.ts"
 
 /**
  * Returns the node's `Stats`, even while the node starts, drains or is overloaded. The stats do not count
- * this call. With `sendData`, send no data; the reply is JSON.
+ * this call. Through `Client.sendData`, the request body is empty and the reply is JSON.
  *
  * @category services
  * @since 0.1.0
@@ -25,7 +25,7 @@ export class StatsService extends Service.make("Stats", {
  */
 export class PublicServices extends RpcGroup.make(StatsService) {}
 
-/** As `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
+/** Like `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
 export class DetailedStats extends Service.make("distri/DetailedStats", {
   success: Detailed,
   repeat: "read",

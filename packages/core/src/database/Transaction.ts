@@ -5,18 +5,18 @@
  * yield* client.transaction(function* (tx) {
  *   const accounts = tx.collection(Accounts)
  *   const from = yield* Effect.fromOption(yield* accounts.get("ada"))
- *   if (from.balance < 5) return yield* new TooPoor()
+ *   if (from.balance < 5) return yield* new InsufficientFunds()
  *   yield* accounts.update("ada", { inc: { balance: -5 } })
  *   yield* accounts.update("bob", { inc: { balance: 5 } })
  * })
  * ```
  *
- * The function reads one version of the database, with its own writes. The writes are committed together
- * when it returns, if nothing that it read has changed. Otherwise it runs again.
+ * The function reads one version of the database, and sees its own writes. When it returns, the writes commit
+ * atomically if nothing that it read has changed. Otherwise it runs again (optimistic concurrency control).
  *
  * **Gotchas**
  *
- * The function may run several times, so it must have no other effects, such as sending a mail.
+ * The function may run several times, so it must have no side effects, such as sending an email.
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
@@ -89,11 +89,11 @@ export interface Transaction {
     query: Pick<Read, "collection" | "filter" | "sort" | "limit">
   ) => Effect.Effect<ReadonlyArray<Fields>>
   readonly count: (collection: string, filter?: Fields) => Effect.Effect<number>
-  /** Collects an untyped write, and returns the id of its document. */
+  /** Buffers an untyped write until the commit, and returns the id of its document. */
   readonly execute: (write: TransactionWrite) => Effect.Effect<string>
 }
 
-/** A typed collection inside a transaction. The writes are like those of `CollectionClient`. @category models */
+/** A typed collection inside a transaction. Writes work as in `CollectionClient`. @category models */
 export interface TransactionCollection<S extends DocumentSchema> {
   readonly get: (
     id: S["Type"]["_id"]

@@ -1,4 +1,4 @@
-/** The fault panel of `distri dev`, and the list of events. */
+/** The fault injection panel of `distri dev`, and the list of events. */
 import type { Status } from "../internal/api.ts"
 import type { Action, SupervisorStatus } from "../Supervisor.ts"
 import { h } from "./dom.ts"
@@ -19,7 +19,7 @@ export const faultsSection = (
       onChange,
       ({ message }: Error) => (faultError = message)
     )
-    // The pressed button disappears. Focusing its successor would let a second Enter undo the action.
+    // Focus the row: on the button that replaces the pressed one, a second Enter would undo the action.
     document.getElementById(`fault-${node}`)?.focus()
   }
   const items = supervisor.processes.map(({ actions, name, state }) =>

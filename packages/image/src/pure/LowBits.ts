@@ -2,7 +2,7 @@
  * Writes bytes into the low bits of samples (the colour bytes of a picture), and reads them back.
  *
  * At 1, 2 or 4 bits per sample, a byte is spread over 8, 4 or 2 samples, its highest bits first. A table
- * holds those samples for each of the 256 bytes, so one mask and one "or" on a machine word place up to four
+ * holds those samples for each of the 256 bytes, so one mask and one OR on a machine word place up to four
  * samples.
  *
  * The functions are generators that yield about every millisecond, so that `internal/sliced.ts` can keep the
@@ -12,12 +12,14 @@
  */
 import type { Bits } from "./CoverSize.ts"
 
+/** The number of samples between two yields. */
 const sliceSamples = 1 << 20
 
 /** The lookup table for one value of `Bits`. `keepMask` selects the bits of a word that stay unchanged. */
 interface EmbedTable {
-  /** Byte `b` maps to one word, `table[b]`, or with `shift` 1 to two words, `table[2b]` and `table[2b + 1]`. */
+  /** The words for byte `b` start at `table[b << shift]`. */
   readonly table: Uint32Array | Uint16Array
+  /** A byte takes `1 << shift` words. */
   readonly shift: 0 | 1
   readonly keepMask: number
   readonly wordView: (samples: Uint8Array, from: number) => Uint32Array | Uint16Array

@@ -37,11 +37,11 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
     return yield* refuse(
       "write the NATS servers as nats://[USER:PASSWORD@]HOST[:PORT][/STREAM], separated by commas, and percent-encode the password"
     )
-  const named = [
+  const streamNames = [
     options.stream,
     ...urls.map(({ pathname }) => pathname.replace(/\/$/, "").slice(1) || undefined)
   ]
-  const [stream = "distri", other] = new Set(named.filter((name) => name !== undefined))
+  const [stream = "distri", other] = new Set(streamNames.filter((name) => name !== undefined))
   if (other !== undefined)
     return yield* refuse(`two streams are named, ${stream} and ${other}; name one`)
   if (!/^[\w-]{1,64}$/.test(stream))
@@ -49,7 +49,7 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
   const { credentials, maxBytes = 1024 ** 3, replicas = 3, syncAlways = false } = options
   const servers = urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`)
   const connection: NodeConnectionOptions = {
-    ...loginOf(urls.find(({ username }) => username !== "")),
+    ...authOptionsOf(urls.find(({ username }) => username !== "")),
     ...(credentials && { authenticator: credsAuthenticator(Buffer.from(credentials)) }),
     ...(urls.some(({ protocol }) => protocol === "tls:") && { tls: {} }),
     ...options.connection
@@ -66,7 +66,7 @@ const isServerUrl = (url: URL | null): url is URL =>
   !url.pathname.includes("@") &&
   url.search + url.hash === ""
 
-const loginOf = (url: URL | undefined) => {
+const authOptionsOf = (url: URL | undefined) => {
   if (url === undefined) return {}
   const [user, pass] = [unescape(url.username), unescape(url.password)]
   return pass === "" ? { token: user } : { user, pass }
@@ -82,10 +82,10 @@ export const serverIssues = ({
   [
     !isSupportedVersion(version) && `its version is ${version}, and must be 2.14 or later`,
     max_payload < 2 * entryMaxBytes &&
-      `max_payload is ${max_payload}, too little for the largest write; set "max_payload: 2MB" on every server`
+      `max_payload is ${max_payload}, too small for the largest write; set "max_payload: 2MB" on every server`
   ].filter((issue) => issue !== false)
 
-/** The settings that must stay as Distri creates them, with the effect of another value. */
+/** The stream settings that must not be changed, each with the consequence of changing it. */
 const fixedSettings = {
   storage: "a restart would lose messages",
   persist_mode: "messages would be acknowledged before they are written",
@@ -108,18 +108,18 @@ const fixedSettings = {
   republish: "nodes would not receive new entries"
 } satisfies { [Setting in keyof StreamConfig]?: string }
 
-/** The server has several spellings for a setting that is off. */
+/** The server reports a disabled setting as absent, false, 0, -1 or "default". */
 const normalize = (value: unknown) =>
   !value || value === -1 || value === "default" ? "off" : value
 
 export const streamIssues = (found: Partial<StreamConfig>, wanted: Partial<StreamConfig>) => {
-  const issues = Object.entries(fixedSettings).flatMap(([setting, effect]) => {
+  const issues = Object.entries(fixedSettings).flatMap(([setting, consequence]) => {
     const [actual, expected] = [found, wanted].map((config) =>
       normalize(config[setting as keyof StreamConfig])
     )
     return isDeepStrictEqual(actual, expected)
       ? []
-      : [`${setting} is ${show(actual)}, and must be ${show(expected)} (${effect})`]
+      : [`${setting} is ${show(actual)}, and must be ${show(expected)} (${consequence})`]
   })
   if (found.num_replicas! < wanted.num_replicas!)
     issues.push(

@@ -11,7 +11,7 @@ import { AsyncLocalStorage } from "node:async_hooks"
 /** Holds the callback that fails the current request. Effect restores the store whenever a fiber resumes. */
 const failCallbackStorage = new AsyncLocalStorage<(error: unknown) => void>()
 
-/** Before Node.js 24, `AsyncLocalStorage` slows down every promise, so there a rejection is only logged. */
+/** `AsyncLocalStorage` slows down every promise before Node.js 24, so older versions only log a rejection. */
 const isAsyncStorageCheap = Number.parseInt(process.versions.node, 10) >= 24
 
 /** Starts each handler in an async context that holds the `fail` callback of its request. */

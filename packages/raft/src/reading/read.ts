@@ -36,6 +36,7 @@ export const onReadResponse = (state: State, message: ReadIndexResp): void => {
 
 const enqueueRead = (state: State, read: PendingRead): void => {
   const { log, reads, injectedBugs } = state
+  // A new leader's commit index may be stale until it has committed an entry of its own term.
   const hasCommitInTerm =
     log.term(log.commit) === state.term || injectedBugs.readBeforeOwnCommit === true
   if (!hasCommitInTerm) reads.deferredReads.push(read)

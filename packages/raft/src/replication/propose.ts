@@ -29,7 +29,7 @@ export const propose = (
   data: ReadonlyArray<Uint8Array>,
   timeMs: LogTime
 ): void => {
-  invariant(data.length > 0, "RA15: a proposal holds an entry")
+  invariant(data.length > 0, "RA15: a proposal has at least one entry")
   let bytes = 0
   for (const item of data) {
     invariant(
@@ -40,17 +40,17 @@ export const propose = (
   }
   const reason = refusalReason(state, bytes)
   if (reason !== undefined) return state.outbox.refuse(token, state.leader, reason)
-  const first = state.log.lastIndex + 1
+  const firstIndex = state.log.lastIndex + 1
   const time = entryTime(state, timeMs)
   const entries = data.map((item, offset): Entry => ({
     term: state.term,
-    index: first + offset,
+    index: firstIndex + offset,
     kind: "command",
     time,
     data: item
   }))
   appendEntries(state, entries)
-  state.outbox.accept(token, first, state.log.lastIndex, state.term)
+  state.outbox.accept(token, firstIndex, state.log.lastIndex, state.term)
   broadcastAppend(state)
 }
 

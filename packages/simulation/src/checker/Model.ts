@@ -33,9 +33,9 @@ export const impossible: unique symbol = Symbol("impossible")
  */
 export interface Model<State, Input, Output> {
   /**
-   * The state before the first operation. Called when the checker begins to search a partition for a valid
-   * order, so it may hold data that all states share. A model may look ahead in `operations` to reject early
-   * a step that a later operation contradicts.
+   * Returns the state before the first operation. The checker calls it at the start of each search of a
+   * partition, so it may allocate data that all states of that search share. A model may look ahead in
+   * `operations` to prune steps that a later operation contradicts.
    */
   readonly initial: (
     partition: string,
@@ -58,7 +58,7 @@ export interface Model<State, Input, Output> {
   readonly key?: (state: State) => unknown
   /**
    * Whether this operation with this outcome always leaves the state unchanged. Default: false. Returning
-   * true speeds up the search; if the state does change, the result is `ModelFailed`.
+   * true speeds up the search; if the state does change, the checker reports `ModelFailed`.
    */
   readonly onlyReads?: (input: Input, outcome: Outcome<Output> | undefined) => boolean
   /** Operations of different partitions never influence each other. Default: one partition, "". */

@@ -17,7 +17,9 @@ import type { SnapshotData } from "./StateMachine.ts"
 
 /** How much of the unsynced data survives a crash. */
 interface CrashOutcome {
+  /** The fraction of the unsynced batches that survives, from 0 to 1. */
   readonly keepRatio: number
+  /** Whether the batch after those is partly written. */
   readonly isTorn: boolean
 }
 

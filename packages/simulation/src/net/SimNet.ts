@@ -25,7 +25,7 @@ export class SimNet {
   private readonly hosts = new Map<string, Host>()
   private readonly links = new Map<string, Link>()
   private readonly connections = new Set<SimConnection>()
-  private nextPort = 49_152
+  private nextEphemeralPort = 49_152
 
   constructor(kernel: SimKernel, seed: number, profile: NetProfile) {
     this.process = new SimProcess(kernel, "network", 0)
@@ -55,9 +55,10 @@ export class SimNet {
   }
 
   allocatePort(): number {
-    return this.nextPort++
+    return this.nextEphemeralPort++
   }
 
+  /** The one-way link between two hosts, by name. It is created on first use. */
   link(from: string, to: string): Link {
     const name = `${from}>${to}`
     let link = this.links.get(name)

@@ -32,7 +32,7 @@ export class World {
   readonly violations: Array<Violation> = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
-  /** The node addresses that clients are given: the whole pool, if a fault moves nodes to other addresses. */
+  /** The node addresses that clients are given: the whole pool, if a fault can move nodes. */
   private readonly addresses: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
@@ -43,8 +43,8 @@ export class World {
       budget: { ...defaultBudget, ...options.budget },
       realNowMs: realClock.currentTimeMillisUnsafe
     })
-    const profile = drawNetProfile(new Random(seed, "network"))
-    this.net = new SimNet(this.kernel, seed, { ...profile, ...options.network })
+    const netProfile = drawNetProfile(new Random(seed, "network"))
+    this.net = new SimNet(this.kernel, seed, { ...netProfile, ...options.network })
     this.journal = new Journal(this.kernel)
     this.recorder = new HistoryRecorder(this.kernel, this.journal, rounds)
     const names = makeNames("n", options.nodes)

@@ -6,7 +6,7 @@
  * state's digest (a hash; see `state/Digest.ts`). If data is corrupt, missing or extra, the decoder refuses
  * the whole snapshot.
  *
- * Equal states with equal headers encode to equal bytes.
+ * This is a stored and wire format. Equal states with equal headers encode to equal bytes.
  */
 import * as Schema from "effect/Schema"
 import * as Language from "../command/Language.ts"
@@ -109,11 +109,11 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
   let loading: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
   let loaded: Loaded | undefined
 
-  function* finish(footer: Value): Work.Steps<string | undefined> {
+  function* verifyAndFinish(footer: Value): Work.Steps<string | undefined> {
     const decoded = decodeFooter(footer)
     if (decoded._tag === "Failure") return decoded.failure.message
-    const { sha256: expected, digest: expectedDigest, ...counts } = decoded.success[1]
-    if (!equals(hash.digest(), expected)) return "the SHA-256 differs"
+    const { sha256: expectedHash, digest: expectedDigest, ...counts } = decoded.success[1]
+    if (!equals(hash.digest(), expectedHash)) return "the SHA-256 differs"
     const state = yield* loading!.builder.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
@@ -129,7 +129,7 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
     if (decoded._tag === "Issue") return `${decoded.path} ${decoded.issue}`
     const records = decoded.value
     if (!Array.isArray(records)) return "the chunk is not a list of records"
-    if (loading !== undefined && isFooter(records)) return yield* finish(records[0])
+    if (loading !== undefined && isFooter(records)) return yield* verifyAndFinish(records[0])
     hash.update(content)
     if (loading === undefined) {
       const started = readHeader(records)

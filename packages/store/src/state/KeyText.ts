@@ -6,6 +6,9 @@
  * Each encoding starts with a type tag, and none is a prefix of another. A string ends with U+0000; inside
  * it, U+0000 and U+0001 are escaped as U+0001 followed by U+0002 or U+0003. A number is eight characters
  * below U+0100, so that typical keys take one byte per character.
+ *
+ * Snapshots do not contain the encodings. But their lengths decide whether a write exceeds the limits of an
+ * index, so all nodes must encode alike.
  */
 import { date, isDate, sortedNames } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
@@ -19,7 +22,7 @@ export const of = (value: Value): string => {
 }
 
 /**
- * The memory of a string: one byte per character, or two if any character is above U+00FF.
+ * The bytes that a string takes in memory: one per character, or two if any character is above U+00FF.
  *
  * @category getters
  */
@@ -37,7 +40,7 @@ export const isArray = (text: string): boolean => text.startsWith(arrayTag)
 /** @category decoding */
 export interface DecodedKey {
   readonly values: ReadonlyArray<Value>
-  /** What comes after the values. */
+  /** The text after the values. In an index key, it is the document's id. */
   readonly rest: string
 }
 
@@ -130,9 +133,9 @@ interface Reader {
 }
 
 const readValue = (reader: Reader): Value => {
-  const type = reader.text[reader.at]
+  const tag = reader.text[reader.at]
   reader.at += 1
-  switch (type) {
+  switch (tag) {
     case numberTag:
       return readNumber(reader)
     case stringTag:
@@ -152,7 +155,7 @@ const readValue = (reader: Reader): Value => {
     case dateTag:
       return date(readNumber(reader))
     default:
-      return type === nullTag ? null : type === trueTag
+      return tag === nullTag ? null : tag === trueTag
   }
 }
 

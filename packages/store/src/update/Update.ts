@@ -1,11 +1,11 @@
 /**
- * Changes a document: all of it, or the fields under dotted paths.
+ * Applies an update: replaces a document, or changes the fields at dotted paths.
  *
  * - Missing parents of a path are created as objects.
  * - A numeric segment selects an array element. An index equal to the length appends an element.
  * - A path through a scalar, or through an array by field name, is refused.
  * - `unset` removes fields but not array elements, and ignores missing fields.
- * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that is not exact.
+ * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that fails `isExact`.
  * - `operators.ts` has the other operators.
  *
  * The result is normalized (see `value/Normal.ts`) if the input was, and shares the unchanged parts with it.
@@ -119,7 +119,10 @@ const increment = (context: Context, value: Value, amount: number): Value | unde
       )
 }
 
-/** Fractions are rounded as usual, but an increment may not vanish, nor an integer leave the safe range. */
+/**
+ * Within the range of safe integers, a sum may be rounded, unless that loses the whole increment. A sum
+ * beyond that range must not be rounded, and `value` must not be a safe integer.
+ */
 const isExact = (value: number, amount: number, sum: number): boolean =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER
     ? amount === 0 || sum !== value

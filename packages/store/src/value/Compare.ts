@@ -48,7 +48,7 @@ export const isPlain = (value: object): value is Fields => {
   return prototype === Object.prototype || prototype === null
 }
 
-/** The position of the value's type in the sort order. A missing value counts as null. @category getters */
+/** The index of the value's type in `typeNames`. A missing value counts as null. @category getters */
 export const rank = (value: Value | undefined): number => {
   switch (typeof value) {
     case "number":
@@ -71,12 +71,12 @@ export const rank = (value: Value | undefined): number => {
  * @category comparing
  */
 export const compare = (a: Value | undefined, b: Value | undefined): number => {
-  if (typeof a === "number" && typeof b === "number") return byNumber(a, b)
-  if (typeof a === "string" && typeof b === "string") return byText(a, b)
-  const type = rank(a)
-  const other = rank(b)
-  if (type !== other) return type - other
-  switch (type) {
+  if (typeof a === "number" && typeof b === "number") return compareNumbers(a, b)
+  if (typeof a === "string" && typeof b === "string") return compareStrings(a, b)
+  const rankA = rank(a)
+  const rankB = rank(b)
+  if (rankA !== rankB) return rankA - rankB
+  switch (rankA) {
     case 0:
       return 0
     case 3:
@@ -88,7 +88,7 @@ export const compare = (a: Value | undefined, b: Value | undefined): number => {
     case 6:
       return Number(a) - Number(b)
     default:
-      return byNumber((a as Date).getTime(), (b as Date).getTime())
+      return compareNumbers((a as Date).getTime(), (b as Date).getTime())
   }
 }
 
@@ -97,10 +97,10 @@ export const equals = (a: Value | undefined, b: Value | undefined): boolean => {
   if (a === b) return true
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null)
     return (a ?? null) === (b ?? null)
-  const type = rank(a)
-  if (type !== rank(b)) return false
-  if (type === 3) return equalFields(a as Fields, b as Fields)
-  if (type === 4) return equalArrays(a as ReadonlyArray<Value>, b as ReadonlyArray<Value>)
+  const rankA = rank(a)
+  if (rankA !== rank(b)) return false
+  if (rankA === 3) return equalFields(a as Fields, b as Fields)
+  if (rankA === 4) return equalArrays(a as ReadonlyArray<Value>, b as ReadonlyArray<Value>)
   return compare(a, b) === 0
 }
 
@@ -111,7 +111,7 @@ export const sortedNames = (fields: object): Array<string> => {
   for (let at = 1; at < names.length; at += 1) {
     const name = names[at]!
     if (names[at - 1]! <= name) continue
-    if (names.length > insertionMax) return names.toSorted()
+    if (names.length > insertionSortMax) return names.toSorted()
     let to = at
     for (; to > 0 && names[to - 1]! > name; to -= 1) names[to] = names[to - 1]!
     names[to] = name
@@ -120,9 +120,9 @@ export const sortedNames = (fields: object): Array<string> => {
 }
 
 /** Insertion sort is quadratic, so objects with more fields use `toSorted`. */
-const insertionMax = 24
+const insertionSortMax = 24
 
-/** The types, in their order. */
+/** The types in sort order. */
 export const typeNames: ReadonlyArray<TypeName> = [
   "null",
   "number",
@@ -135,8 +135,8 @@ export const typeNames: ReadonlyArray<TypeName> = [
 ]
 
 // Two functions, so that each stays monomorphic and fast.
-const byNumber = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
-const byText = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1)
+const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
+const compareStrings = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1)
 
 const compareFields = (a: Fields, b: Fields): number => {
   const left = sortedNames(a)
@@ -144,7 +144,7 @@ const compareFields = (a: Fields, b: Fields): number => {
   const shared = Math.min(left.length, right.length)
   for (let at = 0; at < shared; at += 1) {
     const name = left[at]!
-    const order = byText(name, right[at]!) || compare(a[name], b[name])
+    const order = compareStrings(name, right[at]!) || compare(a[name], b[name])
     if (order !== 0) return order
   }
   return left.length - right.length

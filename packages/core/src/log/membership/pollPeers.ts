@@ -1,9 +1,9 @@
 /**
- * Polls the other nodes of the cloud (here called peers) with `JoinLog` and collects their recent replies
- * for `bootstrap.ts`.
+ * Polls the other nodes of the cloud (Raft peers, unrelated to `Peer`) with `JoinLog` and collects their
+ * recent replies for `bootstrap.ts`.
  *
  * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies show
- * that this node must neither found a cloud nor abandon its log. `pure/PollTargets.ts` chooses the
+ * that this node must neither bootstrap a new cloud nor abandon its log. `pure/PollTargets.ts` chooses the
  * addresses.
  */
 import * as Effect from "effect/Effect"
@@ -23,7 +23,7 @@ const leaderSilenceMaxMs = 1200
 
 /** The recent replies of the polled nodes. */
 export interface PollResult {
-  /** One reply for each other node, even if it has several addresses. */
+  /** At most one reply per node, even if it has several addresses. */
   readonly replies: ReadonlyArray<JoinResponse>
   /** The addresses without a reply, except those whose node has replied at another address. */
   readonly unreachable: ReadonlyArray<string>
@@ -46,8 +46,8 @@ export interface PollPeers {
   /** Runs one round. */
   readonly poll: (local: LocalState) => Effect.Effect<PollResult>
   /**
-   * Resets the time spent without a leader, from which `PollTargets.subset` chooses further addresses to
-   * try.
+   * Resets the time spent without a leader. As that time grows, `PollTargets.subset` rotates through
+   * further addresses.
    */
   readonly resetWait: () => void
 }
@@ -59,19 +59,19 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const pollAddresses = yield* makePoller(transport, buildRequest, nowMs)
   let replies: PollResult["replies"] = []
-  let log: string | undefined
+  let logId: string | undefined
   let sinceMs = nowMs()
-  let roundAtMs = sinceMs
+  let roundEndMs = sinceMs
   /** The time since `sinceMs` that was spent in rounds with insufficient replies. */
   let silentMs = 0
   const resetWait = () => {
-    sinceMs = roundAtMs = nowMs()
+    sinceMs = roundEndMs = nowMs()
     silentMs = 0
   }
 
   const pollInStages = Effect.fnUntraced(function* (state: PollTargets.PollState) {
     const leaderResult = yield* pollAddresses(PollTargets.leaderAddresses(state))
-    if (hasLeader(leaderResult) && nowMs() - leaderResult.lastReplyMs < leaderSilenceMaxMs)
+    if (hasLeader(leaderResult) && nowMs() - leaderResult.lastReplyAtMs < leaderSilenceMaxMs)
       return leaderResult
     const subsetResult = yield* pollAddresses(PollTargets.subset(state))
     // While a reply from the subset is outstanding, polling all nodes could not decide anything either.
@@ -83,11 +83,11 @@ export const make = Effect.fnUntraced(function* (
     return yield* pollAddresses(Array.from(state.nodeByAddress.keys()))
   })
   const hasLeader = (result: PollResult) =>
-    result.replies.some((reply) => PollTargets.isFromLeader(reply, log))
+    result.replies.some((reply) => PollTargets.isFromLeader(reply, logId))
 
   const poll = Effect.fnUntraced(function* (local: LocalState) {
-    if (local.log !== log) resetWait()
-    log = local.log
+    if (local.log !== logId) resetWait()
+    logId = local.log
     const nodeByAddress = new Map(
       (yield* transport.addresses).map((address) => [
         address,
@@ -96,8 +96,8 @@ export const make = Effect.fnUntraced(function* (
     )
     const state = { ...local, replies, nodeByAddress, silentMs, waitedMs: nowMs() - sinceMs }
     const result = yield* pollInStages(state)
-    if (!PollTargets.areRepliesSufficient(state, result.replies)) silentMs += nowMs() - roundAtMs
-    roundAtMs = nowMs()
+    if (!PollTargets.areRepliesSufficient(state, result.replies)) silentMs += nowMs() - roundEndMs
+    roundEndMs = nowMs()
     if (hasLeader(result)) resetWait()
     if (result.replies.length > 0) replies = result.replies
     return result
@@ -168,11 +168,11 @@ const makePoller = Effect.fnUntraced(function* (
         recent.length === addresses.length && recent.every(({ reply }) => isRefused(reply)),
       sentAtMs: Math.min(...recent.map(({ sentAtMs }) => sentAtMs))
     }
-    const refusing = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
+    const refused = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
     return {
       ...poll,
-      lastReplyMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
-      isReplyOutstanding: poll.unreachable.some((address) => !refusing.includes(address))
+      lastReplyAtMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
+      isReplyOutstanding: poll.unreachable.some((address) => !refused.includes(address))
     }
   })
 })

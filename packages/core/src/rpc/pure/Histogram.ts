@@ -6,6 +6,7 @@
  */
 export interface Histogram {
   readonly counts: Float64Array
+  /** The number of recorded durations. */
   total: number
   sumMs: number
   minMs: number
@@ -13,7 +14,7 @@ export interface Histogram {
 }
 
 const smallestMs = 0.01
-/** With 30, a bucket ends within 0.5 % of 1, 2.5 and 5 times each power of ten, which metrics export. */
+/** Puts a boundary within 0.5 % of each one that the metrics export: 1, 2.5 and 5 times a power of ten. */
 const bucketsPerDecade = 30
 const bucketCount = 11 * bucketsPerDecade
 
@@ -54,6 +55,7 @@ export const percentile = (histograms: ReadonlyArray<Histogram>, quantile: numbe
 
 /** The durations of the current and the previous window of 30 s. */
 export interface Sliding {
+  /** The number of the current window: the time divided by `windowMs`. */
   window: number
   histograms: readonly [current: Histogram, previous: Histogram]
 }

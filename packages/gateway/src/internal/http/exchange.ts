@@ -16,7 +16,7 @@ export const event = (
   { id, name }: { id?: string | undefined; name?: string } = {}
 ) => `${name ? `event: ${name}\n` : ""}${id ? `id: ${id}\n` : ""}data: ${json}\n\n`
 
-/** A response up to this length fits into the socket's buffer, and is not tracked. */
+/** A response up to this length fits into the socket's buffer, so it is sent without backpressure. */
 const smallLength = 16 * 1024
 /** A client that does not read `sliceBytes` within `stallTimeout` is disconnected. */
 const sliceBytes = 256 * 1024
@@ -38,15 +38,15 @@ export class Exchange {
 
   readonly #resources: Resources
   #bodyBytes = 0
-  #type: string | undefined
+  #streamType: string | undefined
 
   constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
     const { url = "" } = request
-    const mark = url.indexOf("?")
+    const queryStart = url.indexOf("?")
     this.request = request
     this.response = response
-    this.path = mark < 0 ? url : url.slice(0, mark)
-    this.search = mark < 0 ? "" : url.slice(mark)
+    this.path = queryStart < 0 ? url : url.slice(0, queryStart)
+    this.search = queryStart < 0 ? "" : url.slice(queryStart)
     this.#resources = resources
   }
 
@@ -54,7 +54,7 @@ export class Exchange {
     return this.request.headers[name] as string | undefined
   }
 
-  /** The body counts as held until `release`. After a failure, Node.js discards the rest of it. */
+  /** The body counts towards `bufferBytesMax` until `release`. After a failure, Node.js discards the rest. */
   readBody(): Effect.Effect<Uint8Array, Problem> {
     const { request, response } = this
     const resources = this.#resources
@@ -69,7 +69,7 @@ export class Exchange {
       const onData = (chunk: Buffer) => {
         if (request.socket.destroyed) return
         chunks.push(chunk)
-        // A chunk of one byte takes a hundred times as much memory.
+        // Merge the chunks, because even a one-byte chunk has about 100 bytes of overhead.
         if (chunks.length > 1024) chunks.push(Buffer.concat(chunks.splice(0)))
         this.#bodyBytes += chunk.length
         resources.bodyBytes += chunk.length
@@ -113,11 +113,11 @@ export class Exchange {
     })
   }
 
-  /** Once the status is sent, an event stream ends with a `problem` event, and other responses are aborted. */
+  /** If the status is already sent, ends an event stream with a `problem` event, or aborts the response. */
   sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
     if (!this.response.headersSent) return this.send(status, problemType, json, headers)
     return Effect.sync(() => {
-      if (this.#type === eventsType && this.response.writableLength === 0)
+      if (this.#streamType === eventsType && this.response.writableLength === 0)
         this.response.end(event(json, { name: "problem" }))
       else this.request.socket.destroy()
     })
@@ -132,7 +132,7 @@ export class Exchange {
     items: Stream.Stream<string | Uint8Array, E>
   ): Effect.Effect<void, E | Problem> {
     const { response } = this
-    this.#type = type
+    this.#streamType = type
     const start = () =>
       response.headersSent
         ? response
@@ -146,14 +146,14 @@ export class Exchange {
     const heartbeat = Effect.sync(() => {
       if (type === eventsType && response.writableLength === 0) start().write(":\n\n")
     }).pipe(Effect.delay(heartbeatInterval), Effect.forever)
-    const drained = Effect.andThen(this.#resources.draining.await, Effect.fail(shuttingDown))
+    const failOnDrain = Effect.andThen(this.#resources.draining.await, Effect.fail(shuttingDown))
     return Effect.map(
-      this.holdOpen(Effect.raceAllFirst([sendAll, heartbeat, drained])),
+      this.holdOpen(Effect.raceAllFirst([sendAll, heartbeat, failOnDrain])),
       () => void start().end()
     )
   }
 
-  /** Runs a long-lived response within `streamsMax`, for as long as its user keeps the permission. */
+  /** Runs a long-lived response within `streamsMax`, for as long as its user stays authorized. */
   holdOpen<E>(serve: Effect.Effect<void, E>): Effect.Effect<void, E | Problem> {
     const revoked = untilRevoked(this.recheck)
     return Effect.flatMap(

@@ -1,7 +1,7 @@
 /**
  * Checks RA9 (Raft §5.3): when an entry is committed, a quorum of the current configuration has synced it.
  * Afterwards, the nodes that lack the entry must never form a quorum, or they could elect a leader without
- * it. A single disk may still lose an entry that was committed through other nodes.
+ * it. So one disk may lose a committed entry, as long as enough other disks keep it.
  *
  * Commits rely on each node's `durable` index (the last entry that it considers synced), so that index is
  * compared with the disk too.

@@ -23,7 +23,7 @@ export interface Request {
 
 interface Read {
   readonly request: Request
-  /** The highest acknowledged index when the read arrived. */
+  /** The highest log index that had been acknowledged to any client when the read arrived. */
   readonly acknowledgedIndex: LogIndex
 }
 
@@ -50,7 +50,7 @@ export class Requests {
     this.process = process
   }
 
-  /** Accepts a request. Writes that arrive within one event loop tick are batched into one proposal. */
+  /** Accepts a request. Writes that arrive within one batch window are batched into one proposal. */
   add(request: Request): void {
     if (request.operation.kind === "read") return this.requestReadIndex(request)
     this.queuedWrites.push(request)
@@ -74,6 +74,7 @@ export class Requests {
       requests.forEach((request, offset) => this.addWaiter(first + offset, { term, request }))
     }
     for (const { token, leader } of refused) {
+      // `leader` is an incarnation id, which has the node's name before the slash.
       const reply: Reply = { _tag: "Refused", leader: leader?.split("/")[0] }
       for (const request of this.proposedWrites.get(token) ?? []) request.sendReply(reply)
       this.pendingReads.get(token)?.request.sendReply(reply)

@@ -1,8 +1,8 @@
 /**
  * Tracks this node's latest snapshot, and lets Raft compact entries before a snapshot of them is written.
  *
- * Writing a snapshot takes time proportional to the whole database, and few are ever read. So Raft gets a
- * placeholder, and the real snapshot is written when another node needs it.
+ * Writing a snapshot takes time proportional to the database's size, and few snapshots are ever read. So Raft
+ * gets a placeholder, and the real snapshot is written when another node needs it.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Snap } from "@distri/raft/Message"
