@@ -3,7 +3,7 @@
  * syncs as Distri. It has no elections, checksums, validation, sessions or ordered index.
  *
  * The client sends the documents of one event loop tick as a line of JSON. The leader (`minimalNode.ts`)
- * replies to each line with the number of documents that it holds.
+ * replies to each line with the total number of documents stored.
  */
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"

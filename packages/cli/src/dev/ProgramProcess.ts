@@ -10,7 +10,7 @@ import { versionOf } from "./fileVersion.ts"
 
 const agent = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
 
-/** Files in `node_modules` are not watched. An install changes one of these. */
+/** Files in `node_modules` are not watched, so these files reveal that packages were installed. */
 const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
 const outputLinesMax = 30
 
@@ -20,7 +20,7 @@ export class ProgramProcess {
   readonly #exit = Deferred.makeUnsafe<number | string>()
   readonly #output: Array<string> = []
 
-  /** The exit status, or the signal that ended the process. */
+  /** The exit status, the signal that ended the process, or the error message if it could not be spawned. */
   readonly exited = Deferred.await(this.#exit)
 
   constructor(
@@ -74,7 +74,7 @@ export class ProgramProcess {
     this.#child.kill(signal)
   }
 
-  /** Has no effect if the process has exited. */
+  /** Cuts outgoing connections to `ports`, until the next call. Has no effect if the process has exited. */
   blockPorts(ports: ReadonlyArray<number>): void {
     this.#child.send(ports, () => {})
   }

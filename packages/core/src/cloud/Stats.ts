@@ -9,6 +9,8 @@ import * as Schema from "effect/Schema"
 import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
 
 /**
+ * The reply of the service `Stats`. A wire format that cannot gain fields; see `Detailed`.
+ *
  * - `received`: requests for the application's services and the database, counted on the node that got them.
  * - `accepted`: the admitted requests. `refused`: the rejected ones, by reason.
  * - `completed`: ended with a result or a typed error. `failed`: ended in a defect or at the deadline.
@@ -25,6 +27,7 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   address: Schema.String,
   /** The start time of the process, in ms. Tells the restarts of a node apart. */
   incarnation: Schema.Number,
+  /** The version of Distri that the node runs. */
   release: Schema.String,
   state: NodeState,
   /** This node's role in the log. `leader`, `term` and `voters` are also this node's view. */
@@ -37,7 +40,6 @@ export class Stats extends Schema.Class<Stats>("Stats")({
    * all voters: other nodes assume that every voter is healthy, except a lost leader.
    */
   survives: Schema.Number,
-  /** How long the process has run, in ms. */
   uptimeMs: Schema.Number,
   received: Schema.Number,
   accepted: Schema.Number,
@@ -76,7 +78,7 @@ export class Stats extends Schema.Class<Stats>("Stats")({
 export const hasEngine = ({ term, voters }: Stats): boolean => term > 0 && voters.length === 0
 
 /**
- * `Stats`, and the fields that it cannot gain because earlier releases refuse a changed schema.
+ * `Stats` with more fields. They are separate because earlier releases reject a changed `Stats` schema.
  *
  * @category schemas
  */
@@ -148,7 +150,7 @@ export const render = (stats: Stats): string => {
     [
       "DB Voters",
       stats.voters.length === 0
-        ? `none: ${hasEngine(stats) ? `the log is on the servers of an engine, ${describeFaultTolerance(stats.survives)}` : "the node has found no cloud yet, and its log names those that did not answer"}`
+        ? `none: ${hasEngine(stats) ? `the log is on the servers of an engine, ${describeFaultTolerance(stats.survives)}` : "the node has found no cloud yet, and logs the seeds that did not answer"}`
         : `${stats.voters.length}, ${describeFaultTolerance(stats.survives)}`
     ],
     ...(stats.collections.length === 0

@@ -67,7 +67,7 @@ export type DocumentSchema = Schema.Codec<
  * An index on one to four paths of the encoded document. With `unique`, no two documents may have the same
  * values at these paths; documents that lack all of the paths are exempt.
  *
- * For text search, `name.$folded` serves `$startsWith`, and `name.$suffixes` serves `$contains` too.
+ * For text search, the key `<path>.$folded` speeds up `$startsWith`, and `<path>.$suffixes` also `$contains`.
  *
  * @category models
  * @since 0.1.0
@@ -156,7 +156,7 @@ export const make = <const Name extends string, S extends DocumentSchema>(
 export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
 
 /**
- * Defines how a document of the earlier schema `from` becomes one of the next schema, in its stored form.
+ * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
  *
  * A document that does not fit the collection's schema passes through each upgrade that it fits, in order.
  * Its `_id` and the top-level fields that `from` does not declare are kept.

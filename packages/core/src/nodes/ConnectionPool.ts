@@ -112,7 +112,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     book.pruneUnused(now)
   })
 
-  /** Dials `entries` in order and returns the first wanted connection. A slow dial does not block the rest. */
+  /** Dials `entries` in order and returns the first wanted connection. A slow dial blocks no other. */
   const dialFirst = Effect.fnUntraced(function* (
     entries: ReadonlyArray<Entry>,
     isWanted: (node: NodeId) => boolean
@@ -175,9 +175,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
 
 /** How long a dial waits for the node's first report before it returns the connection anyway. */
 const firstReportTimeout = "5 seconds"
-/**
- * A connection must last this long to reset its address's backoff, so a flapping node is dialled less often.
- */
+/** A connection must last this long to reset the backoff, so a flapping node is dialled less often. */
 const stableAfter = "5 seconds"
 
 const mismatchTags: ReadonlySet<string> = new Set([
@@ -281,6 +279,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
   return { onNodeLeaving, onLost, release }
 })
 
+/** Returns the function that opens one connection, feeds its reports to the NodeTable, and watches it. */
 const makeOpen = Effect.fnUntraced(function* (
   hello: Pick<Hello, "cluster" | "node">,
   book: AddressBook,
@@ -298,19 +297,19 @@ const makeOpen = Effect.fnUntraced(function* (
     const connectionScope = yield* Scope.fork(scope)
     const firstReport = yield* Deferred.make<void>()
     let connection: ClientConnection | undefined
-    let isLeaving = false
+    let shouldDisconnect = false
     let nameError: DialFailed | undefined
-    const drop = Effect.suspend(() => {
-      isLeaving = true
+    const disconnect = Effect.suspend(() => {
+      shouldDisconnect = true
       return connection === undefined
         ? Effect.void
         : onNodeLeaving(entry, connection, connectionScope)
     })
-    const onNode = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
+    const onReport = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
       const reason = names?.rejectionReason(info)
       if (reason !== undefined && info.node === from) {
         nameError = new DialFailed({ address: entry.address, reason })
-        yield* drop
+        yield* disconnect
       }
       yield* Deferred.succeed(firstReport, undefined)
       if (reason !== undefined) return
@@ -321,9 +320,9 @@ const makeOpen = Effect.fnUntraced(function* (
       if (hello.node !== undefined) return
       // Disconnect only if the report is about the connected node itself.
       if (info.node !== from || info.state !== "draining") return
-      yield* drop
+      yield* disconnect
     })
-    connection = yield* openConnection(entry.address, hello, onNode, table.heard).pipe(
+    connection = yield* openConnection(entry.address, hello, onReport, table.heard).pipe(
       // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),
@@ -348,7 +347,7 @@ const makeOpen = Effect.fnUntraced(function* (
       Fiber.interrupt(lossWatcher),
       release(entry, connection, connectionScope)
     )
-    if (isLeaving) yield* onNodeLeaving(entry, connection, connectionScope)
+    if (shouldDisconnect) yield* onNodeLeaving(entry, connection, connectionScope)
     return connection
   })
 })

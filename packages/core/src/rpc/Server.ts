@@ -67,7 +67,7 @@ export const ServiceLimits = Context.Reference<Admission.Limits>(
 )
 
 /**
- * Returns the id of this node's Raft log, and its database version. Every reply includes them, so that the
+ * Returns the id of this node's log, and its database version. Every reply includes them, so that the
  * caller's next read, on any node, can wait for that version. The function is called for every reply, so it
  * should return an `Exit`, which needs no fiber.
  *
@@ -92,8 +92,8 @@ export class Server extends Context.Service<
   Server,
   {
     /**
-     * Accepts or rejects a request from its head (the metadata before the body) alone. An accepted request
-     * reserves memory for its body until the reply is sent. Call `start` when the body has arrived.
+     * Accepts or rejects a request from its head alone. An accepted request reserves memory for its body
+     * until the reply is sent. Call `start` when the body has arrived.
      */
     readonly admit: Admit
     /** Runs or queues an accepted request. `receivedMs` is when the body was complete, by default now. */
@@ -105,6 +105,7 @@ export class Server extends Context.Service<
     readonly recordProgress: (id: number) => void
     /** Removes a queued request, or interrupts its handler (CL13). */
     readonly cancel: (id: number) => void
+    /** The load and database version that a reply of `service` carries. */
     readonly load: (service: string) => Effect.Effect<LoadHead>
     /** How much one connection may have in flight. */
     readonly connectionLimits: ConnectionLimits
@@ -258,7 +259,7 @@ const samplePeriodically = Effect.fnUntraced(function* <A>(
     (requests.size > 0 ? Effect.sleep : coarseSleep)(loadSampleEveryMs)
   ).pipe(
     Effect.andThen(sample),
-    Effect.map((now) => (last = now)),
+    Effect.map((value) => (last = value)),
     Effect.forever({ disableYield: true }),
     Effect.forkScoped
   )

@@ -1,4 +1,4 @@
-/** Polls the nodes on demand: at most once per interval for all pages together, and never without one (DA2). */
+/** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
 import type { Client } from "@distri/core/client/Client"
 import { DetailedStats, StatsService } from "@distri/core/cloud/PublicServices"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
@@ -30,7 +30,7 @@ export const makeSampler = Effect.fnUntraced(function* (
   let state: Overview.State | undefined
   let dueMs = -Infinity
 
-  /** Takes the time of the request, so that all requests that waited for a slow poll share the next one. */
+  /** `requestedMs` is when the request arrived, so requests that waited for a slow poll share the next. */
   const sample = Effect.fnUntraced(function* (requestedMs: number) {
     if (state === undefined || requestedMs >= dueMs) {
       const nowMs = yield* monotonicMs
@@ -56,7 +56,7 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const reports = Effect.map(Stream.runHead(nodes), (views) =>
     Array.from(Option.getOrThrow(views).values(), ({ info }) => info)
   )
-  // A node sends the reports of all nodes before its first reply.
+  // Any call discovers the nodes, because a node sends all their reports before its first reply.
   if ((yield* reports).length === 0) yield* orUndefined(call(StatsService, undefined, { timeout }))
 
   const ask = ({ address, services }: UpdateInfo): Effect.Effect<Reply, Error> => {

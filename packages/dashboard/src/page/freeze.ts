@@ -1,4 +1,4 @@
-/** "Freeze tables": while this holds a status, the tables show it. The verdict always stays live. */
+/** The status that the tables keep showing while "Freeze tables" is on. The health summary stays live. */
 import type { Status } from "../internal/api.ts"
 
 export const frozen: { status: Status | undefined } = { status: undefined }

@@ -35,7 +35,7 @@ const allowedFormats = [
 ]
 
 export interface CoverInfo extends Size {
-  /** The memory that decoding takes. */
+  /** An estimate of the memory that decoding takes. */
   readonly decodeBytes: number
 }
 

@@ -12,7 +12,8 @@ import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 
 /**
  * Commits the last entry that a quorum has, if that entry is from the current term (RA6). An entry from an
- * earlier term can still be replaced even when a quorum has it (Raft figure 8).
+ * earlier term can still be replaced even when a quorum has it (Raft figure 8). Returns whether the commit
+ * index advanced.
  */
 export const advanceCommit = (state: State): boolean => {
   const index = state.tracker.quorumIndex()
@@ -41,9 +42,9 @@ const onRejected = (
   rejectedIndex: number,
   hint: NonNullable<AppResp["hint"]>
 ): void => {
-  const match =
+  const matchHint =
     hint.term > 0 ? state.log.findConflictByTerm(hint.index, hint.term).index : hint.index
-  if (!progress.maybeDecrease(rejectedIndex, match)) return
+  if (!progress.maybeDecrease(rejectedIndex, matchHint)) return
   if (progress.state === "replicate") progress.becomeProbe()
   sendAppend(state, progress, true)
 }

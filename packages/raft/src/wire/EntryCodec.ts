@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes consecutive log entries, for messages and disk records.
+ * Encodes and decodes consecutive log entries, for messages and disk records. A wire and stored format.
  *
  * The caller stores the first index, so entries carry no index. Terms and times never decrease along a log,
  * so they are delta-encoded. Most entries have four bytes of overhead.
@@ -15,12 +15,13 @@ import type { Writer } from "./Writer.ts"
 /** Pass the node's configuration to a decoder if `entryMaxBytes` is not the default. */
 export type EntryLimit = Pick<RaftConfig, "entryMaxBytes">
 
-/** A decoder of data with entries. The second signature keeps it usable as a callback of `map`. */
+/** Decodes a message or record that contains entries. The second signature lets it be passed to `map`. */
 export interface Decode<A> {
   (bytes: Uint8Array, limit: EntryLimit): A | Malformed
   (bytes: Uint8Array): A | Malformed
 }
 
+/** A kind is encoded as its position in this list. */
 const kinds = ["command", "confChange", "noop"] as const
 
 /** Estimates the buffer size for `writeEntries`. The estimate is too low only for very large numbers. */

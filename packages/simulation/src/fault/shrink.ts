@@ -3,8 +3,8 @@
  * delta debugging (Zeller and Hildebrandt 2002). It removes halves, then quarters, and so on down to single
  * items, and keeps each removal after which the case still violates the same rule.
  *
- * A shrinker is one way to make a case smaller, such as fewer faults or fewer clients. Shrinkers are tried in the
- * given order. One may enable another, so passes repeat until one removes nothing.
+ * A shrinker is one way to make a case smaller, such as fewer faults or fewer clients. Shrinkers are tried in
+ * the given order. One may enable another, so passes repeat until one removes nothing.
  *
  * **Gotcha**: `stillFails` must depend only on the case. If the parts of a case share a random stream,
  * removing one part changes the whole run.

@@ -34,7 +34,7 @@ export const Aggregation = Schema.Struct({
 /** @category models */
 export type Aggregation = typeof Aggregation.Type
 
-/** @category models */
+/** A compiled aggregation. @category models */
 export interface Grouping {
   readonly _tag: "Grouping"
   /** The ids of the groups that a document belongs to. */
@@ -82,7 +82,11 @@ export const parse = ({
   return { _tag: "Grouping", idsOf, fields: computed, sort: order }
 }
 
-/** Each element of an array is a value of its own, and a missing field is none. @category constructors */
+/**
+ * Groups by the distinct values at a path. Array elements count separately, and missing fields are skipped.
+ *
+ * @category constructors
+ */
 export const parseDistinct = (text: string): Grouping | QueryRefused => {
   const path = parsePath(text)
   if (path._tag === "Issue") return invalidQuery("path", path.issue)

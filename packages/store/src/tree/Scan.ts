@@ -58,7 +58,7 @@ export class Scan<K, V> {
     return true
   }
 
-  /** Takes the values of the next entries, up to the end of their leaf. Leaves `key` and `value` unchanged. */
+  /** Takes the next values, up to the end of their leaf. Leaves `key` and `value` unchanged. */
   nextValues(): ReadonlyArray<V> | undefined {
     if (this.at === this.end && !this.nextLeaf()) return undefined
     const { at, end } = this
@@ -85,14 +85,14 @@ export class Scan<K, V> {
     return false
   }
 
-  /** Descends to the leaf where the range begins if `start` is true, otherwise to the nearest leaf. */
-  private descend(from: Node<K, V>, start: boolean): void {
+  /** With `seek`, descends to the leaf where the range begins, otherwise to the first leaf in scan order. */
+  private descend(from: Node<K, V>, seek: boolean): void {
     const { reverse, within } = this
     let node = from
     while (node.children !== undefined) {
       const edge = reverse ? node.children.length - 1 : 0
       const childIndex =
-        start && within !== undefined ? findBoundary(node.keys, within, reverse) : edge
+        seek && within !== undefined ? findBoundary(node.keys, within, reverse) : edge
       this.path.push(node)
       this.childIndexes[this.path.length - 1] = childIndex
       node = node.children[childIndex]!
@@ -103,8 +103,8 @@ export class Scan<K, V> {
     let high = keys.length
     if (within !== undefined) {
       // Only the first leaf can contain the start of the range, so later leaves check only its end.
-      if ((start || reverse) && within(keys[0] as K) < 0) low = findBoundary(keys, within, false)
-      if ((start || !reverse) && within(keys[high - 1] as K) > 0)
+      if ((seek || reverse) && within(keys[0] as K) < 0) low = findBoundary(keys, within, false)
+      if ((seek || !reverse) && within(keys[high - 1] as K) > 0)
         high = findBoundary(keys, within, true)
     }
     this.at = reverse ? high : low

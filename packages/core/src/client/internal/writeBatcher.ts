@@ -26,11 +26,11 @@ import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchSchedu
  */
 const batchMax = 32
 /**
- * The most bytes per batch, since a body over 64 KiB may have to wait for `Proceed`. A larger write is sent
- * alone.
+ * The most bytes per batch, since a body over 64 KiB may have to wait for the node's `Proceed` frame. A
+ * larger write is sent alone.
  */
 const batchMaxBytes = 60 * 1024
-/** A write joins a batch if its timeout is within 100 ms and 5% of the first write's. The shortest applies. */
+/** A write joins a batch if its timeout is within 100 ms and 5% of the first one's. The shortest applies. */
 const timeoutToleranceMs = 100
 const timeoutToleranceRatio = 0.05
 
@@ -116,7 +116,7 @@ class WriteQueue {
     return cancel(write)
   }
 
-  /** Fails the pending writes and interrupts the requests in flight. Completes once every write has a result. */
+  /** Fails pending writes and interrupts requests in flight. Completes once every write has a result. */
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosed = true
     for (const { onResult } of this.#pending) onResult?.(clientClosedExit)

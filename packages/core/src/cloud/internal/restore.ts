@@ -15,11 +15,11 @@ import * as Sha256 from "../../sha256.ts"
  * Like any other invalid option, an unusable backup is a defect that stops the start.
  */
 export const initialState = Effect.fnUntraced(function* (restore: string | undefined) {
-  const { backupFile, begun } = yield* LogStorage
-  const path = restore ?? (begun === undefined ? backupFile : undefined)
+  const { backupFile, begun: existing } = yield* LogStorage
+  const path = restore ?? (existing === undefined ? backupFile : undefined)
   if (path === undefined) return undefined
-  if (begun === undefined) return yield* load(path)
-  const restoredFrom = initialStateOf(begun.log)
+  if (existing === undefined) return yield* load(path)
+  const restoredFrom = initialStateOf(existing.log)
   // After a restore the file may be deleted, even if the option is still set.
   const id = yield* load(path).pipe(
     Effect.map(({ id }) => id),
@@ -41,10 +41,10 @@ const load = Effect.fnUntraced(function* (path: string) {
   const snapshot = streamFile(disk.value, path)
   const hash = Sha256.make()
   let bytes = 0
-  const measure = (piece: Uint8Array) =>
+  const measure = (chunk: Uint8Array) =>
     Effect.sync(() => {
-      hash.update(piece)
-      bytes += piece.length
+      hash.update(chunk)
+      bytes += chunk.length
     })
   const { digest, state, time, version } = yield* Backup.read(Stream.tap(snapshot, measure), path)
   // Index 1 is the empty snapshot that every log starts with.
@@ -64,14 +64,14 @@ const load = Effect.fnUntraced(function* (path: string) {
   } satisfies InitialState
 })
 
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 const streamFile = (disk: Disk["Service"], path: string) =>
   Stream.unwrap(
     Effect.map(disk.open(path, "read"), (file) =>
-      Stream.iterate(0, (offset) => offset + pieceBytes).pipe(
-        Stream.mapEffect((offset) => file.readAt(offset, pieceBytes)),
-        Stream.takeWhile((piece) => piece.length > 0)
+      Stream.iterate(0, (offset) => offset + chunkBytes).pipe(
+        Stream.mapEffect((offset) => file.readAt(offset, chunkBytes)),
+        Stream.takeWhile((chunk) => chunk.length > 0)
       )
     )
   )

@@ -11,7 +11,7 @@ import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 
-/** Service names are limited because every request includes one. */
+/** Service names are kept short, because every request includes one. */
 const nameMaxLength = 128
 /**
  * Space reserved in a report (`UpdateInfo`) for everything but services: the node's own fields and its
@@ -24,13 +24,13 @@ const repeatValues: ReadonlyArray<Repeat> = ["read", "pure", "keyed", "once"]
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
-/** Returns a message if the node cannot offer `custom` beside its `builtIn` services, otherwise `undefined`. */
+/** Returns a message if the node cannot offer `custom` beside its `builtIn` services. */
 export const servicesIssue = (
   custom: Services | undefined,
   builtIn: Services
 ): string | undefined => {
   if (custom?.keys === undefined)
-    return "a node offers a group of services, also where there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
+    return "a node offers a group of services, even if there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
   for (const [name, service] of custom) {
     if (name === "" || name.length > nameMaxLength)
       return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
@@ -57,7 +57,7 @@ export const servicesIssue = (
   }))
   const bytes = reservedBytes + new TextEncoder().encode(JSON.stringify(services)).length
   return bytes > reportMaxBytes
-    ? `these ${custom.size} services are more than one node can report; join some of them, or let other nodes offer them`
+    ? `these ${custom.size} services are more than one node can report; merge some of them, or let other nodes offer them`
     : undefined
 }
 
@@ -66,7 +66,7 @@ const NodeName = Schema.String.check(
   Schema.makeFilter(
     (name) =>
       Schema.is(NodeId)(name) ||
-      `a name of 1 to 128 letters, digits and . _ : @ [ ] - as in "node-a"; without one a node has its address as name`
+      `a name of 1 to 128 letters, digits and . _ : @ [ ] - as in "node-a"; the default is the node's address`
   )
 )
 

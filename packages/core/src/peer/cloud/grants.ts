@@ -1,11 +1,11 @@
 /**
  * Stores grants, and counts their views. The rules are in `pure/Quota.ts`.
  *
- * Every write of a grant carries `ifRev`, the expected revision, which the database checks in the order of
+ * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
  * the log. So two nodes that both read "one view left" cannot both allow that view (PE1).
  *
- * A share is the secret that a viewer needs to decrypt the resource (see `Grant.ts`). A slot is the hash of
- * owner, viewer and resource name, and holds at most one grant.
+ * A slot is the hash of owner, viewer and resource name, and holds at most one grant. The stored field
+ * `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
  */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -90,16 +90,17 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
 export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof ChangeGrant>) {
   const { appliedTimeMs } = yield* Directory
   const stored = yield* getGrantAs("owner", change.grant)
-  const { changes: revision, quota: oldQuota } = stored.document
+  const { changes: changeCount, quota: oldQuota } = stored.document
   const quota = Quota.change(oldQuota, change, yield* appliedTimeMs)
   if (typeof quota === "string") return yield* grantEndedError(quota)
   if (quota !== oldQuota) {
-    if (revision !== change.changes) return yield* new Conflict()
-    yield* commitQuota(stored, { quota, changes: revision + 1 })
+    if (changeCount !== change.changes) return yield* new Conflict()
+    yield* commitQuota(stored, { quota, changes: changeCount + 1 })
   }
   return statusOf({ ...stored.document, quota }, yield* appliedTimeMs)
 }, transaction)
 
+/** Counts one view against the grant's quota, and returns the share. */
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
   const { appliedTimeMs, shares, views } = yield* Directory
   const _id = hashParts((yield* currentPeer).id, grant, nonce)

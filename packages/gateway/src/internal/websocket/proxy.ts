@@ -1,4 +1,4 @@
-/** The handlers behind the WebSocket. Each authorizes its request, and forwards it with the gateway's `Client`. */
+/** The WebSocket's RPC handlers. Each authorizes its request, and forwards it with the gateway's `Client`. */
 import { Client } from "@distri/core/client/Client"
 import { PeerIdentity } from "@distri/core/rpc/Access"
 import * as Parts from "@distri/core/rpc/codec/Parts"
@@ -16,6 +16,7 @@ import { isCallError } from "../callErrors.ts"
 import type { Settings } from "../settings.ts"
 import { databaseForwarders, type Forwarder } from "./databaseProxy.ts"
 
+/** `users` maps a connection's id, which is the name in its `PeerIdentity`, to its authenticated user. */
 export const make = Effect.fnUntraced(function* (
   settings: Settings,
   users: ReadonlyMap<string, User>
@@ -35,7 +36,7 @@ export const make = Effect.fnUntraced(function* (
         ...(key && { idempotencyKey: scopedKey(user, key) })
       }
       return yield* forward(payload, user, options, () => users.get(name) ?? user)
-    }, Effect.catch(passOn))
+    }, Effect.catch(relayError))
     return [service._tag, handler]
   }
   // The nodes enforce a service's own `callers` and `concurrency`.
@@ -69,19 +70,19 @@ const serviceForwarder = (
     const { streamKind, output } = Parts.of(service)
     if (streamKind === undefined) return yield* client.call(service, payload, options)
     // The caller enforces the idle timeout of its stream.
-    const unlimited = { ...options, timeout: Infinity }
+    const noTimeout = { ...options, timeout: Infinity }
     const revoked = untilRevoked(authorize)
     if (output === undefined)
-      return yield* Effect.raceFirst(client.call(service, payload, unlimited), revoked)
-    return client.stream(service as Service.AnyStreaming, payload, unlimited).pipe(
+      return yield* Effect.raceFirst(client.call(service, payload, noTimeout), revoked)
+    return client.stream(service as Service.AnyStreaming, payload, noTimeout).pipe(
       Stream.interruptWhen(revoked),
-      Stream.catch((error) => Stream.fromEffect(passOn(error)))
+      Stream.catch((error) => Stream.fromEffect(relayError(error)))
     )
   })
 })
 
-/** Fails the request as the forwarded call failed, and keeps whether its handler may have run. */
-const passOn = Effect.fnUntraced(function* (error: unknown): Effect.fn.Return<never, unknown> {
+/** Fails the request with the error of the forwarded call. The caller learns if the handler may have run. */
+const relayError = Effect.fnUntraced(function* (error: unknown): Effect.fn.Return<never, unknown> {
   if (!isCallError(error)) return yield* Effect.fail(error)
   switch (error._tag) {
     case "CloudUnreachable":

@@ -1,4 +1,4 @@
-/** A model of an append-only list (the log) of values (tokens), for the linearizability checker. */
+/** A model of an append-only log of strings or numbers (tokens), for the linearizability checker. */
 import { impossible, type Model } from "../Model.ts"
 import type { Operation } from "../Operation.ts"
 

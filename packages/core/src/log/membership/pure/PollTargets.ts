@@ -34,7 +34,7 @@ export interface PollState {
   readonly id: string
   /** The log that this node has joined. */
   readonly log: string | undefined
-  /** Maps each address to its node's name, or to the address itself if the name is unknown. */
+  /** Maps the address of each other node to its name, or to the address itself if the name is unknown. */
   readonly nodeByAddress: ReadonlyMap<string, string>
   /** Undefined if the leader is unknown, or if the poll must reach the other members too. */
   readonly leader: string | undefined

@@ -50,12 +50,13 @@ export class Proposals {
   readonly #accepted = new Map<LogIndex, Accepted>()
   #count = 0
   #bytes = 0
-  #token = 0
+  #lastToken = 0
 
   constructor(limits: Limits) {
     this.#limits = limits
   }
 
+  /** Whether the queue is empty. Proposals that were passed to Raft may still be pending. */
   get isEmpty(): boolean {
     return this.#queued.length === 0
   }
@@ -93,9 +94,9 @@ export class Proposals {
     const batch = firstExcess === -1 ? live : live.slice(0, firstExcess)
     this.#queued = firstExcess === -1 ? [] : live.slice(firstExcess)
     if (batch.length === 0) return undefined
-    this.#token += 1
-    this.#proposed.set(this.#token, batch)
-    return { token: this.#token, data: batch.map(({ data }) => data) }
+    this.#lastToken += 1
+    this.#proposed.set(this.#lastToken, batch)
+    return { token: this.#lastToken, data: batch.map(({ data }) => data) }
   }
 
   /** Records that Raft has appended the batch, starting at the index `first`. */
