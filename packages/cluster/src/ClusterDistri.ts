@@ -51,7 +51,7 @@ export interface Options {
    * stops its entities if the log has no leader for a third of this time.
    */
   readonly lease?: Duration.Input | undefined
-  /** The size of stored messages and queue elements from which new ones are refused. Default 256 MiB. */
+  /** Once stored messages and queue elements take this many bytes, new ones are refused. Default 256 MiB. */
   readonly bytesMax?: number | undefined
   /** Effect's own settings, such as `shardsPerGroup` or `entityMaxIdleTime`. */
   readonly sharding?:
@@ -73,8 +73,8 @@ export type Services =
   | PersistedQueue.PersistedQueueStore
 
 /**
- * Makes this node a runner. Building waits until the log has a leader and the runner is registered. When the
- * scope closes, the runner hands its shards to the other nodes.
+ * Makes this node a runner, Effect's term for a host of shards. Building waits until the log has a leader and
+ * the runner is registered. When the scope closes, the runner hands its shards to the other nodes.
  *
  * @category layers
  */
@@ -95,7 +95,8 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
   const checkRoom = yield* Collections.makeCheckRoom(bytesMax)
   const runners = yield* Runners.make(leaseMs)
   const { hasWork, storage } = yield* Messages.make(runners.fence, checkRoom)
-  // Effect lists the runners once it has registered, and has the machine id that makes message ids unique.
+  // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
+  // message ids unique.
   const registered = Latch.makeUnsafe()
   const getRunners = Effect.tap(runners.storage.getRunners, registered.open)
 
@@ -115,11 +116,11 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
     ]),
     Layer.provide([
       Layer.succeed(RunnerStorage, { ...runners.storage, getRunners }),
-      // The lease is the health check: no other runner could take a shard before it has ended.
+      // The lease is the health check: no other runner could take a shard before the lease has expired.
       RunnerHealth.layerNoop,
       Transport.layer,
       ShardingConfig.layer({
-        // These three read only this node's memory.
+        // These intervals can be short, because the polls read only this node's memory.
         refreshAssignmentsInterval: "250 millis",
         entityMessagePollInterval: "1 second",
         entityReplyPollInterval: "25 millis",
@@ -160,9 +161,9 @@ const exposeToHandlers = Effect.gen(function* () {
 })
 
 /**
- * Provides the cluster to the handler of a Distri service. Handlers cannot depend on `layer`, because they are
- * built before the node. If this runner is starting, stopping or cut off from the leader, the client tries
- * another node, as far as the service's `repeat` allows.
+ * Provides the cluster to the handler of a Distri service. Handlers cannot depend on `layer`, because they
+ * are built before the node. If this runner is starting, stopping or cut off from the leader, the client
+ * tries another node, as far as the service's `repeat` allows.
  *
  * @category combinators
  */
@@ -190,9 +191,9 @@ const isCausedByNode = (cause: Cause.Cause<unknown>): boolean => {
 }
 
 /**
- * Writes to your collections, with operations such as `orders.operations.add(order)`. In an activity or entity
- * handler that has `ClusterSchema.WithTransaction`, they are committed together with its result, and so take
- * effect exactly once (WF4). Anywhere else they are executed immediately, as one batch.
+ * Writes to your collections, with operations such as `orders.operations.add(order)`. In an activity or
+ * entity handler that has `ClusterSchema.WithTransaction`, they are committed together with its result, and
+ * so take effect exactly once (WF4). Anywhere else they are executed immediately, as one batch.
  *
  * **Gotchas**: an activity that suspends commits its writes, and repeats them when it resumes.
  *

@@ -1,7 +1,7 @@
 /**
  * Renders the metrics of this process, Distri's and the application's, in the text format of Prometheus.
  *
- * A name gets its unit and `_total` as suffixes, as it would on its way through an OpenTelemetry collector.
+ * A metric's name ends in its unit, and a counter's then in `_total`, as with an OpenTelemetry collector.
  * The package's index leaves this module out, because it loads Effect's HTTP modules.
  */
 import * as Effect from "effect/Effect"

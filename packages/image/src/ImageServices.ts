@@ -21,8 +21,8 @@ import { type CoverError, ImageError } from "./ImageError.ts"
 
 /**
  * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the resulting PNG, which is four times as
- * large, fits in a reply. With `bits: 4` the limit doubles. With `carrier: "none"` there is no PNG, and only
- * the reply size limits the content.
+ * large before compression, fits in a reply. With `bits: 4` the limit doubles. With `carrier: "none"` there
+ * is no PNG, and only the reply size limits the content.
  *
  * @category constants
  * @since 0.1.0
@@ -33,8 +33,8 @@ export const contentMaxBytes = 4 * 1024 * 1024
 const replyMaxBytes = 16 * 1024 * 1024 - 4096
 
 /**
- * The options as a string parameter of `sendData`. Most covers exceed the size limit of such a parameter, so
- * `cover.bytes` may be the length of a cover appended to the data.
+ * The options as a string parameter of `Client.sendData`. Most covers exceed the size limit of such a
+ * parameter, so `cover.bytes` may be the length of a cover appended to the data.
  */
 const OptionsParameter = Schema.Struct({
   ...HideOptions.fields,
@@ -140,7 +140,7 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
 const handlers = ImageServices.toLayer(
   Effect.gen(function* () {
     const carrier = yield* Carrier
-    // Encrypting copies the content twice. Concurrent calls would all copy in one tick and block the event loop.
+    // Encrypting copies the content twice. Concurrent calls would copy in one tick and block the event loop.
     const encryptionLock = yield* Semaphore.make(1)
     const crypto = yield* Effect.context<Aead.Aead | SecureRandom.SecureRandom>()
     return {

@@ -123,8 +123,8 @@ const makeReader = (socket: net.Socket) => {
 }
 
 /**
- * Takes ownership of a connected socket, which must be paused or not yet reading. `readBuffer`: the one it
- * was opened with, if any. `proof`: the authenticated identity of the remote end.
+ * Takes ownership of a connected socket, which must be paused or not yet reading. Pass `readBuffer` if the
+ * socket was opened with its `onread`.
  *
  * @category constructors
  * @since 0.1.0

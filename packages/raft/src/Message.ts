@@ -1,6 +1,6 @@
 /**
  * Defines the messages between Raft nodes. As in etcd-io/raft, `App` is the Raft paper's AppendEntries,
- * `Snap` is InstallSnapshot, and `Resp` marks a response.
+ * `Snap` is InstallSnapshot, and `Resp` marks a response. `wire/MessageCodec.ts` defines their wire format.
  */
 import type { Entry } from "./Entry.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
@@ -56,9 +56,9 @@ export interface HeartbeatResp extends Header {
 }
 
 /**
- * Vote requests and rejections carry the sender's commit index and its term; grants carry (0, 0). Otherwise
- * nodes that have a membership change in their log could wait forever for the vote of the only node that
- * knows the change is committed.
+ * Vote requests and rejections carry the sender's commit index and the term of that entry; granted votes
+ * carry (0, 0). Without them, nodes that have a membership change in their log could wait forever for the
+ * vote of the only node that knows the change is committed.
  */
 interface CommitPosition {
   readonly commit: LogIndex

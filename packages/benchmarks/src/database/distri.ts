@@ -33,7 +33,6 @@ import { People } from "./People.ts"
 import { selectTask, type Tasks } from "./task.ts"
 
 export const applyOperation = (state: State.State, operation: Operation): State.State => {
-  // `language` is the version of the command format.
   const command = { language, sender: { _tag: "System" } as const, operation }
   const applied = apply(state, { index: next(state.index), time: LogTime.make(0), command })
   if (applied.result?._tag !== "Written") throw new Error(JSON.stringify(applied.result))
@@ -102,9 +101,9 @@ const tasks: Tasks = {
   },
   insert: () => {
     let state = makeFilledState(documentCount)
-    let nextIndex = documentCount
+    let nextPerson = documentCount
     return loopSync(() => {
-      const document = makePerson(nextIndex++) as never
+      const document = makePerson(nextPerson++) as never
       state = applyOperation(state, { _tag: "AddDocument", collection: "people", document })
     })
   },

@@ -70,7 +70,7 @@ export const add = Command.make(
 
 const operators = operatorNames.map((name) => `$${name}`)
 
-/** Converts MongoDB's update document. Fields without an operator are set. */
+/** Converts a MongoDB-style update to the fields of a command. An update without operators means `$set`. */
 const changesOf = Effect.fnUntraced(function* (given: Fields) {
   const names = Object.keys(given)
   if (!names.some((name) => name.startsWith("$"))) return { set: given }
@@ -106,7 +106,7 @@ export const update = Command.make(
         return yield* unusable(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
-      // Without an ID, CHANGES is in its position.
+      // Without an ID, the parser puts CHANGES into `id`.
       const counts = yield* updateAll(target.collection, filter, target.id, yes)
       return yield* report(
         counts,
@@ -132,7 +132,7 @@ export const update = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    `Changes one document, or all that match a filter. Each 10,000 documents or 4 MiB are one atomic write. The operators are ${operators.join(", ")}`,
+    `Changes one document, or all that match a filter. Writes in atomic batches of up to 10,000 documents or 4 MiB. The operators are ${operators.join(", ")}`,
     `distri db update users u1 '{"address.city":"Cairo"}'`,
     `distri db update products lamp '{"$inc":{"stock":-1}}' --if '{"stock":{"$gt":0}}'`,
     `distri db update orders '{"status":"open"}' --filter '{"status":"new"}' --yes`
@@ -205,7 +205,7 @@ export const deleteCommand = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    "Deletes one document, or all that match a filter. Each 10,000 documents are one atomic write",
+    "Deletes one document, or all that match a filter. Writes in atomic batches of up to 10,000 documents",
     "distri db delete users u1",
     `distri db delete orders --filter '{"status":"cancelled"}' --yes`
   ),

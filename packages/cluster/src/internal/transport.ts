@@ -2,7 +2,13 @@
  * Carries Effect's RPC between runners over the nodes' own connections.
  *
  * The caller opens a channel, sends its messages one batch at a time, and long-polls for the responses. Any
- * failure ends the channel and fails its requests, as a broken socket would. The next request opens a new one.
+ * failure ends the channel and fails its requests, as a broken socket would. The next request opens another.
+ *
+ * On the wire, requests and replies are lists of strings:
+ *
+ * - `open`: `[]`, answered with the channel's key, `[incarnation, id]`.
+ * - `send`: `[...key, the sender's database version, ...messages]`, each message as JSON.
+ * - `receive`: `key`, answered with a batch of responses as JSON.
  */
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
 import { Database } from "@distri/core/database/Database"
@@ -22,11 +28,11 @@ import * as Schema from "effect/Schema"
 import { toJson } from "./collections.ts"
 
 const topics = { open: "cluster/open", send: "cluster/send", receive: "cluster/receive" }
-const pollMs = 2000
-/** Either side gives a channel up after this long without a sign of the other. */
-const silenceMs = 6000
-/** A batch ends with the message that passes `batchLength`, and so stays below 2 MiB. */
+const longPollMs = 2000
+/** Either side closes a channel after at least this long without traffic from the other. */
+const idleTimeoutMs = 6000
 const messageBytesMax = 1024 * 1024
+/** In UTF-16 code units. A batch ends with the message that exceeds this total, so it stays below 2 MiB. */
 const batchLength = 256 * 1024
 
 const codecFor = Schema.toCodecJson as CodecFor
@@ -82,7 +88,7 @@ const makeServer = RpcServer.Protocol.make(
     }, Effect.setContext(context))
     const receive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
       const { outbox } = yield* find(body)
-      yield* Effect.timeoutOption(outbox.hasMessages.await, pollMs)
+      yield* Effect.timeoutOption(outbox.hasMessages.await, longPollMs)
       return outbox.takeBatch()
     })
     yield* serve(topics.send, send)
@@ -94,7 +100,7 @@ const makeServer = RpcServer.Protocol.make(
         if (!channel.isActive && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
         channel.isActive = false
       }
-    }).pipe(Effect.delay(silenceMs), Effect.forever, Effect.forkScoped)
+    }).pipe(Effect.delay(idleTimeoutMs), Effect.forever, Effect.forkScoped)
 
     return {
       ...features,
@@ -126,12 +132,12 @@ const encodeResponse = (
       if (!("requestId" in response))
         return Effect.succeed(JSON.stringify(RpcMessage.ResponseDefectEncoded(encodedDefect)))
       const requestId = RpcMessage.RequestId(response.requestId)
-      const refusal = RpcMessage.ResponseExitDieEncoded({ requestId, encodedDefect })
-      return Effect.as(Effect.forkDetach(interrupt(requestId)), JSON.stringify(refusal))
+      const failure = RpcMessage.ResponseExitDieEncoded({ requestId, encodedDefect })
+      return Effect.as(Effect.forkDetach(interrupt(requestId)), JSON.stringify(failure))
     }
   )
 
-/** Effect numbers fibers across the whole process, so their ids would differ between two runs of a seed. */
+/** Effect numbers fibers per process, so their ids would differ between two simulations of a seed. */
 const withoutFiberIds = (response: RpcMessage.FromServerEncoded): RpcMessage.FromServerEncoded => {
   if (response._tag !== "Exit" || response.exit._tag === "Success") return response
   const cause = response.exit.cause.map((reason) =>
@@ -142,7 +148,7 @@ const withoutFiberIds = (response: RpcMessage.FromServerEncoded): RpcMessage.Fro
 
 type RequestId = string | number
 
-/** The open requests of a channel. It numbers them itself, for the same reason as in `withoutFiberIds`. */
+/** The caller's end of a channel. It renumbers requests, since Effect's ids differ between simulations. */
 class Channel {
   readonly outbox = new Outbox()
   readonly numbers = new Map<RequestId, number>()
@@ -153,7 +159,7 @@ class Channel {
     if (message._tag === "Request") {
       const number = ++this.lastNumber
       const encoded = toJson("a request", { ...message, id: number }, messageBytesMax)
-      // Eager, so that the channel cannot end in between.
+      // Eager, so that the channel cannot be replaced before it has recorded the request.
       return Effect.orDie(
         Effect.mapEager(encoded, (text) => {
           this.numbers.set(message.id, number)
@@ -182,7 +188,7 @@ const makeClient = (node: string) =>
       const nodes = yield* NodeRequests
       const { version } = yield* Database
       const call = (topic: string, body: ReadonlyArray<string>) =>
-        Effect.timeout(nodes.call(node, topic, body), silenceMs)
+        Effect.timeout(nodes.call(node, topic, body), idleTimeoutMs)
       let channel = new Channel()
 
       const send = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {

@@ -41,7 +41,7 @@ export interface UpdateOptions extends IfRevision, Upsert {}
 
 /** @category models @since 0.1.0 */
 export interface DeleteAllOptions {
-  /** Deletes at most this many matches (up to 10,000). To go on, repeat the call while `matched` equals it. */
+  /** Deletes at most this many matches (up to 10,000). If `matched` reaches it, more may remain. */
   readonly limit?: number | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * The request and reply of the long poll that remote watches use. The reply has the changes after a
+ * The wire format of the long poll that remote watches use. The reply has the changes after a
  * position, or no changes if the wait timed out.
  *
  * The node keeps no state between polls. So the next poll may go to any node, and a watcher that stops

@@ -3,7 +3,7 @@ import type { Level, Series } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { historyLength, max } from "./series.ts"
 
-/** The levels differ in shape, not only in colour: a tick, a triangle, an octagon, a ring. */
+/** SVG paths. Health levels differ in shape, not only in colour: a tick, a triangle, an octagon, a ring. */
 export const shapes: Readonly<Record<Level, string>> = {
   ok: "M2.2 11.4 4.1 9.5 8 13.3 15.8 4.3 17.8 6 8.1 17.2z",
   warning: "M10 1.5 19.4 18H.6zM9 7v5.5h2V7zm0 7v2h2v-2z",
@@ -117,13 +117,14 @@ export const accordion = (createPanel: (name: string, closed: AbortSignal) => Pa
   ]
 }
 
-/** A round number above the highest sample, so that the scale seldom changes. */
-export const scaleOf = (all: ReadonlyArray<Series>, least: number) => {
-  const highest = max([least, ...all.flat()])!
+/** The top of a chart's y axis: the highest sample, rounded up so that the scale seldom changes. */
+export const scaleOf = (all: ReadonlyArray<Series>, minimum: number) => {
+  const highest = max([minimum, ...all.flat()])!
   const unit = 10 ** Math.floor(Math.log10(highest))
   return unit * [1, 1.5, 2, 3, 5, 7.5, 10].find((factor) => factor * unit >= highest)!
 }
 
+/** `paths` maps CSS classes to SVG paths. The chart is one unit wide per sample, and 20 units high. */
 export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
   h(
     "svg",

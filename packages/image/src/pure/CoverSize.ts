@@ -48,8 +48,8 @@ export const countPixels = ({ height, width }: Size): number => width * height
 /**
  * The size of an output with at least `samples` samples. The caller must check it against `pixelsMax`.
  *
- * `keep` is the cover's own size when the body fits. Otherwise the output has the cover's aspect ratio, up to
- * 16 to 1, and the area is what the body needs.
+ * With `keep`, it is the cover's own size if the body fits. Otherwise the output has the cover's aspect
+ * ratio, up to 16 to 1, and the area is what the body needs.
  *
  * @category functions
  * @since 0.1.0

@@ -69,12 +69,10 @@ export class Reader {
     return this.checkSafeInteger(left + right)
   }
 
-  /**
-   * Reads the length of a list whose items take at least `minimum` bytes each. Fails if too few bytes remain.
-   */
-  listLength(minimum: number): number {
+  /** Reads the length of a list. Fails if too few bytes remain for that many items. */
+  listLength(itemMinBytes: number): number {
     const count = this.varint()
-    if (count * minimum <= this.remaining) return count
+    if (count * itemMinBytes <= this.remaining) return count
     this.fail("ends too early")
     return 0
   }

@@ -1,4 +1,4 @@
-/** Formats the events, faults and failures of the Raft simulator as text. */
+/** Formats the events, faults and failures of the Raft simulator as text. `7/2` is index 7 of term 2. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"
@@ -149,7 +149,7 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
     case "ReadIndexAssigned":
       return line(
         event.node.name,
-        `may read at ${event.index}, acknowledged was ${event.acknowledgedIndex}`
+        `may read at ${event.index}, highest acknowledged index ${event.acknowledgedIndex}`
       )
     case "Called":
     case "Answered":

@@ -19,7 +19,7 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
 }
 
 /**
- * Whether liveness can be required. False if lost disks leave no quorum, or if `isDisrupted` holds.
+ * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts it.
  */
 export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
@@ -52,12 +52,12 @@ export const checkLeader = (cloud: Cloud): string | undefined => {
   for (const { id, raft } of membersOf(cloud, leader)) {
     if (raft?.leader !== leader.id)
       return `${id} follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
-    if (raft.term !== leader.raft!.term) return `${id} is in another term than its leader`
+    if (raft.term !== leader.raft!.term) return `${id} and its leader are in different terms`
   }
   return undefined
 }
 
-/** Checks that a write after index `acknowledgedIndex` was acknowledged. Called after ten election timeouts. */
+/** Checks that a write after `acknowledgedIndex` was acknowledged. Called after ten election timeouts. */
 export const checkCommits = (cloud: Cloud, acknowledgedIndex: LogIndex): string | undefined =>
   cloud.history.acknowledgedIndex > acknowledgedIndex ? undefined : "no proposal commits"
 

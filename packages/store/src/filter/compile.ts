@@ -14,33 +14,33 @@ import { member, own, some, step, type Segment } from "./Path.ts"
 import * as ValueSet from "./ValueSet.ts"
 
 /** Returns a predicate for the documents that match `node`. @category constructors */
-export const compile = (node: Expression): ((document: Fields) => boolean) => ofNode(node)
+export const compile = (node: Expression): ((document: Fields) => boolean) => compileNode(node)
 
-const ofNode = (node: Expression): Check.Predicate => {
+const compileNode = (node: Expression): Check.Predicate => {
   switch (node._tag) {
     case "And":
-      return ofConjunction(node.nodes)
+      return compileAnd(node.nodes)
     case "Or":
-      return any(node.nodes.map(ofNode))
+      return any(node.nodes.map(compileNode))
     case "Nor":
-      return not(any(node.nodes.map(ofNode)))
+      return not(any(node.nodes.map(compileNode)))
     case "Field":
       return ofTests(node.path.segments, [node.test])
   }
 }
 
-const ofConjunction = (nodes: ReadonlyArray<Expression>): Check.Predicate => {
+const compileAnd = (nodes: ReadonlyArray<Expression>): Check.Predicate => {
   const byPath = new Map<string, { segments: ReadonlyArray<Segment>; tests: Array<Test> }>()
   const predicates: Array<Check.Predicate> = []
   for (const node of nodes) {
     if (node._tag !== "Field") {
-      predicates.push(ofNode(node))
+      predicates.push(compileNode(node))
       continue
     }
     const { path, test } = node
-    const same = byPath.get(path.text)
-    if (same === undefined) byPath.set(path.text, { segments: path.segments, tests: [test] })
-    else same.tests.push(test)
+    const group = byPath.get(path.text)
+    if (group === undefined) byPath.set(path.text, { segments: path.segments, tests: [test] })
+    else group.tests.push(test)
   }
   const fields = Array.from(byPath.values())
     .toSorted((a, b) => costOf(a.segments, a.tests) - costOf(b.segments, b.tests))
@@ -70,7 +70,7 @@ export const ofTests = (
     if (test._tag === "Not") others.push(not(ofTests(segments, test.tests)))
     else if (test._tag === "Exists" && !test.exists)
       others.push(not(checkPath(segments, [Check.exists])))
-    else if (test._tag === "All" && test.values.length > separateMax)
+    else if (test._tag === "All" && test.values.length > separateTraversalsMax)
       others.push(containsAll(segments, test.values))
     else checks.push(...checksOf(test))
   }
@@ -78,7 +78,7 @@ export const ofTests = (
 }
 
 /** Up to this many `$all` values, one traversal per value is faster than a single traversal with a set. */
-const separateMax = 4
+const separateTraversalsMax = 4
 
 /** Compiles `$all`: each of `values` must equal a value at `segments`, or one of its elements. */
 const containsAll = (
@@ -132,7 +132,7 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
     case "ElemMatch":
       return [
         "node" in test
-          ? Check.elemMatchObject(ofNode(test.node))
+          ? Check.elemMatchObject(compileNode(test.node))
           : Check.elemMatch(ofTests([], test.tests))
       ]
   }

@@ -1,4 +1,4 @@
-/** Runs a node on a `LogEngine`: provides its log, and a `LogMember` that has no vote to take or give up. */
+/** Runs a node on a `LogEngine`: provides its log, and a `LogMember` that is never a voter. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -16,9 +16,9 @@ export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"]) =>
     Layer.provide(Layer.succeed(EngineNode, self))
   )
 
-/** A node that does not answer within this time does not delay the start any further. */
+/** How long an unresponsive seed or leader can delay the start. */
 const replyTimeout = "2 seconds"
-const seedsAskedMax = 7
+const seedsCheckedMax = 7
 
 const make = Effect.gen(function* () {
   const { log, resign, status } = yield* LogEngine
@@ -52,7 +52,7 @@ const make = Effect.gen(function* () {
     })),
     awaitRole: connectToLeader,
     transferLeadership: resign,
-    // Any reply would let the caller found a second cloud.
+    // Never replies, because any reply would let the caller bootstrap a second cloud.
     join: () => Effect.andThen(warnOfEmbeddedNode, Effect.never),
     receive: () => undefined,
     recordSnapshotProgress: () => {},
@@ -71,8 +71,8 @@ const requireSameLog = Effect.fnUntraced(function* (
   pool: ConnectionPool["Service"]
 ) {
   const ours = yield* Effect.orDie(identity)
-  const others = yield* Effect.filter(
-    Array.from(yield* pool.addresses).slice(0, seedsAskedMax),
+  const mismatched = yield* Effect.filter(
+    Array.from(yield* pool.addresses).slice(0, seedsCheckedMax),
     (address) =>
       callNode(Effect.mapError(pool.connect(address), (error) => [{ address, error }]))(
         LogBarrier,
@@ -85,10 +85,10 @@ const requireSameLog = Effect.fnUntraced(function* (
       ),
     { concurrency: "unbounded" }
   )
-  if (others.length > 0)
+  if (mismatched.length > 0)
     return yield* Effect.die(
       new Error(
-        `the cloud at ${others.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones`
+        `the cloud at ${mismatched.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones`
       )
     )
 })

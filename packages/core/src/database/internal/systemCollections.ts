@@ -4,15 +4,13 @@ import type { Operation } from "@distri/store/command/Command"
 import { CollectionNotFound, type Refused } from "@distri/store/command/Refusal"
 import type { Database } from "../Database.ts"
 
-/**
- * Collection names cannot contain dots. The double hyphen makes a clash with a user's collection unlikely.
- */
+/** Part of stored collection names. The double hyphen makes a clash with a user's collection unlikely. */
 export const systemPrefix = "distri--"
 
 export const isSystemCollection = (collection: string): boolean =>
   collection.startsWith(systemPrefix)
 
-/** Whether `Stats` shows the size. The collections of `@distri/cluster` grow with the application's work. */
+/** Whether `Stats` lists the collection. Those of `@distri/cluster` are listed because they grow with use. */
 export const isListed = (collection: string): boolean =>
   !isSystemCollection(collection) || collection.startsWith(`${systemPrefix}cluster-`)
 

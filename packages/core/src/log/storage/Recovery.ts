@@ -42,14 +42,14 @@ import { createSegment, type WalTail, type SealedSegment } from "./WriteAheadLog
 
 /** Corruption that a crash cannot explain (WA6). */
 interface Corruption {
-  readonly _tag: "Damage"
+  readonly _tag: "Corruption"
   readonly file: string
   readonly offset: number
   readonly problem: string
 }
 
 const corruption = (file: string, offset: number, problem: string): Corruption => ({
-  _tag: "Damage",
+  _tag: "Corruption",
   file,
   offset,
   problem
@@ -109,7 +109,7 @@ export const openFolder = Effect.fnUntraced(function* (
   let recovered: Recovered | Corruption | undefined
   if (identity !== undefined) recovered = yield* replaySegments(folder, names, injectedBugs)
   else if (hasLogFiles) recovered = corruption("identity", 0, "it cannot be read")
-  if (recovered?._tag === "Damage") {
+  if (recovered?._tag === "Corruption") {
     yield* failIfSoleVoter(folder, owner, names, recovered)
     yield* Effect.logError(
       `${pathOf(folder, recovered.file)} is damaged at byte ${recovered.offset} (${recovered.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
@@ -124,14 +124,14 @@ export const openFolder = Effect.fnUntraced(function* (
   return { incarnation, names, recovered, tail } satisfies OpenedFolder
 })
 
-/** Locks the folder of any node, and reads its log without changing it. A string says why there is none. */
+/** Locks any node's folder and reads its log without changing it. Returns a message if no log is readable. */
 export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
   const identity = yield* readIdentity(folder)
   if (identity === undefined)
-    return "is not the data folder of a node: it has no readable file identity"
+    return "is not the data folder of a node: it has no readable identity file"
   yield* folder.disk.lock(folder.directory)
   const recovered = yield* replaySegments(folder, yield* folder.disk.list(folder.directory), {})
-  if (recovered?._tag === "Damage")
+  if (recovered?._tag === "Corruption")
     return `is damaged at byte ${recovered.offset} of ${recovered.file} (${recovered.problem}); use the folder of another node`
   if (recovered === undefined || recovered.state.lastIndex === 0)
     return "holds no log entries; use the folder of a node that was a voter"
@@ -166,12 +166,12 @@ const replaySegments = Effect.fnUntraced(function* (
   for (const name of segments) {
     const isLast = name === segments.at(-1)
     const segment = yield* readSegment(folder, name, replay, isLast, injectedBugs)
-    if (segment._tag === "Damage") return segment
+    if (segment._tag === "Corruption") return segment
     // A segment is renamed into place before its first record is written, so the last one may be empty.
     if (segment.loaded.end === pageBytes && isLast) continue
     if (active !== undefined) sealed.push({ name: active.name, lastIndex: active.lastIndex })
     active = segment.loaded
-    if (segment.isLastReadable) break
+    if (segment.isDamageSkipped) break
   }
   if (active === undefined || replay.state === undefined) {
     if (names.includes(initializingName)) return undefined
@@ -222,7 +222,7 @@ const removeLeftovers = Effect.fnUntraced(function* (
   if (names.includes(initializingName)) yield* clearInitializing(folder)
 })
 
-/** Durably removes the marker, so that a snapshot without segments counts as damage again. */
+/** Durably removes the `initializing` marker, so that a snapshot without segments counts as corruption. */
 export const clearInitializing = (folder: Folder) =>
   Effect.andThen(removeFile(folder, initializingName), folder.disk.syncDirectory(folder.directory))
 
@@ -272,10 +272,10 @@ const readSegment = Effect.fnUntraced(function* (
     return corruption(name, bytes.length, "the file size differs from the segment header")
   const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
   replay.highestIndex = 0
-  let pausedAt = 0
+  let yieldedAt = 0
   for (const record of records) {
-    if (record.position - pausedAt >= replayStepBytes) {
-      pausedAt = record.position
+    if (record.position - yieldedAt >= replayStepBytes) {
+      yieldedAt = record.position
       yield* Effect.yieldNow
     }
     if (record.header.format > formatVersion)
@@ -285,8 +285,8 @@ const readSegment = Effect.fnUntraced(function* (
     const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"
     if (problem !== undefined) return corruption(name, record.position, problem)
   }
-  const isEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)
-  if (!isEnd && injectedBugs.damageSkipped !== true)
+  const isValidEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)
+  if (!isValidEnd && injectedBugs.damageSkipped !== true)
     return corruption(name, scanEnd.position, "invalid record")
   const loaded: LoadedSegment = {
     name,
@@ -295,7 +295,7 @@ const readSegment = Effect.fnUntraced(function* (
     end: scanEnd.position,
     lastIndex: replay.highestIndex
   }
-  return { _tag: "Loaded", loaded, isLastReadable: !isEnd } as const
+  return { _tag: "Loaded", loaded, isDamageSkipped: !isValidEnd } as const
 })
 
 /** Replay yields after this many bytes: a segment can hold hundreds of thousands of entries. */

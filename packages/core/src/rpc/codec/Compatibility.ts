@@ -19,7 +19,11 @@ import type { Check, Field, Shape, Type } from "./Shape.ts"
 export type Severity = (typeof severities)[number]
 const severities = ["ignored", "some", "all"] as const
 
-/** `caller` and `node` describe each side's type at `path`, such as `payload.items[].price`. @category models */
+/**
+ * `caller` and `node` describe each side's type at `path`, such as `payload.items[].price`.
+ *
+ * @category models
+ */
 export interface Difference {
   readonly path: string
   readonly caller: string
@@ -58,7 +62,7 @@ export const schemaMismatch = (
   { caller, node, path }: Omit<Difference, "severity">,
   started = false
 ): VersionMismatch =>
-  // Truncated, because the strings may quote the caller's data and must fit in a reply's metadata (64 KiB).
+  // Truncated, because the strings may quote the caller's data and must fit in a reply's head (64 KiB).
   new VersionMismatch({
     what: `${path.slice(0, 1000)} of ${service}`,
     ours: caller.slice(0, 1000),
@@ -99,6 +103,7 @@ class Comparison {
     return prefixPaths(name, this.#compareTypes(this.#writer[name], this.#reader[name]))
   }
 
+  /** The arguments are indexes into each side's `Shape.types`. */
   #compareTypes(writerType: number, readerType: number): Mismatches {
     const pair = `${writerType} ${readerType}`
     if (!this.#cache.has(pair)) {
@@ -193,7 +198,7 @@ class Comparison {
           isObject
         )
         if (isObject) return prefixPaths(`.${name}`, inner)
-        // A declaration, such as an `Option`, may be empty, and an empty one decodes whatever its type parameter.
+        // A container such as `Option` may be empty, and then decodes even if its type parameters differ.
         return readerType.kind === "array" ? prefixPaths(`[${name}]`, inner) : inner.map(capAtSome)
       }
     )
@@ -204,21 +209,21 @@ class Comparison {
   }
 
   #compareField(
-    writerType: Field | undefined,
-    readerType: Field | undefined,
+    writer: Field | undefined,
+    reader: Field | undefined,
     mayDrop: boolean
   ): Mismatches {
     const atThisPath = (severity: Severity) =>
       mismatchAt(severity, {
-        writerType: describeField(this.#writer, writerType),
-        readerType: describeField(this.#reader, readerType)
+        writerType: describeField(this.#writer, writer),
+        readerType: describeField(this.#reader, reader)
       })
-    if (writerType === undefined) return readerType?.isOptional === false ? [atThisPath("all")] : []
-    if (readerType === undefined)
-      return [atThisPath(mayDrop ? "ignored" : writerType.isOptional ? "some" : "all")]
-    const mismatches = this.#compareTypes(writerType.type, readerType.type)
-    if (!writerType.isOptional) return mismatches
-    if (readerType.isOptional) return mismatches.map(capAtSome)
+    if (writer === undefined) return reader?.isOptional === false ? [atThisPath("all")] : []
+    if (reader === undefined)
+      return [atThisPath(mayDrop ? "ignored" : writer.isOptional ? "some" : "all")]
+    const mismatches = this.#compareTypes(writer.type, reader.type)
+    if (!writer.isOptional) return mismatches
+    if (reader.isOptional) return mismatches.map(capAtSome)
     return alwaysFails(mismatches)
       ? mismatches
       : [atThisPath("some"), ...mismatches.filter(({ path }) => path !== "")]

@@ -37,9 +37,9 @@ export interface Latency {
 }
 
 /** The error types of requests that `Stats` does not count as completed. */
-const incomplete = new Set<unknown>(["ServiceFailed", "DeadlineExceeded", "Cancelled"])
+const incompleteErrorTypes = new Set<unknown>(["ServiceFailed", "DeadlineExceeded", "Cancelled"])
 
-/** Bounds the series of a service whose error schema allows any tag. */
+/** Bounds the metric's cardinality for a service whose error schema allows any tag. */
 const errorTypesMax = 32
 
 export const make = Effect.fnUntraced(function* (node: string, services: Iterable<string>) {
@@ -69,7 +69,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
     return histogram
   }
 
-  /** An exception in the tracer costs a span. Uncaught, it would stop the node. */
+  /** Catches and logs an exception in the tracer, which would otherwise stop the node. The span is lost. */
   const runIsolated = <A>(effect: Effect.Effect<A>) =>
     Effect.runSyncExitWith(context)(
       Effect.tapDefect(effect, (defect) => Effect.logError("the tracer failed", defect))
@@ -101,7 +101,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
     recentLatencies: (nowMs) => latenciesOf(recent, nowMs),
     percentile: (service, quantile) => {
       const completed = Array.from(durations.get(service)!).flatMap(([errorType, histogram]) =>
-        incomplete.has(errorType) ? [] : histogram
+        incompleteErrorTypes.has(errorType) ? [] : histogram
       )
       return Histogram.percentile(completed, quantile)
     }

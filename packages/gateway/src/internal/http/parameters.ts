@@ -11,7 +11,7 @@ export const text = (description: string) => Schema.String.annotate({ descriptio
 export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2s` or `500ms`.") }
 export const keyHeader = { "Idempotency-Key": text("Requests with the same key take effect once.") }
 
-/** The `decode` of a route without a body. Ignoring a filter or a guard there would affect other documents. */
+/** The `decode` of a route without a body. A filter or condition in a body must not be silently ignored. */
 export const rejectBody = (body: Uint8Array, { request }: Exchange): Effect.Effect<void, Problem> =>
   body.length === 0
     ? Effect.void
@@ -43,7 +43,7 @@ export const callOptions = (exchange: Exchange): Effect.Effect<CallOptions, Prob
 
 /**
  * Returns a decoder for a query string. An unknown or repeated parameter is an error, because ignoring a
- * misspelled filter would return other documents. An empty value counts as absent.
+ * misspelled filter would return the wrong documents. An empty value counts as absent.
  */
 export const queryDecoder = <P extends Parameters>(parameters: P) => {
   type Query = { readonly [Name in keyof P]?: P[Name]["Type"] }

@@ -1,4 +1,4 @@
-/** Counts what the requests of one gateway hold, so that its memory is bounded whatever clients do (GW7). */
+/** Tracks the buffers and streams of one gateway, so that its memory is bounded whatever clients do (GW7). */
 import * as Latch from "effect/Latch"
 import * as Semaphore from "effect/Semaphore"
 import type { GatewayLimits } from "../../GatewayOptions.ts"

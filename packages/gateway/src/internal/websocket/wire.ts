@@ -1,4 +1,4 @@
-/** What both ends of the WebSocket share. Its binary messages carry the byte stream of the ordinary protocol. */
+/** The WebSocket's wire format, for both ends. Binary messages carry the same byte stream as TCP does. */
 import { Address } from "@distri/core/transport/Address"
 import type { ByteSocket } from "@distri/core/transport/ByteSocket"
 import * as Base64Url from "effect/encoding/Base64Url"
@@ -14,7 +14,7 @@ export const address = Address.make("gateway:0")
 
 const tokenPrefix = "bearer."
 
-/** A browser cannot set headers on a WebSocket, and URLs end up in logs, so a subprotocol carries the token. */
+/** Browsers cannot set WebSocket headers, and URLs end up in logs, so a subprotocol carries the token. */
 export const protocolsFor = (token: string | undefined): Array<string> =>
   token ? [subprotocol, tokenPrefix + Base64Url.encode(token)] : [subprotocol]
 
@@ -23,7 +23,7 @@ export const tokenIn = (protocols = ""): string | undefined => {
   return offered && Result.getOrUndefined(Base64Url.decodeString(offered.slice(tokenPrefix.length)))
 }
 
-/** The part of the standard interface that the package `ws` has too. */
+/** The part of the standard `WebSocket` interface that the package `ws` has too. */
 interface StandardSocket {
   binaryType: string
   send(data: Uint8Array): void
@@ -31,7 +31,7 @@ interface StandardSocket {
   addEventListener(type: "message" | "close" | "error", listener: (event: object) => void): void
 }
 
-/** The standard interface has no backpressure. In a browser, the protocol's own windows bound the buffers. */
+/** The standard interface has no backpressure. In a browser, RPC flow control bounds the buffers. */
 export const toByteSocket = (socket: StandardSocket): ByteSocket => ({
   start: ({ onError, onData, onEnd }) => {
     socket.binaryType = "arraybuffer"

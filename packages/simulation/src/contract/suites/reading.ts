@@ -40,6 +40,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
       consume(other, LogIndex.make(1), (entries) => {
         assert(!isBusy, "a busy consumer receives no entries")
         receivedIndexes.push(...entries.map(({ index }) => index))
+        // Mixes batches that are consumed synchronously with batches that suspend.
         if (receivedIndexes.length % 3 === 0) return undefined
         isBusy = true
         return Effect.andThen(
@@ -48,7 +49,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
         )
       })
     )
-    for (let word = 0; word < 20; word += 1) yield* append(leader, `${word}`)
+    for (let i = 0; i < 20; i += 1) yield* append(leader, `${i}`)
     const last = yield* barrier(other)
     yield* Effect.repeat(Effect.yieldNow, { until: () => receivedIndexes.at(-1)! >= last })
     assertEqual(
