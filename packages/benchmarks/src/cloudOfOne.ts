@@ -26,6 +26,7 @@ export const serve = async <R extends Rpc.Any>(
 /** The clients of a process share one platform layer, so that the process's load is sampled only once. */
 const memoMap = Layer.makeMemoMapUnsafe()
 
+/** `timeCalls`: whether the client records the duration of each call as a metric. */
 export const connect = (port: number, timeCalls = false): Promise<Client["Service"]> => {
   const seeds = [Address.make(`127.0.0.1:${port}`)]
   const layer = Client.layer({ seeds, timeCalls }).pipe(Layer.provide(DistriNode.layer))

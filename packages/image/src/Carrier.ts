@@ -1,6 +1,5 @@
 /**
- * Hides encrypted ("sealed") content, the "body", in the low bits of a picture (the "cover"), and extracts it
- * again.
+ * Hides the body of an envelope in the low bits of a picture (the cover), and extracts it again.
  *
  * Only the encryption protects the content. The picture is a disguise: steganalysis can detect and extract
  * the encrypted bytes. The body survives lossless re-encoding, but not the JPEG compression or resizing that
@@ -47,7 +46,7 @@ export interface CarrierOptions {
   readonly memory?: ByteSize.Input
   /** The largest file that `hide` writes. The default and maximum is 128 MiB, the limit of `find`. */
   readonly fileMax?: ByteSize.Input
-  /** The cover for calls without one: a JPEG, PNG, WebP, TIFF or AVIF file. Default: a generated landscape. */
+  /** The cover for calls without one, as JPEG, PNG, WebP, TIFF or AVIF. Default: a generated landscape. */
   readonly cover?: Uint8Array
   /**
    * Restricts libvips, the image library behind sharp, to the cover formats, disables its cache and uses one
@@ -73,7 +72,7 @@ export class Carrier extends Context.Service<
     /** Extracts the body from a file that `hide` made, be it a PNG or the sealed bytes. */
     readonly find: (file: Uint8Array) => Effect.Effect<Envelope.SealedBody, ImageError>
   }
-  // If the service is missing, Effect prints only this key, so the key includes the fix.
+  // If the service is missing, Effect prints only its identifier, so the identifier says what to do.
 >()("@distri/image/Carrier, which Carrier.layer() provides") {
   /** Fails when `options.cover` is not a valid cover. */
   static readonly layer = (options: CarrierOptions = {}): Layer.Layer<Carrier, CoverError> =>
@@ -112,6 +111,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     ) {
       return yield* tooLargeError(body, size, fileMaxBytes, bits)
     }
+    // An estimate of the job's peak memory, in bytes.
     yield* reserve(cover.decodeBytes + 4 * CoverSize.countPixels(size) + 5 * body.length)
     const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
@@ -120,7 +120,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     if (isUncompressed) return yield* Sliced.run(writeStoredPng(samples, size))
     const unusedSamples = samples.subarray(CoverSize.samplesFor(body.length, bits))
     // PNG row filters halve the size of a photograph, but do not help with encrypted bits. So they are tried
-    // first only if the body leaves most samples unused.
+    // first only if the body leaves most samples unused: once before clearing those samples, and once after.
     for (const isFiltered of 2 * unusedSamples.length > samples.length
       ? [true, true, false]
       : [false, true]) {

@@ -44,6 +44,7 @@ const embed = (samples: Uint8Array, ciphertext: Uint8Array) => {
   }
 }
 
+/** The default cover of `Carrier`, as a JPEG. */
 const generateCover = async (): Promise<Uint8Array> => {
   const generator = landscape({ ...coverSize, seed: 20, grain: 3 })
   let step = generator.next()

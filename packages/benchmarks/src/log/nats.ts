@@ -7,7 +7,8 @@
  * **Gotchas**
  *
  * By default JetStream does not wait for the disk: it syncs its files every two minutes. With `sync=always`
- * in this module's URL, each node syncs a write before it counts towards the majority.
+ * in this module's URL, each node syncs a write before it counts towards the majority. That needs NATS
+ * 2.10 or later.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -27,6 +28,7 @@ const syncsAlways = new URL(import.meta.url).searchParams.get("sync") === "alway
 const stream = "benchmark"
 
 export const serve: NonNullable<Contender["serve"]> = async () => {
+  // Three ports for clients, then three for the routes between the servers.
   const ports = await freePorts(6)
   const routes = ports.slice(3).map((port) => `nats-route://127.0.0.1:${port}`)
   for (const index of [0, 1, 2]) {
@@ -45,7 +47,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
   return ports[Number(leader.split("-")[1])]!
 }
 
-/** `sync_interval` can be set only in a configuration file. Servers before 2.10 reject it. */
+/** `sync_interval` can be set only in a configuration file. Returns the arguments that load the file. */
 const writeSyncConfig = (folder: string): ReadonlyArray<string> => {
   const file = join(folder, "nats.conf")
   writeFileSync(file, "jetstream { sync_interval: always }\n")

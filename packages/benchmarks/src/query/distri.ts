@@ -12,7 +12,7 @@ import { selectSizedTask } from "../database/task.ts"
 
 const collection = "people"
 
-const grouped =
+const groupTask =
   (request: Aggregation.Aggregation, grouping = Aggregation.parse(request)) =>
   (size: number) => {
     const state = makeFilledState(size, [])
@@ -22,7 +22,7 @@ const grouped =
     }
   }
 
-const search = (operator: string, indexes: Array<string>) => (size: number) => {
+const searchTask = (operator: string, indexes: Array<string>) => (size: number) => {
   const state = makeFilledState(size, indexes)
   return () => {
     const found = readFirstPage(state, { "address.street": { [operator]: randomStreet(size) } })
@@ -38,29 +38,30 @@ const read = (...args: Parameters<typeof Reader.open>) => {
 }
 
 export const connect = selectSizedTask(import.meta.url, {
-  group: grouped({
+  group: groupTask({
     collection,
     groupBy: "address.zip",
     fields: { count: { $count: {} }, mean: { $avg: "age" }, oldest: { $max: "age" } }
   }),
-  top: grouped({
+  top: groupTask({
     collection,
     groupBy: "city",
     fields: { years: { $sum: "age" } },
     sort: [["years", -1]],
     limit: 10
   }),
-  distinct: grouped({ collection }, Aggregation.parseDistinct("name")),
+  distinct: groupTask({ collection }, Aggregation.parseDistinct("name")),
   skip: (size) => {
     const state = makeFilledState(size, [])
     return () => read(state, { collection }, { skip: size / 2, limit: 10 })
   },
-  contains: search("$contains", []),
-  folded: search("$startsWith", ["address.street.$folded"]),
-  suffixes: search("$contains", ["address.street.$suffixes"]),
+  contains: searchTask("$contains", []),
+  folded: searchTask("$startsWith", ["address.street.$folded"]),
+  suffixes: searchTask("$contains", ["address.street.$suffixes"]),
   live: (size) => {
     let state = makeFilledState(size, ["age"])
     const query = prepare({ collection, sort: [["age", -1]] }) as Prepared
+    // A page of 10, plus the 50 spare documents that a live query keeps.
     const view = new LiveView(query, 60)
     for (const found of read(state, query, { limit: view.freeSlots + 1 }).found) view.put(found)
     let age = 100

@@ -31,11 +31,11 @@ export const makeReloader = (main: string, cloud: LocalCloud, log: (text: string
     if (changed !== undefined) log(`${relative(".", changed)} changed`)
     if (changed !== undefined || compilation === undefined) return yield* compile
     if (compileError !== undefined) return
-    const due = nextRestarts(cloud.nodes, isOutdated)
-    // A file that changed during this step is compiled first.
-    if (due.length > 0 && compilation.changedFile() !== undefined) return
-    isRestarting ||= due.length > 0
-    yield* Effect.forEach(due, (node) => cloud.restart(node), { concurrency: "unbounded" })
+    const batch = nextRestarts(cloud.nodes, isOutdated)
+    // If a file has changed since the check above, the next step compiles it before any node restarts.
+    if (batch.length > 0 && compilation.changedFile() !== undefined) return
+    isRestarting ||= batch.length > 0
+    yield* Effect.forEach(batch, (node) => cloud.restart(node), { concurrency: "unbounded" })
     if (isRestarting && cloud.nodes.every(({ state }) => state === "running")) {
       isRestarting = false
       log(`all nodes run the current ${relative(".", main)}`)

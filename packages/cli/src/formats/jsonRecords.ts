@@ -1,7 +1,7 @@
 /**
  * Reads and writes a sequence of JSON documents.
  *
- * The reader finds the end of a document by its brackets. So one reader handles JSON Lines, an array, and
+ * The reader finds the end of a document by its braces. So one reader handles JSON Lines, an array, and
  * indented documents one after the other (`jq`, `mongoexport --pretty`), and knows the line of each.
  */
 import type { Fields } from "@distri/store/value/Value"
@@ -32,7 +32,7 @@ export const fromJson = (text: Text): Stream.Stream<Located, Unusable> =>
   Stream.suspend(() => {
     const splitter = new Splitter()
     return Stream.concat(
-      Stream.map(text, (piece) => splitter.push(piece)),
+      Stream.map(text, (chunk) => splitter.push(chunk)),
       Stream.sync(() => splitter.end())
     ).pipe(
       Stream.mapEffect((parts) => Effect.forEach(parts, parsePart)),
@@ -40,7 +40,7 @@ export const fromJson = (text: Text): Stream.Stream<Located, Unusable> =>
     )
   })
 
-/** The text of one document, or a mistake between documents. */
+/** The text of one document, or a syntax error that the splitter found. */
 type Part = { readonly line: number } & ({ readonly text: string } | { readonly issue: string })
 
 const parsePart = ({ line, ...part }: Part) =>
@@ -50,35 +50,35 @@ const parsePart = ({ line, ...part }: Part) =>
         onSuccess: (document): Located => ({ document, line }),
         onFailure: (issue) =>
           new Unusable({
-            issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (own) => String(line + Number(own) - 1))}`
+            issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) => String(line + Number(lineInPart) - 1))}`
           })
       })
 
 /** Well above the limit of a stored document, to allow for indentation and escapes. */
-const textMax = 8 * 1024 * 1024
+const textMaxLength = 8 * 1024 * 1024
 
 class Splitter {
   #line = 1
   #isInArray = false
-  /** The open braces of the current document. 0 between documents. */
+  /** The number of open braces in the current document. 0 between documents. */
   #depth = 0
   #isInString = false
   #isEscaped = false
-  /** Where the current document begins, and its text from earlier pieces. */
+  /** Where the current document begins, and its text from earlier chunks. */
   #current = { line: 1, text: "" }
 
-  push(piece: string): Array<Part> {
+  push(chunk: string): Array<Part> {
     const parts: Array<Part> = []
     let start = 0
-    for (let at = 0; at < piece.length; at += 1) {
-      const character = piece[at]!
+    for (let at = 0; at < chunk.length; at += 1) {
+      const character = chunk[at]!
       if (character === "\n") this.#line += 1
       if (this.#depth > 0) {
         this.#track(character)
         if (this.#depth === 0)
           parts.push({
             line: this.#current.line,
-            text: this.#current.text + piece.slice(start, at + 1)
+            text: this.#current.text + chunk.slice(start, at + 1)
           })
       } else if (character === "{") {
         this.#depth = 1
@@ -86,13 +86,13 @@ class Splitter {
         start = at
       } else if (character === (this.#isInArray ? "]" : "[")) this.#isInArray = !this.#isInArray
       else if (!/[\s,]/.test(character)) {
-        const [found] = piece.slice(at, at + 40).split(/[\r\n]/)
+        const [found] = chunk.slice(at, at + 40).split(/[\r\n]/)
         return [...parts, { line: this.#line, issue: `expected a JSON object, found ${found}` }]
       }
     }
     if (this.#depth === 0) return parts
-    this.#current.text += piece.slice(start)
-    if (this.#current.text.length > textMax)
+    this.#current.text += chunk.slice(start)
+    if (this.#current.text.length > textMaxLength)
       parts.push({
         line: this.#current.line,
         issue:

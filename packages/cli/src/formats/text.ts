@@ -9,10 +9,11 @@ import { Unusable, unusable } from "../Program.ts"
 
 export type Text = Stream.Stream<string, Unusable>
 
-/** Returns the text, and its `start` for detecting the format. Reads `bytes` more than once. */
+/** Returns the text, and its first chunk (`start`) to detect the format. Reads `bytes` more than once. */
 export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: string) {
   const plain = (yield* firstBytes(bytes)).startsWith("\x1f\x8b") ? gunzip(bytes) : bytes
   const first = yield* firstBytes(plain)
+  // The magic numbers of zip (also .xlsx) and of .xls.
   if (first.startsWith("PK\x03\x04") || first.startsWith("\xd0\xcf\x11\xe0"))
     return yield* unusable(
       "the input is a spreadsheet or a zip archive; save it as CSV, or unpack it"
@@ -27,10 +28,10 @@ export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: st
   return { text, start: yield* Stream.mkString(Stream.take(text, 1)) }
 })
 
-/** One character per byte. */
+/** Up to 64 leading bytes, as a string with one character per byte. */
 const firstBytes = (bytes: Bytes) =>
-  Effect.map(Stream.runHead(bytes), (piece) =>
-    Buffer.from(Option.getOrElse(piece, () => new Uint8Array())).toString("latin1", 0, 64)
+  Effect.map(Stream.runHead(bytes), (chunk) =>
+    Buffer.from(Option.getOrElse(chunk, () => new Uint8Array())).toString("latin1", 0, 64)
   )
 
 const gunzip = (bytes: Bytes): Bytes =>
@@ -58,9 +59,9 @@ export const decode = (bytes: Bytes, encoding: string): Text =>
       })
   }).pipe(
     Effect.map((decoder) =>
-      Stream.mapEffect(Stream.concat(bytes, Stream.make(undefined)), (piece) =>
+      Stream.mapEffect(Stream.concat(bytes, Stream.make(undefined)), (chunk) =>
         Effect.try({
-          try: () => decoder.decode(piece, { stream: piece !== undefined }),
+          try: () => decoder.decode(chunk, { stream: chunk !== undefined }),
           catch: () =>
             new Unusable({
               issue: `the input is not valid ${encoding.toUpperCase()}; save it as UTF-8, or import it with its encoding, such as --encoding windows-1252`

@@ -27,6 +27,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
   const timer = yield* FiberHandle.make()
   const interrupts: Array<Delivery> = []
 
+  // Wakes the runner for requests of the shards that it owns; `fence` returns undefined for the others.
   yield* documents.watch(pending).pipe(
     Stream.runForEach((event) =>
       (event.kind === "entered" || event.kind === "changed") &&
@@ -73,6 +74,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
   return { operations, hasWork, interrupt }
 })
 
+/** Builds the control message that acknowledges a chunk of the reply, or interrupts the request. */
 const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.Encoded => {
   const { address, requestId } = envelopeOf(request)
   return _tag === "AckChunk"
@@ -80,7 +82,10 @@ const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.E
     : { _tag, address, requestId, id: request.interrupt ?? requestId }
 }
 
-/** Polls instead of following the watch, because a read must see everything that this node has applied. */
+/**
+ * Returns an effect that brings `inbox` up to date. It polls, because a watch may lag, and the runner must
+ * see everything that this node has applied.
+ */
 const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
   const { poll, version } = yield* Database
   const requests = yield* open(Requests)
@@ -89,6 +94,7 @@ const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
   const load = Effect.gen(function* () {
     const start = { version: yield* version }
     inbox.clear()
+    // The order of the index "state", so that the read needs no sort in memory.
     const sort = [
       ["entityType", 1],
       ["finishedAt", 1]

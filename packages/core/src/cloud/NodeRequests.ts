@@ -1,8 +1,8 @@
 /**
  * Requests between nodes, for packages that are built on top of a running node, such as `@distri/cluster`.
  *
- * A node's services are fixed when it starts. Here a handler is registered later, under a topic. Requests use
- * the node's connections and identity, and clients cannot send them.
+ * A node's services are fixed when it starts, but a handler for a topic can be registered at any time.
+ * Requests use the node's connections and identity, and clients cannot send them.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

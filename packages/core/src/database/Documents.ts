@@ -79,7 +79,7 @@ export interface PageOptions extends ReadOptions {
   /** The `next` field of the previous page, for the same query. */
   readonly cursor?: string | undefined
   /**
-   * `live` (default): each page is as new as it can be, from any node. `snapshot`: all pages show
+   * `live` (default): each page reads the current version, on any node. `snapshot`: all pages show
    * the version of the first, which one node keeps for up to 60 s between two pages.
    */
   readonly mode?: "live" | "snapshot" | undefined
@@ -162,6 +162,8 @@ export interface WatchSpec {
 }
 
 /**
+ * `E` is the errors that an implementation adds, such as a client's `CallError`.
+ *
  * @category models
  * @since 0.1.0
  */

@@ -1,5 +1,6 @@
 /**
- * The errors that a node can return for any service, and what a caller can conclude from each.
+ * The errors that a node can return for any service, and what a caller can conclude from each. Their tags
+ * and fields are part of the wire format.
  *
  * Most of them mean that no handler code ran (CL9), so the request is safe to send to another node. The
  * exceptions are `ServiceFailed` and errors with `started: true`. Once a stream is open, its handler has
@@ -11,7 +12,9 @@ import { InvalidPayload } from "./codec/JsonCodec.ts"
 /**
  * The node has no capacity for this request now. The handler did not start.
  *
- * `retryAfterMs`: when to try this node again, 50 ms to 5 s. `reason`: which limit was reached.
+ * `retryAfterMs`: when to try this node again, 50 ms to 5 s. `reason`: which limit was reached. The reason
+ * `deadline` means that the request would time out while it waits, `eventLoop` that the event loop lags, and
+ * `log` that the replicated log accepts no more entries for now.
  *
  * @category errors
  * @since 0.1.0

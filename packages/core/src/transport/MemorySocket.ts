@@ -1,7 +1,7 @@
 /**
  * Two sockets joined in memory: what one writes the other reads.
  *
- * The pair behaves like TCP where it matters: writes are split into smaller pieces, a slow reader applies
+ * The pair behaves like TCP where it matters: writes are split into segments, a slow reader applies
  * backpressure, each direction closes separately, and both sides notice a reset. Every write is copied,
  * so the two sides never share memory.
  */
@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Socket from "effect/socket/Socket"
 
-const pieceMaxBytes = 16 * 1024
+const segmentMaxBytes = 16 * 1024
 const unreadMaxBytes = 64 * 1024
 
 /**
@@ -52,14 +52,14 @@ interface Pipe {
 const makePipe = (): Pipe => {
   const readable = Latch.makeUnsafe(false)
   const writable = Latch.makeUnsafe(true)
-  let pieces: Array<Uint8Array> = []
+  let segments: Array<Uint8Array> = []
   let unreadBytes = 0
   let endReason: Socket.SocketError | undefined
 
   const read: Pipe["read"] = Effect.suspend(() => {
-    if (Arr.isArrayNonEmpty(pieces)) {
-      const batch = pieces
-      pieces = []
+    if (Arr.isArrayNonEmpty(segments)) {
+      const batch = segments
+      segments = []
       unreadBytes = 0
       writable.openUnsafe()
       return Effect.succeed(batch)
@@ -84,9 +84,9 @@ const makePipe = (): Pipe => {
     write: (chunks) =>
       Effect.suspend(() => {
         if (endReason !== undefined) return Effect.fail(writeError)
-        for (const piece of chunks.flatMap(toPieces)) {
-          pieces.push(piece)
-          unreadBytes += piece.length
+        for (const segment of chunks.flatMap(toSegments)) {
+          segments.push(segment)
+          unreadBytes += segment.length
         }
         if (unreadBytes > unreadMaxBytes) writable.closeUnsafe()
         readable.openUnsafe()
@@ -96,7 +96,7 @@ const makePipe = (): Pipe => {
       if (endReason === undefined) finish(normalClose)
     },
     reset: () => {
-      pieces = []
+      segments = []
       finish(abnormalClose)
     }
   }
@@ -136,10 +136,10 @@ const writeError = new Socket.SocketError({
 const toBytes = (chunk: Uint8Array | string): Uint8Array =>
   typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk
 
-const toPieces = (chunk: Uint8Array): Array<Uint8Array> => {
-  const pieces: Array<Uint8Array> = []
-  for (let at = 0; at < chunk.length; at += pieceMaxBytes) {
-    pieces.push(new Uint8Array(chunk.subarray(at, at + pieceMaxBytes)))
+const toSegments = (chunk: Uint8Array): Array<Uint8Array> => {
+  const segments: Array<Uint8Array> = []
+  for (let at = 0; at < chunk.length; at += segmentMaxBytes) {
+    segments.push(new Uint8Array(chunk.subarray(at, at + segmentMaxBytes)))
   }
-  return pieces
+  return segments
 }

@@ -77,7 +77,7 @@ type PartitionReport<State, Input, Output> = Exclude<
   { _tag: "Refused" }
 >
 
-/** Groups operations by partition. Small partitions come first, because their violations are found fastest. */
+/** Groups operations by partition. Small partitions come first, because they are the fastest to check. */
 const partitionsOf = <State, Input, Output>(
   model: Model<State, Input, Output>,
   history: ReadonlyArray<Operation<Input, Output>>
@@ -148,7 +148,7 @@ const replay = <State, Input, Output>(
 
 /**
  * The operations that could follow the order found so far, whose indexes are in `linearized`: the remaining
- * operations that were called before any of them returned.
+ * operations that were called no later than the first of them returned. Omits those with an unknown outcome.
  */
 const nextCandidates = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,

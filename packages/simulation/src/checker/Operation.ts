@@ -20,7 +20,7 @@ export interface Operation<Input, Output> {
   readonly input: Input
   /** The time of the call. */
   readonly called: number
-  /** The time of the return. Infinity if the client gave up: the operation may take effect later, or never. */
+  /** The time of the return. Infinity if the client gave up: the call may take effect later, or never. */
   readonly returned: number
   /** Undefined if the client received no result. */
   readonly outcome: Outcome<Output> | undefined

@@ -11,10 +11,12 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import { type Command, decodeCommand } from "./Command.ts"
 import type { StateMachineView } from "./Invariant.ts"
 
-/** `seq` and `result` belong to the session's last command. `executedCount` counts its commands that took effect. */
 interface Session {
+  /** The sequence number of the last command. */
   readonly seq: number
+  /** How many commands took effect. */
   readonly executedCount: number
+  /** The result of the last command. */
   readonly result: number
 }
 
@@ -27,9 +29,10 @@ export interface SnapshotData {
   readonly sessions: ReadonlyMap<number, Session>
 }
 
-/** The outcome of applying an entry. `result` is undefined for a command older than its session's latest. */
 export interface ApplyResult {
+  /** True for the first copy of a command, even if it changed no register. */
   readonly tookEffect: boolean
+  /** 1, or 0 if a compare-and-set failed. Undefined unless the entry is its session's latest command. */
   readonly result: number | undefined
 }
 

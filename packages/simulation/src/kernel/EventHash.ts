@@ -1,6 +1,6 @@
 /**
- * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit halves,
- * because 64-bit multiplication needs a bigint.
+ * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit
+ * halves, because 64-bit multiplication needs a bigint.
  */
 export class EventHash {
   private low = 0x811c9dc5

@@ -1,6 +1,6 @@
 /**
- * Effect's workflows hash their ids through a promise of Web Crypto, which never resolves in simulated time.
- * No service can replace that promise, but Effect prefers an algorithm's `implementation` to Web Crypto.
+ * Effect's workflows hash their ids with Web Crypto, whose promises never resolve in simulated time. No layer
+ * can override that, so this module patches `Digest.sha256.implementation`, which takes precedence.
  */
 import * as Sha256 from "@distri/core/sha256"
 import * as Digest from "effect/crypto/Digest"

@@ -5,7 +5,7 @@
  * **Gotchas**
  *
  * A connection can be half-open: the remaining side notices only if it sends data and receives a reset. A
- * reset sent over a link that a partition cuts is lost, as in real TCP.
+ * reset sent across a network partition is lost, as in real TCP.
  */
 import type { Host } from "./Host.ts"
 import type { Link } from "./Link.ts"
@@ -110,7 +110,7 @@ export class SimConnection {
     side.outgoing.dropUnsent()
   }
 
-  /** InjectedBugs both sides. A random prefix of the data in flight is delivered before the error. */
+  /** Resets both sides. A random prefix of the data in flight is delivered before the error. */
   reset(): void {
     for (const side of [this.client, this.server]) {
       side.incoming.truncateInFlight()

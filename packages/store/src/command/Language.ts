@@ -11,7 +11,7 @@ import type { IndexSchema, Operation } from "./Command.ts"
 /** The highest version that this release supports. @category configuration */
 export const latest = 2
 
-/** The operations of version 1, with their fields. */
+/** The operations of version 1, with their fields. This describes stored commands: never change it. */
 const version1: Partial<Record<Operation["_tag"], ReadonlyArray<string>>> = {
   CreateCollection: ["collection", "indexes", "expires", "documentsMax", "bytesMax"],
   DeleteCollection: ["collection"],
@@ -35,7 +35,7 @@ export const of = (operation: Operation): number => (newFeatureOf(operation) ===
 export const newFeatureOf = (operation: Operation): string | undefined =>
   newFieldOf(operation) ?? (usesTextSearch(operation) ? "text search" : undefined)
 
-/** Version 1 can decode such an operation, and refuses it as invalid (QA9). */
+/** Text search adds no field, so version 1 decodes the operation, but refuses it as invalid (QA9). */
 const usesTextSearch = (operation: Operation): boolean => {
   switch (operation._tag) {
     case "DeleteDocuments":

@@ -1,7 +1,7 @@
 /**
- * The fixed limits of the database. They are part of the command language
- * (`Language.ts`), so they are the same on every node. A node's configuration can only add stricter limits,
- * which it checks before it appends a command to the log.
+ * The fixed limits of the database. They are part of the command language (`Language.ts`), so they are the
+ * same on every node. A node's configuration can only add stricter limits, which the node checks before it
+ * appends a command to the log.
  */
 
 /** Size of a document as JSON (`value/Canonical.ts`). @category configuration */
@@ -30,16 +30,24 @@ export const indexEntriesMax = 1000
  * @category configuration
  */
 export const indexBuildMax = 100_000
-/** Documents that one write by filter changes, or one read of a transaction returns. @category configuration */
+/**
+ * Documents that one write by filter changes, or that one read of a transaction returns.
+ *
+ * @category configuration
+ */
 export const matchesMax = 10_000
-/** Bytes that one command updates by filter, or one read of a transaction returns. @category configuration */
+/**
+ * Bytes that one command updates by filter, or that one read of a transaction returns.
+ *
+ * @category configuration
+ */
 export const selectionMaxBytes = 4 * 1024 * 1024
 /** Reads of one transaction. @category configuration */
 export const readsMax = 1000
 /** Documents that one `ExpireDocuments` removes. @category configuration */
 export const expireMax = 1000
 /**
- * Idempotency keys, and sessions plus their results, that one `ExpireSessions` deletes.
+ * Idempotency keys that one `ExpireSessions` deletes. It also deletes about as many sessions and results.
  *
  * @category configuration
  */
@@ -62,13 +70,13 @@ export const filterListMax = 1000
 export const containsMax = 250
 /** Segments of a dotted path. @category configuration */
 export const pathMax = 16
-/** Documents on a page, at most; the default is 100. @category configuration */
+/** Documents on a page. @category configuration */
 export const pageMax = 1000
 /** @category configuration */
 export const pageDefault = 100
 /** Bytes of a page: it must fit into a message. @category configuration */
 export const pageMaxBytes = 768 * 1024
-/** Documents that are sorted without an index. @category configuration */
+/** Documents that are sorted without an index, and array elements under `$sort`. @category configuration */
 export const sortMax = 10_000
 /**
  * Characters of one index key. An array has a key per element and one for the whole array; the latter is

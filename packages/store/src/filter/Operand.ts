@@ -1,6 +1,6 @@
 /**
  * Validates the operand of a filter's field operator, such as the 5 in `{ $gt: 5 }`, and builds the
- * operator's node in the syntax tree, a `Test`.
+ * operator's node in the syntax tree, a `Test`. The issue texts are stored in refusals: do not reword them.
  */
 import { containsMax, filterListMax } from "../command/Limits.ts"
 import { fold } from "../text/fold.ts"
@@ -45,6 +45,7 @@ export const parseTest = (name: string, operand: unknown): Test | Issue.Issue =>
     case "$size":
       if (!Number.isSafeInteger(operand) || (operand as number) < 0)
         return Issue.make("it takes a whole number from 0")
+      // Normalizes -0 to 0.
       return { _tag: "Size", size: operand === 0 ? 0 : (operand as number) }
     case "$exists":
       if (typeof operand !== "boolean") return Issue.make("it takes true or false")

@@ -1,9 +1,7 @@
 /**
  * Translates a schema's rules for the changed fields into filters, which the store evaluates on the updated
- * document: `inc: { stock: -1 }` gets `{ stock: { $gte: 0 } }`. A document that fitted the schema then still
- * fits, and concurrent updates need no retries.
- *
- * Every function here returns undefined if filters cannot express a rule, as for a custom check.
+ * document. If `stock` must not be negative, `inc: { stock: -1 }` gets `{ stock: { $not: { $lt: 0 } } }`. So
+ * a valid document stays valid, and concurrent updates need no retries.
  */
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
@@ -12,6 +10,7 @@ import { isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { declarationName, representationOf } from "../../rpc/codec/Shape.ts"
 
+/** Undefined if filters cannot express a rule, as for a custom check. */
 type Constraints = ReadonlyArray<Constraint> | undefined
 
 interface Change {
@@ -40,7 +39,7 @@ const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
 const isRemoval = ({ operator }: Change) =>
   operator === "unset" || operator === "pull" || operator === "pop"
 
-/** Follows the change's path from the segment at `depth`. `mayBeMissing`: the field at `ast` may not exist. */
+/** `ast` is the schema after `depth` segments of the path. `mayBeMissing`: that field may not exist. */
 const constraintsAt = (
   ast: SchemaAST.AST,
   change: Change,
@@ -76,21 +75,21 @@ const constraintsAt = (
     mayBeMissing && !isRemoval(change)
       ? propertySignatures.filter(({ type }) => !isOptional(type))
       : []
-  const present = required.flatMap((sibling) => {
+  const siblingsExist = required.flatMap((sibling) => {
     const path = [...segments.slice(0, depth), sibling.name].join(".")
     return sibling.name === name
       ? []
       : constraint(path, "Missing key", { [path]: { $exists: true } })
   })
   const field = propertySignatures.find((property) => property.name === name)?.type
-  if (field === undefined) return present
+  if (field === undefined) return siblingsExist
   return combine([
-    present,
+    siblingsExist,
     constraintsAt(field, change, depth + 1, mayBeMissing || isOptional(field))
   ])
 }
 
-/** The schema of the field `name`, if all members of the union are plain objects with that same schema for it. */
+/** The schema of the field `name`, if all members of the union are plain objects that agree on it. */
 const sharedField = ({ types }: SchemaAST.Union, name: string): SchemaAST.AST | undefined => {
   const fields = types
     .map(unwrap)
@@ -156,10 +155,13 @@ const ofLengthCheck = ({ issue, name, settings }: Check, { path }: Change): Cons
   return [constraint(path, issue, filter)]
 }
 
+/** The limit that the schema `Constraint` sets. */
+const errorTextMaxLength = 256
+
 const constraint = (path: string, issue: string, filter: Fields): Constraint => ({
   filter,
-  path: path.slice(0, 256),
-  issue: issue.slice(0, 256)
+  path: path.slice(0, errorTextMaxLength),
+  issue: issue.slice(0, errorTextMaxLength)
 })
 
 /** A schema check. `name` is that of the built-in function which made it, and empty for a custom check. */

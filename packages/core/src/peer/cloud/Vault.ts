@@ -2,10 +2,10 @@
  * Encrypts the secret shares of grants (see `Grant.ts`), so that a disk or backup reveals none of them
  * without the cloud key, the secret that all nodes hold.
  *
- * Shares are encrypted with a random data key, and the data key with each line of the cloud key file, which
- * holds both the old and the new key during a rotation. To follow a key rotation, a starting node
- * re-encrypts only the data key. If the cloud key was replaced in one step, as after a theft, no line
- * decrypts the data key. The node then adds a new data key, and older grants become unusable.
+ * A random data key encrypts the shares, and is stored encrypted under each master key. There is one master
+ * key per cloud key, so two during a rotation. A starting node re-encrypts the data key, and leaves the
+ * shares as they are. If the cloud key was replaced in one step, as after a theft, no master key decrypts
+ * the data key. The node then adds a new data key, and older grants become unusable.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -44,7 +44,6 @@ export class Vault extends Context.Service<
 
 const make = Effect.gen(function* () {
   const { awaitCollections, keys } = yield* Directory
-  /** One key per line of the cloud key file. */
   const masterKeys = (yield* cloudKeys).sealing.map(Redacted.value)
   const dataKeys = new Map<string, Uint8Array>()
 
@@ -68,10 +67,10 @@ const make = Effect.gen(function* () {
 
   const getOrCreateDataKey = Effect.gen(function* () {
     while (dataKeys.size === 0) {
-      const { length } = yield* loadKeys
-      // If two nodes add a key at once, they choose the same id, and the second retries its transaction.
+      const { length: keyCount } = yield* loadKeys
+      // If two nodes add a key at once, they choose the same id, and the second fails and is retried.
       if (dataKeys.size === 0)
-        yield* keys.add(yield* sealDataKey(String(length), yield* randomBytes(32)))
+        yield* keys.add(yield* sealDataKey(String(keyCount), yield* randomBytes(32)))
     }
     return Array.from(dataKeys)[0]!
   })

@@ -37,8 +37,8 @@ export const publish = Effect.fnUntraced(function* ({
 }, transaction)
 
 /**
- * Deletes the requests for resources that are no longer in the catalog. The batch that withdraws them has no
- * room for this, so it follows the commit. If the node fails in between, the owner's next publish does it.
+ * Deletes viewers' requests for resources that are no longer in the catalog. These deletes would not fit into
+ * the batch of `publish`, so they run after it. If the node fails in between, the next `publish` runs them.
  */
 const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
   const { requests, resources } = yield* Directory

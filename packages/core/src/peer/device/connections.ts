@@ -112,6 +112,7 @@ const connect = Effect.fnUntraced(function* (
     const outcome = yield* Effect.race(Deferred.await(firstConnection), failed)
     if ("connection" in outcome) return outcome
     for (const { way: route, why: reason } of outcome) failureByRoute.set(route, reason)
+    // This peer has used up its slots at the relay, so it releases its other relayed connections.
     if (outcome.some(({ why: reason }) => reason === relayLimitReason)) yield* invalidateRelayed
   }
   return yield* new PeerUnreachable({
@@ -164,7 +165,7 @@ type CallArguments = [
   options?: Pick<CallOptions, "timeout"> | undefined
 ]
 
-/** `call`, `stream` and `upload` of a `Peer`. */
+/** Implements the methods `call`, `stream` and `upload` of a `Peer`. */
 export const makeCallMethods = (connections: Connections) => {
   const prepareStream = (
     method: "stream" | "upload",

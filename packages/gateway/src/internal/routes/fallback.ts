@@ -25,11 +25,12 @@ export const make = Effect.fnUntraced(function* (
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
   const router = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
   const app = router.pipe(
+    // Gives an empty 404 the same body as the gateway's own.
     Effect.filterOrElse(
       ({ body, status }) => status !== 404 || body._tag !== "Empty",
-      () => noRoute
+      () => respond404
     ),
-    Effect.catchReason("HttpServerError", "RouteNotFound", () => noRoute),
+    Effect.catchReason("HttpServerError", "RouteNotFound", () => respond404),
     Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
     Effect.provide(platform)
   )
@@ -44,6 +45,6 @@ export const make = Effect.fnUntraced(function* (
         })
 })
 
-const noRoute = Effect.map(HttpServerRequest, ({ url }) =>
+const respond404 = Effect.map(HttpServerRequest, ({ url }) =>
   HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemType })
 )

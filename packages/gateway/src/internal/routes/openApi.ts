@@ -1,4 +1,4 @@
-/** Describes the routes as an OpenAPI 3.1 document, and serves it with a page that needs no other server. */
+/** Describes the routes as an OpenAPI 3.1 document, and serves it with a self-contained HTML page. */
 import * as Effect from "effect/Effect"
 import * as HttpApi from "effect/http-api/HttpApi"
 import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
@@ -14,7 +14,7 @@ import { text } from "../http/parameters.ts"
 import { problemType } from "../http/problem.ts"
 import type { ApiRoute, Content, Parameters, Route } from "../http/route.ts"
 
-/** Both are built on their first request: the page's script alone has 5 MB. */
+/** The document and the page are built on first request, because the page's script alone is 5 MB. */
 export const openApiRoutes = Effect.fnUntraced(function* (
   routes: ReadonlyArray<ApiRoute>,
   options: GatewayOptions
@@ -49,6 +49,7 @@ const pageHeaders = {
     "default-src 'self' 'unsafe-inline' data: blob:; frame-ancestors 'none'"
 }
 
+/** The options of Scalar, the OpenAPI viewer. */
 const scalar = {
   withDefaultFonts: false,
   agent: { disabled: true },
@@ -60,7 +61,7 @@ const scalar = {
   defaultOpenAllTags: true
 }
 
-/** Effect bundles the Scalar page, and offers it only as a route. */
+/** Effect bundles the Scalar page, but only as a route, so this calls that route in memory. */
 const render = (document: object) =>
   Effect.promise(async () => {
     const api = HttpApi.make("gateway").annotate(OpenApi.Transform, () => document)
@@ -80,13 +81,13 @@ const problemFields = {
 const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
 
 const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: GatewayOptions) => {
-  const hasLogin = typeof authenticate === "function"
+  const hasAuth = typeof authenticate === "function"
   const schemas = new SchemaTable()
   const paths: Record<string, Record<string, object>> = {}
   for (const route of routes)
     (paths[route.path] ??= {})[route.method.toLowerCase()] = {
       ...describeOperation(route, schemas),
-      security: hasLogin && route.permissions ? [{ bearer: [] }] : []
+      security: hasAuth && route.permissions ? [{ bearer: [] }] : []
     }
   return {
     openapi: "3.1.0",
@@ -96,18 +97,18 @@ const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: Gatew
     paths,
     components: {
       schemas: schemas.compile(),
-      securitySchemes: hasLogin ? { bearer: { type: "http", scheme: "bearer" } } : {}
+      securitySchemes: hasAuth ? { bearer: { type: "http", scheme: "bearer" } } : {}
     }
   }
 }
 
 const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) => {
   const { body, headers = {}, id, query = {}, responses, summary, tag } = operation
-  const parameters = (place: string, byName: Parameters) =>
+  const parameters = (location: string, byName: Parameters) =>
     Object.entries(byName).map(([name, schema]) => ({
       name,
-      in: place,
-      required: place === "path",
+      in: location,
+      required: location === "path",
       schema: schemas.add(schema)
     }))
   const content = ({ schema, type }: Content) => ({

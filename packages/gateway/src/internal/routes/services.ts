@@ -1,4 +1,4 @@
-/** Serves `POST /call/NAME`. The body and the response are JSON, or bytes where the schema is `Uint8Array`. */
+/** Serves `POST /call/NAME`. Request and response are JSON, or bytes where the schema is `Uint8Array`. */
 import type { Client } from "@distri/core/client/Client"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
@@ -33,11 +33,11 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
     permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
       if (input) return Effect.fail(new Problem(501, needsWebSocket))
-      // The service's `bytes` option decodes such a body, as for `Client.sendDataWithParams`.
-      const isBytes = namesBytes(exchange.header("content-type"))
+      // The service's `bytes` option decodes a binary body, as for `Client.sendDataWithParams`.
+      const isBytes = isOctetStream(exchange.header("content-type"))
       const query = new URLSearchParams(exchange.search)
       const params = isBytes ? query.getAll("param") : []
-      if (query.size > params.length) return Effect.fail(unusedQuery)
+      if (query.size > params.length) return Effect.fail(unexpectedQuery)
       const decoded = isBytes ? bytes.decode(body, params) : decode(body, params)
       return Effect.mapErrorEager(decoded, invalid)
     },
@@ -59,9 +59,9 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
 }
 
 /** Whether the first media type of a header is `bytesType`. */
-const namesBytes = (header = "") => /^application\/octet-stream *(?:[;,]|$)/i.test(header)
+const isOctetStream = (header = "") => /^application\/octet-stream *(?:[;,]|$)/i.test(header)
 
-const unusedQuery = badRequest(
+const unexpectedQuery = badRequest(
   `a call takes its payload in the body; the only query parameter is param, with Content-Type: ${bytesType}`
 )
 
@@ -91,7 +91,7 @@ const resultResponder: Responder = (client, service, onFailure) => {
   const toBytes = Service.optionsOf(service).bytes.encode
   const send = (exchange: Exchange, value: unknown) => {
     if (type === undefined) return exchange.sendEmpty()
-    return type === bytesType || namesBytes(exchange.header("accept"))
+    return type === bytesType || isOctetStream(exchange.header("accept"))
       ? Effect.flatMap(Effect.orDie(toBytes(value)), (body) => exchange.send(200, bytesType, body))
       : Effect.flatMapEager(toJson(value), (json) => exchange.sendJson(JSON.stringify(json)))
   }
@@ -104,7 +104,7 @@ const resultResponder: Responder = (client, service, onFailure) => {
     )
 }
 
-/** The items are bytes where they are sent unchanged. */
+/** Exact only for a byte stream. Items of other types go to `toEvent`, which takes `unknown`. */
 type Items = Stream.Stream<Uint8Array, unknown>
 
 const streamResponder: Responder = (client, service, fail) => {

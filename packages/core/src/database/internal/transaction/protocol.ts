@@ -1,4 +1,4 @@
-/** What a transaction, in a client or inside a node, asks of the node that serves it. */
+/** The requests that a transaction sends to the node that serves it. The schemas are wire formats. */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -25,16 +25,16 @@ export type PreviewRequest = typeof PreviewRequest.Type
 export const PreviewReply = Schema.Struct({ ...Preview.fields, snapshot: SnapshotRef })
 export type PreviewReply = typeof PreviewReply.Type
 
-/** The most keys of a reservation. */
+/** The maximum number of keys in a reservation. */
 export const keysMax = 32
-/** The longest that a reservation delays others after it was granted. */
+/** The maximum of `leaseMs`, the time after which a granted reservation expires. */
 export const leaseMaxMs = 5000
 
 const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
- * A transaction's place in the queue for documents (`collection/id`) or whole collections (`collection/`).
- * Without `keys`, it gives up the place. Without `transaction`, it only waits for the existing reservations.
+ * Requests an advisory lock on documents (`collection/id`) or whole collections (`collection/`). Empty `keys`
+ * release the lock. A request without `transaction` only waits for the existing reservations.
  */
 export const Reservation = Schema.Struct({
   transaction: Schema.optionalKey(Name),
@@ -67,7 +67,7 @@ export interface TransactionHost<E = never> {
     request: PreviewRequest,
     timeout: Duration.Input
   ) => Effect.Effect<PreviewReply, WriteError | E>
-  /** Waits until the reservation is granted. Never fails, because reservations only serve fairness. */
+  /** Waits until the reservation is granted. Never fails, because reservations are only advisory. */
   readonly reserve: (reservation: Reservation) => Effect.Effect<void>
 }
 
