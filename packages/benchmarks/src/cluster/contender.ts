@@ -1,4 +1,4 @@
-/** Runs three runners, of which this process is one, and sends the load from here. */
+/** Starts three runners of Effect Cluster. This process is one of them, and also generates the load. */
 import { Array, Effect, ManagedRuntime } from "effect"
 import { join } from "node:path"
 import type { Contender } from "../Benchmark.ts"
@@ -32,19 +32,21 @@ export const connect: Contender["connect"] = async (serverPort) => {
   const text = "x".repeat(100)
   let count = 0
   const ask = Effect.suspend(() => probes[count++ % probes.length]!.Ask({ text }))
+  // Waits until every runner owns shards. Each reply is the id of the process that served it.
   await Effect.replicateEffect(ask, probes.length, { concurrency: 64 }).pipe(
-    Effect.repeat({ until: (processes) => new Set(processes).size === ports.length }),
+    Effect.repeat({ until: (pids) => new Set(pids).size === ports.length }),
     Effect.runPromise
   )
 
-  const naps = Effect.forEach(
+  const timerDelays = Effect.forEach(
     Array.range(0, 4),
     (index) => Effect.delay(Nap.execute({ id: count++ }), index * 100),
     { concurrency: "unbounded" }
   )
   return async (load) => {
     const run = await loopEffect(ask)(load)
-    const lateMs = (await runtime.runPromise(naps)).toSorted((a, b) => a - b)[2]!
+    // How late a durable timer fires: the median of five.
+    const lateMs = (await runtime.runPromise(timerDelays)).toSorted((a, b) => a - b)[2]!
     return { ...run, extraMetrics: { lateMs } }
   }
 }

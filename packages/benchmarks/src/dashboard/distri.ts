@@ -1,4 +1,4 @@
-/** A node with a dashboard. The client makes the requests of a page, because a browser would compete for the cores. */
+/** A node with a dashboard. The client polls like an open page, because a browser would compete for CPU. */
 import { Client } from "@distri/core/client/Client"
 import { Dashboard } from "@distri/dashboard"
 import * as DistriNode from "@distri/node/DistriNode"
@@ -25,6 +25,7 @@ export const connect: Contender["connect"] = async (port) => {
   const run = await Request.connect(Number(nodes[0].address.split(":")[1]))
   if (!new URL(import.meta.url).searchParams.has("page")) return run
   return async (load) => {
+    // Slightly slower than the dashboard samples, so that no poll gets a cached status.
     const timer = setInterval(poll, intervalMs + 10)
     const [result] = await Promise.all([run(load), poll()])
     clearInterval(timer)

@@ -12,7 +12,7 @@
  *
  * A connected node receives a third node's report only if a field that affects placement has changed. The
  * leader forwards all reports. Other nodes forward a few, enough to find the leader or the node that will
- * start a new cloud's log.
+ * bootstrap a new cloud.
  *
  * One timer serves all subscribers, one group (bucket) at a time: thousands of sends in one tick would delay
  * requests.
@@ -36,7 +36,7 @@ const bucketCount = 20
 const bucketMs = 100
 /** A bucket is filled to this size before another is used, because each bucket in use wakes the process. */
 const bucketSizeMin = 50
-/** This node's report is resent after this long even if unchanged, to carry slow drifts in load and memory. */
+/** This node's report is resent after this long even if unchanged, because load and memory drift slowly. */
 const resendAfterMs = 30_000
 /** A subscriber that does not read for this long is disconnected. */
 const sendTimeout = "30 seconds"
@@ -176,6 +176,7 @@ const makeSender = Effect.fnUntraced(function* (
     )
   }
 
+  /** Returns whether the report was sent or, for a busy subscriber, deferred. */
   const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === ownNode
     if (subscriber.isUnauthenticated && !isOwn) return false

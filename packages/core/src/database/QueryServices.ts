@@ -29,7 +29,7 @@ const { collection, filter, limit, skip } = Aggregation.fields
 
 const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
 
-/** Reads one page of a query. By name, the reply is that of `ReadCollection`. @category protocols */
+/** Reads one page of a query. Called by name, it replies like `ReadCollection`. @category protocols */
 export class Find extends Service.make("distri/Find", {
   ...readOptions,
   payload: packed(FindRequest),
@@ -84,9 +84,9 @@ const LiveRequest = Schema.Struct({
 })
 
 /**
- * A live query for untyped callers. Replies with one page and its `etag`. Given that `etag`, replies when the
- * documents of the page have changed, or after `waitMs` (default and at most 20 s). `more` tells whether
- * further documents match.
+ * A live query for untyped callers. Replies with one page and its `etag`. A request with that `etag` is a
+ * long poll: it returns when the page has changed, or after `waitMs` (default and at most 20 s). `more` tells
+ * whether further documents match.
  *
  * @category protocols
  */

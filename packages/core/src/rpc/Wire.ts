@@ -6,7 +6,7 @@
  *
  *   client                                     node
  *   Request (head, body up to 64 KiB)   -->
- *                                       <--    Proceed      only for a larger body; chunks may be sent before it
+ *                                       <--    Proceed      only for a larger body; chunks may precede it
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`
@@ -20,11 +20,12 @@
  *   Alive                               -->                 between nodes: the sender's heartbeat
  * ```
  *
- * The first three fields are the prefix. The head is the frame's metadata, and the body its payload. The
- * heads of requests and replies depend on the protocol version (`Head.ts`), so encoding and decoding take the
- * connection's `HeadCodec`. The heads of Probe and Load use `SchemaBinary`. Bodies are raw bytes.
+ * The first three fields are the prefix. The heads of requests and replies depend on the protocol version
+ * (`Head.ts`), so encoding and decoding take the connection's `HeadCodec`. The heads of Probe and Load use
+ * `SchemaBinary`. Bodies are raw bytes. The `encode` functions build the prefix and head, and the caller
+ * sends the body after them.
  */
-import { Equivalence } from "effect/Bytes"
+import { Equivalence as bytesEqual } from "effect/Bytes"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { UpdateInfo } from "./UpdateInfo.ts"
@@ -91,6 +92,7 @@ export class MalformedFrame extends Schema.TaggedError<MalformedFrame>()("Malfor
   }
 }
 
+/** A frame's kind byte is its position in this list, counted from 1. So new kinds go at the end. */
 const kinds = [
   "Request",
   "Proceed",
@@ -132,6 +134,7 @@ const frame = (kind: (typeof kinds)[number], id: number, head: Uint8Array): Uint
   return out
 }
 
+/** Writes the prefix before the head that ends at offset `end` of `headBuffer`. Returns `end`. */
 const writePrefix = (kind: number, id: number, end: number): number => {
   const { buffer } = Bytes
   const length = end - prefixBytes
@@ -214,7 +217,7 @@ const decodedInfosMax = 256
 const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame> => {
   const hash = crc32(body)
   const cached = decodedInfos.get(hash)
-  if (cached !== undefined && Equivalence(cached.body, body)) {
+  if (cached !== undefined && bytesEqual(cached.body, body)) {
     return Result.succeed(cached.info)
   }
   return Result.map(

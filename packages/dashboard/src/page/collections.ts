@@ -25,11 +25,11 @@ export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
     if (changedAtMs === undefined) return muted(`before ${time(sinceMs)}`)
     return changedAtMs === atMs ? "now" : `${duration(atMs - changedAtMs)} ago`
   }
-  const rows = collections.flatMap((one) =>
-    row(one.name, undefined, [
-      cell(number(one.documents)),
-      cell(bytes(one.bytes)),
-      cell(ago(one.changedAtMs))
+  const rows = collections.flatMap((collection) =>
+    row(collection.name, undefined, [
+      cell(number(collection.documents)),
+      cell(bytes(collection.bytes)),
+      cell(ago(collection.changedAtMs))
     ])
   )
   return section(
@@ -49,6 +49,7 @@ interface Page {
 
 const changesMax = 8
 const previewMaxLength = 200
+const reconnectDelayMs = 2000
 
 const describePlan = ({ _tag, bounds, index, matched, scanned }: Explained) => {
   const method = {
@@ -65,10 +66,10 @@ const subheading = (title: string, hint: string) =>
 
 class CollectionPanel implements Panel {
   readonly #closed: AbortSignal
-  /** Ends the requests of the previous filter. */
+  /** Aborts the requests of the previous filter. */
   #search = new AbortController()
   #query: { readonly collection: string; readonly filter: string }
-  /** The cursor of each page up to the current one. */
+  /** The cursor of each page up to the current one. The first page has the empty cursor. */
   #cursors: ReadonlyArray<string> = []
   #page: Page | undefined
   #readAtMs = 0
@@ -147,7 +148,7 @@ class CollectionPanel implements Panel {
     return [subheading("Latest changes", this.#watchState), h("ol", { class: "changes" }, ...items)]
   }
 
-  async #find(filter: string, explains: boolean) {
+  async #find(filter: string, shouldExplain: boolean) {
     this.#search.abort()
     this.#search = new AbortController()
     const signal = AbortSignal.any([this.#closed, this.#search.signal])
@@ -156,7 +157,7 @@ class CollectionPanel implements Panel {
     this.#changes = []
     if (!(await this.#read([""]))) return
     void this.#watch(signal)
-    const plan = explains && (await this.#get<Explained>("explain"))
+    const plan = shouldExplain && (await this.#get<Explained>("explain"))
     if (plan) this.#plan = describePlan(plan)
   }
 
@@ -193,7 +194,7 @@ class CollectionPanel implements Panel {
       } catch (error) {
         if (!signal.aborted) this.#watchState = `interrupted: ${(error as Error).message}`
       }
-      await sleep(2000)
+      await sleep(reconnectDelayMs)
     }
   }
 }

@@ -55,7 +55,7 @@ export const make = ({
 })
 
 /**
- * The idempotency key that the cloud sees. All users share the gateway's identity there, so an unchanged key
+ * The idempotency key that the cloud sees. All users share the gateway's identity there, so an unscoped key
  * would let one user read or block the write of another (GW5).
  */
 export const scopedKey = ({ id }: User, key: string): string =>

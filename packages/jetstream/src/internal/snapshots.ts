@@ -18,11 +18,11 @@ export type Position = typeof Position.Type
 const Stored = Schema.Struct({ ...SnapshotRef.fields, ...Position.fields })
 type Stored = typeof Stored.Type
 
-/** The last two snapshots, newest first, and the last entry that was compacted. */
+/** The last two snapshots, newest first, and the last entry that was compacted. Stored as JSON. */
 const Manifest = Schema.Struct({ snapshots: Schema.Array(Stored), compacted: Position })
 export type Manifest = typeof Manifest.Type
 
-/** All chunks but the last have this size. */
+/** All chunks but the last have this size. It is part of the stored format: `download` seeks by it. */
 const chunkBytes = 256 * 1024
 
 export type Snapshots = ReturnType<typeof make>
@@ -44,18 +44,18 @@ export const make = (streams: Streams) => {
     download,
     manifest: Effect.map(get, ({ value }) => value),
     update,
-    /** Lists an uploaded snapshot, unless one at or after its index exists. Returns the latest. */
+    /** Adds an uploaded snapshot to the manifest, unless one at least as new exists. Returns the newest. */
     commit: (snapshot: Stored) =>
       update((manifest) =>
         manifest.snapshots.some(({ index }) => index >= snapshot.index)
           ? manifest
           : { ...manifest, snapshots: [snapshot, ...manifest.snapshots].slice(0, 2) }
       ).pipe(
-        // After a failure, the next snapshot purges these chunks.
+        // If the purge fails, the next commit repeats it.
         Effect.tap(({ snapshots }) => Effect.ignore(purgeExcept(snapshots))),
         Effect.map(({ snapshots }) => snapshots[0]!)
       ),
-    /** Compacts only up to a snapshot, because a reader needs the time of the entry before its first. */
+    /** Compacts only up to a snapshot, because a reader needs the time of the last compacted entry. */
     trim: Effect.fnUntraced(function* (through: LogIndex) {
       const { compacted } = yield* update(({ compacted, snapshots }) => ({
         snapshots,
@@ -63,6 +63,7 @@ export const make = (streams: Streams) => {
           snapshots.find(({ index }) => index <= through && index > compacted.index) ?? compacted
       }))
       const { api, log, offset } = streams
+      // JetStream purges the messages before `seq`. An entry's index is its sequence number plus `offset`.
       const purge = { seq: compacted.index - offset + 1 }
       if (purge.seq > 1) yield* retry(attempt(() => api.purge(log.name, purge)))
     })
@@ -79,16 +80,16 @@ const makeChunks = ({ api, client, prefix, state }: Streams) => {
     ) {
       const id = `${index}-${nonce}`
       let bytes = 0
-      let rest = Buffer.alloc(0)
+      let unsent = Buffer.alloc(0)
       const sendChunks = Effect.fnUntraced(function* (minBytes: number) {
-        for (; rest.length >= minBytes; rest = rest.subarray(chunkBytes)) {
-          const chunk = rest.subarray(0, chunkBytes)
+        for (; unsent.length >= minBytes; unsent = unsent.subarray(chunkBytes)) {
+          const chunk = unsent.subarray(0, chunkBytes)
           yield* retry(attempt(() => client.publish(subjectOf(id, bytes / chunkBytes), chunk)))
           bytes += chunk.length
         }
       })
       yield* Stream.runForEach(data, (piece) => {
-        rest = Buffer.concat([rest, piece])
+        unsent = Buffer.concat([unsent, piece])
         return sendChunks(chunkBytes)
       })
       yield* sendChunks(1)

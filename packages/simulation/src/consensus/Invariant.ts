@@ -85,9 +85,10 @@ export interface World {
  * - `Applied`: the state machine applied an entry. `tookEffect` is true only for the first copy of a command.
  * - `SnapshotStored`: a snapshot that the node took is on disk.
  * - `SnapshotInstalled`: the state machine was restored from a received snapshot.
- * - `DiskLost`: the disk of `id` is lost permanently; `node` already has its new id.
- * - `ReadIndexAssigned`: Raft gave a read the index that must be applied before the read is served. `acknowledgedIndex`
- *   is the highest acknowledged index when the read arrived.
+ * - `DiskLost`: `disk`, which belonged to `id`, is lost permanently; `node` already has its new disk and id.
+ * - `ReadIndexAssigned`: Raft gave a read its read index. `acknowledgedIndex` is the highest acknowledged
+ *   index when the read arrived.
+ * - `Called`, `Answered`: a client's operation began, or received its result.
  * - `Healed`: all faults have ended.
  * - `Ended`: the run has ended, and the final state can be checked.
  */

@@ -70,13 +70,13 @@ export const prefix = (text: string): Check => ({
   testsElements: true
 })
 
-/** @category constructors */
+/** Ignores case and accents. The operand has already passed through `fold`. @category constructors */
 export const contains = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).includes(folded),
   testsElements: true
 })
 
-/** @category constructors */
+/** Like `prefix`, but ignores case and accents. @category constructors */
 export const startsWith = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).startsWith(folded),
   testsElements: true
@@ -133,6 +133,7 @@ export const intersection = (a: Interval, b: Interval): Interval | undefined => 
   return { ...(low && { low }), ...(high && { high }) }
 }
 
+/** `sign` is 1 for lower bounds, and -1 for upper bounds. */
 const tighterBound = (
   a: Bound | undefined,
   b: Bound | undefined,
@@ -163,9 +164,9 @@ const intervalPredicate = ({ high, low }: Interval): Predicate => {
       (excludesLow ? value > min : value >= min) &&
       (excludesHigh ? value < max : value <= max)
   }
-  const type = rank(operand)
+  const typeRank = rank(operand)
   return (value) => {
-    if (rank(value) !== type) return false
+    if (rank(value) !== typeRank) return false
     const toLow = low === undefined ? 1 : compare(value, low.value)
     if (excludesLow ? toLow <= 0 : toLow < 0) return false
     const toHigh = high === undefined ? -1 : compare(value, high.value)

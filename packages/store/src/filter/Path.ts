@@ -26,7 +26,7 @@ export interface Segment {
 export interface Path {
   readonly _tag: "Path"
   readonly text: string
-  /** The parts of `text` between the dots: 1 to `pathMax`. */
+  /** The parts of `text` between the dots: at least one, at most `pathMax`. */
   readonly segments: ReadonlyArray<Segment>
 }
 
@@ -125,12 +125,14 @@ export const own = (fields: Fields, name: string): Value | undefined =>
 export const member = (fields: Fields, { inherited, name }: Segment): Value | undefined =>
   inherited ? own(fields, name) : fields[name]
 
+const zeroCharCode = 48
+
 /** Parses an array index. Returns -1 unless `name` is all digits without a leading zero. */
 const parseArrayIndex = (name: string) => {
   if (name.length > 1 && name.startsWith("0")) return -1
   let index = 0
   for (let at = 0; at < name.length; at += 1) {
-    const digit = name.charCodeAt(at) - 48
+    const digit = name.charCodeAt(at) - zeroCharCode
     if (digit < 0 || digit > 9) return -1
     index = index * 10 + digit
   }

@@ -39,15 +39,15 @@ export const watch = (
   read: Documents<CallError>["read"],
   table: Pick<NodeTable["Service"], "nodes">
 ): Documents<CallError>["watch"] => {
-  const pollOnce = makePollOnce(call, table)
+  const nextReply = makePoller(call, table)
 
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
     const initialToken = typeof after === "string" ? after : undefined
-    const start: PollState = { after, pinnedNode: undefined, failures: 0 }
+    const initial: PollState = { after, pinnedNode: undefined, failures: 0 }
     return Stream.paginate(
-      { ...start, hasEmittedReady: initialToken !== undefined },
+      { ...initial, hasEmittedReady: initialToken !== undefined },
       ({ hasEmittedReady, ...state }) =>
-        Effect.map(pollOnce(spec, state, initialToken), ([{ events, start }, nextState]) => {
+        Effect.map(nextReply(spec, state, initialToken), ([{ events, start }, nextState]) => {
           const emitted: ReadonlyArray<ChangeEvent> = hasEmittedReady
             ? events
             : [{ kind: "ready", token: start }, ...events]
@@ -70,12 +70,12 @@ export const openChanges = (
   call: Call,
   table: Pick<NodeTable["Service"], "nodes">
 ): OpenChanges<CallError> => {
-  const pollOnce = makePollOnce(call, table)
+  const nextReply = makePoller(call, table)
   return (query, version) => {
     let state: PollState = { after: { version }, pinnedNode: undefined, failures: 0 }
     return Effect.fnUntraced(function* (wait) {
       const pinnedNode = wait ? state.pinnedNode : undefined
-      const [reply, nextState] = yield* pollOnce(query, { ...state, pinnedNode }, undefined)
+      const [reply, nextState] = yield* nextReply(query, { ...state, pinnedNode }, undefined)
       state = nextState
       return reply
     })
@@ -86,7 +86,7 @@ export const openChanges = (
  * Builds the function that polls until a node replies, and returns the reply with the state for the next
  * poll.
  */
-const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
+const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
   /** After one node could not serve a poll, tries each ready node in turn. */
   const tryOtherNodes = Effect.fnUntraced(function* (
     poll: WatchPoll,
@@ -101,7 +101,7 @@ const makePollOnce = (call: Call, table: Pick<NodeTable["Service"], "nodes">) =>
       const result = yield* Effect.result(call(serviceFor(poll), poll, options))
       if (result._tag === "Success") return result.success
       if (result.failure._tag === "ResumeExpired")
-        bestFailure = withOldestChanges(bestFailure, result.failure)
+        bestFailure = withLongerHistory(bestFailure, result.failure)
       else if (permanentErrors.has(result.failure._tag)) return yield* Effect.fail(result.failure)
     }
     const { after } = poll
@@ -177,7 +177,8 @@ const permanentErrors: ReadonlySet<string> = new Set<WatchError["_tag"]>([
   "CollectionDropped"
 ])
 
-const withOldestChanges = (a: ResumeExpired | Unavailable, b: ResumeExpired) =>
+/** Picks the error of the node whose retained changes go back further. */
+const withLongerHistory = (a: ResumeExpired | Unavailable, b: ResumeExpired) =>
   a._tag === "ResumeExpired" && a.oldest <= b.oldest ? a : b
 
 const addressOf = (node: string) => {

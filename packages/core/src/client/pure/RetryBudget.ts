@@ -14,7 +14,7 @@ export interface RetryBudget {
 
 const windowSeconds = 10
 const retryRatio = 0.1
-const reserveMax = 10
+const reserveRetries = 10
 
 export const make = (): RetryBudget => ({
   calls: new Float64Array(windowSeconds),
@@ -32,7 +32,7 @@ export const recordCall = (budget: RetryBudget, nowMs: number): void => {
 export const tryWithdraw = (budget: RetryBudget, nowMs: number): boolean => {
   advance(budget, nowMs)
   const calls = budget.calls.reduce((sum, count) => sum + count, 0)
-  if (budget.retries >= calls * retryRatio + reserveMax) return false
+  if (budget.retries >= calls * retryRatio + reserveRetries) return false
   budget.retries++
   return true
 }

@@ -29,7 +29,8 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   const member = yield* LogMember
   const denyList = yield* CurrentDenyList
   const versionNow = yield* databaseVersion
-  // Gives `DenyList` this node's log id and database version, which show how recent its deny list is.
+  // The log id and database version show how recent this node's deny list is. `DenyList` needs them
+  // synchronously, so only an effect that is already an `Exit` can be used.
   denyList.localVersion = () => {
     const now = versionNow()
     return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as LogVersion) : undefined

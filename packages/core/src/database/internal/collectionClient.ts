@@ -137,6 +137,7 @@ const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
             codec.decode({ document: after, rev }),
             (error) => new DocumentDecodeError({ ...error, resume })
           )
+    // An undecodable `before` is omitted, so that the change that repairs a document is still delivered.
     const decodedBefore =
       before === undefined
         ? undefined

@@ -11,9 +11,11 @@
  * - the log on disk has grown by twice the database's size (24 to 128 MiB), or by half its size if that is
  *   more. So the snapshots written while a database fills take time linear in its size (LI15). Jitter keeps
  *   the nodes from all writing at once;
+ * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
+ * - the log is full, and compaction in memory frees nothing;
  * - the log is in memory, and cannot discard entries without one.
  *
- * `log.forget` compacts in memory only, and needs no snapshot. `log.trim` compacts after a snapshot.
+ * `log.forget` evicts entries from memory only, and needs no snapshot. `log.trim` compacts after a snapshot.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -50,9 +52,9 @@ export interface Snapshots {
   readonly whenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
 }
 
-/** `afterBytes`: the most bytes of entries to apply between two compactions. */
+/** The log is compacted at the latest after `compactAfterBytes` bytes of entries were applied. */
 export const make = Effect.fnUntraced(function* (
-  afterBytes: number
+  compactAfterBytes: number
 ): Effect.fn.Return<Snapshots, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
   const scope = yield* Effect.scope
@@ -61,8 +63,8 @@ export const make = Effect.fnUntraced(function* (
   const jitter = 1 + (yield* Random.next) / 2
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
-  /** Another node requested the last snapshot, and also needs the entries after it. */
-  let isSnapshotNeeded = false
+  /** Another node requested the last snapshot, and also needs the entries after it: the log's tail. */
+  let isTailNeeded = false
   /** The index through which the log was last compacted because it was full. */
   let freedThrough = start
   /** Bytes applied since the last compaction. */
@@ -83,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
       writingIndex = state.index
       resetCounters(checkpoint)
       checkpoint = yield* writeAndCompact(log, state, through)
-      isSnapshotNeeded ||= isRequested
+      isTailNeeded ||= isRequested
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
       Effect.catchTag("Unavailable", warnAndBackOff),
@@ -97,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
     log.forget?.(checkpoint)
     checkpoint = state.index
     appliedBytes = 0
-    isSnapshotNeeded = false
+    isTailNeeded = false
   }
 
   /**
@@ -107,7 +109,7 @@ export const make = Effect.fnUntraced(function* (
   const makeRoom = (state: State) => {
     const target = checkpoint > freedThrough ? checkpoint : state.index
     const through = Math.min(target, writingIndex ?? Infinity)
-    const canCompact = through > freedThrough && (writingIndex !== undefined || !isSnapshotNeeded)
+    const canCompact = through > freedThrough && (writingIndex !== undefined || !isTailNeeded)
     if (log.forget === undefined || !canCompact) return takeSnapshot(state, state.index)
     freedThrough = through as LogIndex
     log.forget(freedThrough)
@@ -123,7 +125,7 @@ export const make = Effect.fnUntraced(function* (
       diskBytes += Math.max(bytes, pageBytes)
       if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes, jitter))
         return takeSnapshot(state, checkpoint)
-      if (appliedBytes < Math.min(afterBytes, thresholdBytes(state, 8, 24))) return undefined
+      if (appliedBytes < Math.min(compactAfterBytes, thresholdBytes(state, 8, 24))) return undefined
       if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
       compact(state)
       return undefined

@@ -1,11 +1,11 @@
 /**
- * Implements `LogStorage` in a data folder on disk. The folder's incarnation is a random id: under a new
- * one, Raft treats the node as a new member. A snapshot's reference is its name in the storage.
+ * Implements `LogStorage` in a data folder on disk. The incarnation is the node's random member id in Raft,
+ * so a node with a new folder is a new member. The file names are part of the stored format:
  *
  * ```
  * identity                    the cloud, node and incarnation that own the folder
  * <first record>.wal          segments of the write-ahead log
- * snapshot-<reference>.snap   complete snapshots; `.part` while being written
+ * snapshot-<name>.snap        complete snapshots; `.part` while being written
  * restore.backup              the backup that a new cloud starts from; ignored once the folder has a log
  * initializing                exists while a restore has stored its snapshot but not its first record
  * damaged-<n>/                the files of a damaged log, kept for inspection
@@ -47,15 +47,15 @@ export interface Options {
   readonly cluster: string
   /**
    * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries need.
-   * Smaller segments fill up sooner, and each new segment costs extra syncs. More than 1 GiB counts as 1
-   * GiB, because recovery reads a segment into memory.
+   * Smaller segments fill up sooner, and each new segment costs extra syncs. More than 1 GiB counts as
+   * 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
   /** Deliberate bugs, for tests only. */
   readonly injectedBugs?: InjectedBugs | undefined
 }
 
-/** @category configuration */
+/** The file in the data folder that a new cloud is restored from. @category configuration */
 export const backupName = "restore.backup"
 
 /** @category errors */

@@ -43,7 +43,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       // On a retry, the request is already stored.
       .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
   )
-  const update = yield* calls
+  const firstMatch = yield* calls
     .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
     .pipe(
       Stream.filter((event) => event.kind !== "ready"),
@@ -51,7 +51,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       Stream.timeout(answerTimeout),
       Stream.runHead
     )
-  const answered = Option.getOrUndefined(update)
+  const answered = Option.getOrUndefined(firstMatch)
   return {
     name,
     answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
@@ -70,7 +70,7 @@ export const answerPeer = Effect.fnUntraced(function* ({
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than
- * `failedRelay`. The leader comes last, because relaying shares a thread with the log.
+ * `failedRelay`. The leader comes last of all, because relaying would slow down the log on its thread.
  */
 const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)

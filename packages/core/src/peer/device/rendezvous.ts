@@ -22,7 +22,6 @@ import { addressesMax, type ConnectRequest, pairedFrame } from "../Protocol.ts"
 import { isRoutable } from "../pure/isRoutable.ts"
 
 const relayDelay = "1 second"
-/** The timeout for opening a connection. */
 const openTimeout = "10 seconds"
 
 /** An attempt to connect two peers, as one of them sees it. */
@@ -49,12 +48,12 @@ export const make = Effect.fnUntraced(function* ({
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
-    // The first frame is only the attempt's id, so reject one over 64 bytes.
+    // The first frame holds only `session`, so reject one over 64 bytes.
     connection.limitNext?.(64)
-    const [session, rest] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
+    const [session, accepted] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
     if (attempt !== undefined)
-      yield* attempt.onConnection(yield* verifyPeer(rest, attempt), "direct")
+      yield* attempt.onConnection(yield* verifyPeer(accepted, attempt), "direct")
   })
   const addresses = direct ? yield* startListener(listenAddress, advertise, accept) : () => []
 

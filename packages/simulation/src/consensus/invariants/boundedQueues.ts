@@ -35,11 +35,11 @@ const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): strin
 }
 
 const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
-  const messageMaxBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headerMaxBytes)
+  const overshootBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headerMaxBytes)
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)
       return `${inflights.count} messages in flight to ${id}`
-    if (inflights.bytes >= limits.inflightMaxBytes + messageMaxBytes) {
+    if (inflights.bytes >= limits.inflightMaxBytes + overshootBytes) {
       return `${inflights.bytes} bytes in flight to ${id}`
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Checks RA6 (Raft §5.4.2, figure 8): by counting the voters that store an entry, a leader advances its
- * commit index only to an entry of its own term. The commit index that it had before its election is exempt.
+ * Checks RA6 (Raft §5.4.2, figure 8): a leader never commits an entry of an earlier term by counting the
+ * voters that store it. So whenever its commit index advances, the entry there must be of its own term.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Invariant } from "../Invariant.ts"

@@ -32,7 +32,7 @@ export const oneVotePerTerm: Invariant = {
       const { id, disk, raft } = event.node
       const { term, vote } = disk.hardState
       if (event._tag === "Started" && raft !== undefined && raft.vote !== vote) {
-        return `${id} forgot over a restart that it voted for ${vote} in term ${term}`
+        return `${id} restarted without its vote for ${vote} in term ${term}`
       }
       return vote === undefined ? undefined : recordAndCheckVote(id, term, vote)
     }

@@ -1,4 +1,4 @@
-/** Applies committed entries to a simulated node's state machine after a random delay, and takes snapshots. */
+/** Applies committed entries to a node's state machine after a random delay, and takes snapshots. */
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -31,8 +31,8 @@ export class Applier {
   }
 
   /**
-   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `trailingEntries` entries
-   * that the snapshot covers.
+   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `trailingEntries`
+   * entries that the snapshot covers.
    */
   takeSnapshot(trailingEntries: number): void {
     const { process } = this
@@ -50,6 +50,7 @@ export class Applier {
       time: log.entry(index)?.time ?? log.snapshot.time,
       configuration: process.raft!.configuration,
       reference: `${process.id}#${process.generation}@${index}`,
+      // A placeholder, because the simulator never serializes a snapshot.
       bytes: 100,
       digest: String(stateMachine.digest)
     }
@@ -111,14 +112,12 @@ export class Applier {
   }
 }
 
-/** Reads the contents of a snapshot from the disk. */
 const readSnapshotData = (process: Process, snapshot: SnapshotMeta): SnapshotData => {
   const contents = process.disk.readSnapshot(snapshot.reference)
   if (contents === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
   return contents
 }
 
-/** Copies the state machine as the contents of a new snapshot. */
 const captureSnapshotData = (process: Process): SnapshotData => {
   const contents = process.stateMachine.snapshot()
   const { sessions } = emptySnapshotData(0)

@@ -3,8 +3,9 @@
  * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside an iteration of
  * `RaftNode`'s loop, the synchronous call that processes all queued input.
  *
- * A *read* is a request for the index that a linearizable read must wait for. A *reader* consumes committed
- * entries, as the database does. A *batch* is one write that Raft asks for.
+ * A *read* is a request for a barrier. A *reader* consumes committed entries, as the database does. A *batch*
+ * is one write that Raft asks for. A *token* identifies a request to Raft, and is negative for a membership
+ * change.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
@@ -92,8 +93,7 @@ export class OutputHandler {
   }
 
   #onRefused(token: number, reason: Output["refused"][number]["reason"]): void {
-    // A token identifies a request to Raft. Negative ones are membership changes, which `autopilot.ts`
-    // retries. Rejected reads match no proposal, and `ReadIndex` retries them.
+    // `autopilot.ts` retries membership changes. Refused reads match no proposal; `ReadIndex` retries them.
     if (token < 0) return
     this.#options.proposals.onRefused(
       token,
@@ -108,7 +108,7 @@ export class OutputHandler {
     const durable = this.#durable
     if (durable.length === 0) return
     this.#durable = []
-    for (const each of durable) this.#onPersisted(each)
+    for (const write of durable) this.#onPersisted(write)
   }
 
   #onPersisted({ batch, messages, snapshot }: CompletedWrite): void {

@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the frames that carry Raft messages between nodes. Each frame starts with the id of
- * the log, so that a node can ignore the messages of another log.
+ * the log, so that a node can ignore the messages of another log. The wire format:
  *
  * ```
  *   length u8 | log id | (length u32be | message) ...
@@ -26,18 +26,18 @@ export const encode = (
   const frames: Array<Uint8Array> = []
   let parts: Array<Uint8Array> = []
   let bytes = 1 + idBytes.length
-  const finish = () => {
+  const flush = () => {
     if (parts.length > 0) frames.push(buildFrame(idBytes, parts, bytes))
     parts = []
     bytes = 1 + idBytes.length
   }
   for (const message of messages) {
     const part = encodeMessage(message)
-    if (bytes + 4 + part.length > maxBytes) finish()
+    if (bytes + 4 + part.length > maxBytes) flush()
     parts.push(part)
     bytes += 4 + part.length
   }
-  finish()
+  flush()
   return frames
 }
 
@@ -88,13 +88,13 @@ export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } =>
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const idLength = bytes[0]
   if (idLength === undefined || bytes.length < 1 + idLength)
-    return { issue: "the log id is cut short" }
+    return { issue: "the log id is truncated" }
   const log = decodeLogId(bytes.subarray(1, 1 + idLength))
   const messages: Array<Message> = []
   for (let position = 1 + idLength; position < bytes.length;) {
-    if (position + 4 > bytes.length) return { issue: "a length is cut short" }
+    if (position + 4 > bytes.length) return { issue: "a length is truncated" }
     const end = position + 4 + view.getUint32(position)
-    if (end > bytes.length) return { issue: "a message is cut short" }
+    if (end > bytes.length) return { issue: "a message is truncated" }
     const message = decodeMessage(bytes.subarray(position + 4, end))
     if (message._tag === "Malformed") return { issue: message.problem }
     messages.push(message)
