@@ -65,7 +65,7 @@ export const plural = (count: number, noun: string) =>
 export const formatBytes = (bytes: number) =>
   bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
 
-/** Sets the help of a command. The first sentence is its summary in the list of commands. */
+/** Sets a command's help, wrapped at 100 columns. The first sentence is its summary in the command list. */
 export const describe =
   (description: string, ...examples: ReadonlyArray<string>) =>
   <Name extends string, Input, ContextInput, E, R>(
@@ -77,13 +77,13 @@ export const describe =
       Command.withExamples(examples.map((command) => ({ command })))
     )
 
-/** Fails with the nearest of the `known` names, or else with a list of them. */
+/** Fails because `name` is unknown. The error suggests a similar name from `known`, or else lists them. */
 export const notFound = (kind: string, name: string, known: ReadonlyArray<string>) => {
   const distances = known.map((other) => editDistance(name.toLowerCase(), other.toLowerCase()))
-  const least = Math.min(...distances)
+  const minDistance = Math.min(...distances)
   const hint =
-    least <= Math.min(2, name.length / 2)
-      ? `did you mean "${known[distances.indexOf(least)]}"?`
+    minDistance <= Math.min(2, name.length / 2)
+      ? `did you mean "${known[distances.indexOf(minDistance)]}"?`
       : `known: ${known.slice(0, 20).join(", ") || "none"}${known.length > 20 ? ", ..." : ""}`
   return unusable(`there is no ${kind} "${name}"; ${hint}`)
 }

@@ -52,7 +52,7 @@ export const connect: Contender["connect"] = async () => {
     inDoubt += writeStats.failed
     const storedCount = await Effect.runPromise(entries.count())
     if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
-      throw new Error(`${storedCount} values, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
+      throw new Error(`${storedCount} stored, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
     const seconds = (recoveredMs - signalMs) / 1000
     return {
@@ -69,7 +69,7 @@ const outageMaxMs = 60_000
 
 const failAfterTimeout = async (): Promise<never> => {
   await sleep(outageMaxMs, undefined, { ref: false })
-  throw new Error(`no write was answered for ${outageMaxMs / 1000} s`)
+  throw new Error(`no write succeeded for ${outageMaxMs / 1000} s`)
 }
 
 interface WriteSample {

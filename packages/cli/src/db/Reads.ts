@@ -38,7 +38,7 @@ export const ls = Command.make(
     })
   })
 ).pipe(
-  describe("Lists the collections. VERSION is the log entry of the last change", "distri db ls"),
+  describe("Lists the collections. VERSION is the log index of the last change", "distri db ls"),
   withClient
 )
 
@@ -54,14 +54,14 @@ export const find = Command.make(
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
     const [query, options] = [yield* Arguments.queryOf(flags), consistencyOf(local)]
-    const matches = documents.count(query.collection, query.filter, options)
-    if (count) return yield* print(String(yield* matches))
+    const countMatches = documents.count(query.collection, query.filter, options)
+    if (count) return yield* print(String(yield* countMatches))
     if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
     const isPreview = limit === undefined && (yield* StandardStreams).stdout.isTTY
     const found = Arguments.results(query, isPreview ? terminalLimit : (limit ?? Infinity), options)
     yield* Stream.runForEach(toLines(found), toStdout)
     if (!isPreview) return
-    const total = yield* matches
+    const total = yield* countMatches
     if (total === 0) yield* note("no document matches")
     if (total > terminalLimit)
       yield* note(
@@ -120,9 +120,9 @@ export const watch = Command.make(
         if (json) return toStdout(`${stringify(event)}\n`)
         if (event.kind === "ready") return note(`watching ${collection}`)
         if (event.kind === "initial") return toStdout(`stored   ${stringify(event.document)}\n`)
-        const what = event.kind === "left" && event.cause === "updated" ? "left" : event.cause
+        const label = event.kind === "left" && event.cause === "updated" ? "left" : event.cause
         return toStdout(
-          `${what.padEnd(8)} ${stringify(event.after ?? event.before ?? { _id: event.id })}\n`
+          `${label.padEnd(8)} ${stringify(event.after ?? event.before ?? { _id: event.id })}\n`
         )
       })
     )

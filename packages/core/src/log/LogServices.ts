@@ -46,7 +46,7 @@ export const JoinRequest = Schema.Struct({
   cluster: ClusterId,
   id: MemberId,
   durability: Schema.Literals(["memory", "disk"]),
-  /** If true, the caller is leaving and must not become a member. If false, it withdraws an earlier `true`. */
+  /** If true, the caller is leaving and must not become a member. `false` withdraws an earlier `true`. */
   leaves: Schema.optionalKey(Schema.Boolean),
   /** Set if the caller holds data of this log, and therefore cannot join a different one. */
   log: Schema.optionalKey(LogId)
@@ -115,8 +115,10 @@ export class LeaveLog extends Service.make("LeaveLog", {
 export class AppendEntry extends Service.make("AppendEntry", {
   payload: Schema.Struct({
     ...logIdentity,
+    /** Identifies the entry across retries. */
     id: Schema.String,
     data: Schema.Uint8Array,
+    /** A timeout, relative to the arrival of the request. */
     deadlineMs: Schema.Number
   }),
   success: Schema.Struct({ log: LogId, index: LogIndex }),
@@ -199,13 +201,13 @@ export class LogServices extends RpcGroup.make(
     Effect.gen(function* () {
       const member = yield* LogMember
       const { local } = member
-      const ours = local.info.cluster
+      const localCluster = local.info.cluster
 
       const checkCluster = ({ cluster }: { readonly cluster: ClusterId }) =>
-        cluster === ours
+        cluster === localCluster
           ? Effect.void
           : // The caller receives the error, so `ours` is the caller's cloud.
-            Effect.fail(new WrongCluster({ ours: cluster, theirs: ours }))
+            Effect.fail(new WrongCluster({ ours: cluster, theirs: localCluster }))
 
       /** Checks that the request is for this cloud and this log, and returns the log id. */
       const checkLog = Effect.fnUntraced(function* (request: {
@@ -228,10 +230,10 @@ export class LogServices extends RpcGroup.make(
         }),
         ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
           const logId = yield* checkLog(request)
-          const head = yield* Stream.runHead(
+          const batch = yield* Stream.runHead(
             Stream.chunks(local.entries(from > start ? from : next(start)))
           ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))
-          const entries = Option.getOrElse(Option.flatten(head), () => [])
+          const entries = Option.getOrElse(Option.flatten(batch), () => [])
           // During the wait, this node may have abandoned the log and joined another.
           yield* checkLog({ ...request, log: logId })
           return { log: logId, entries: takeUpToBytes(entries, batchMaxBytes) }

@@ -14,7 +14,7 @@ import * as SchemaAST from "effect/SchemaAST"
 
 export const toJson = (stored: unknown): string =>
   JSON.stringify(stored, function (this: Record<string, unknown>, name, value: unknown) {
-    // `value` has been through `toJSON`, which a `Buffer` has.
+    // In `value`, `Buffer.toJSON` has already turned the bytes into a plain object.
     const original = this[name]
     return original instanceof Uint8Array ? Base64.encode(original) : value
   })
@@ -24,6 +24,7 @@ export type Types = ReadonlyArray<SchemaAST.AST>
 
 export const typesOf = ({ ast }: Schema.Top): Types => expand([SchemaAST.toEncoded(ast)])
 
+/** Adds, recursively, the members of unions, the elements of lists and the targets of suspended types. */
 const expand = (types: Types): Types => {
   const all = new Set(types)
   for (const type of all) for (const inner of alternatives(type)) all.add(inner)
@@ -43,20 +44,21 @@ export const typesAt = (types: Types, path: string): Types =>
     .reduce((outer, name) => expand(outer.flatMap((type) => memberTypes(type, name))), types)
 
 const memberTypes = (type: SchemaAST.AST, name: string): Types => {
-  if (isUntyped(type) || is(type, Schema.Json)) return [type]
+  if (isUntyped(type) || isType(type, Schema.Json)) return [type]
   if (type._tag === "Arrays") return /^\d+$/.test(name) ? alternatives(type) : []
   if (type._tag !== "Objects") return []
   const field = type.propertySignatures.find((field) => field.name === name)
   return field ? [field.type] : type.indexSignatures.map((signature) => signature.type)
 }
 
-/** Checks and annotations leave the parser of a declared type unchanged. */
-const is = (type: SchemaAST.AST, { ast }: Schema.Top) =>
+/** Compares the parsers (`run`), because a check or an annotation copies the AST but keeps its parser. */
+const isType = (type: SchemaAST.AST, { ast }: Schema.Top) =>
   type._tag === "Declaration" && type.run === (ast as SchemaAST.Declaration).run
 
 /**
- * Restores the dates and bytes in `json`. A name that is no field, such as `$gt` or `set`, is taken for an
- * operator, whose operand has the same types. A string that does not parse stays, and is passed to `onInvalid`.
+ * Restores the dates and bytes in `json`. A key that the schema does not declare, such as `$gt` or `set`, is
+ * treated as an operator, whose operand has the enclosing `types`. A string that does not parse is left
+ * unchanged, and reported to `onInvalid`.
  */
 export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value => {
   if (typeof json === "string") return reviveText(json, types, onInvalid)
@@ -69,8 +71,8 @@ export const revive = (json: Value, types: Types, onInvalid?: (issue: string) =>
 }
 
 const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => void): Value => {
-  const isDate = types.some((type) => is(type, Schema.Date))
-  if (!isDate && !types.some((type) => is(type, Schema.Uint8Array))) return text
+  const isDate = types.some((type) => isType(type, Schema.Date))
+  if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return text
   if (
     types.some(
       (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)

@@ -1,6 +1,6 @@
 /**
  * Checks the writes of users against a collection's schema, for HTTP and WebSocket alike (GW3). The typed API
- * leaves part of that to the compiler.
+ * leaves some of these checks to the compiler, so input from the network needs them at run time.
  */
 import type * as Collection from "@distri/core/database/Collection"
 import { operatorNames, type Operators } from "@distri/store/command/Command"
@@ -44,7 +44,7 @@ export const fieldChecker = ({ document }: Collection.Any) => {
   const types = typesOf(document)
   return (update: Operators): Effect.Effect<void, InvalidDocument> => {
     const written = operatorNames.flatMap((name): ReadonlyArray<Value> => {
-      // The operands of these two are paths and durations, and not values of the fields.
+      // The operands of `rename` and `currentDate` are not field values, so only the target paths count.
       if (name === "rename")
         return Object.values(update.rename ?? {}).map((to) => ({ [String(to)]: null }))
       if (name === "currentDate") return [Record.map(update.currentDate ?? {}, () => null)]

@@ -18,7 +18,7 @@ import { type Configuration, isVoter } from "./Configuration.ts"
 
 export const onApplied = (state: State, index: LogIndex): void => {
   const { log } = state
-  invariant(index <= log.handedOut, "RA7: only what was handed out can be applied")
+  invariant(index <= log.handedOut, "RA7: applied <= handedOut")
   // Skips entries, membership changes included, that a received snapshot has replaced in the meantime.
   for (
     let entryIndex = Math.max(log.applied + 1, log.firstIndex);
@@ -47,7 +47,7 @@ const applyConfChange = (state: State, data: Uint8Array): void => {
   const next = applyChange(state.configuration, change)
   invariant(
     typeof next !== "string",
-    `RA10: a change of membership that was proposed fits: ${next}`
+    `RA10: a committed membership change is valid for the configuration: ${next}`
   )
   activateConfiguration(state, next)
 }
@@ -60,7 +60,7 @@ const activateConfiguration = (state: State, configuration: Configuration): void
     if (state.config.stepDownOnRemoval) becomeFollower(state, state.term, undefined)
     return
   }
-  // A smaller quorum may have committed more, and a new member needs its first message.
+  // A smaller quorum may advance the commit index, and a new member needs its first message.
   if (advanceCommit(state)) {
     broadcastAppend(state)
   } else {

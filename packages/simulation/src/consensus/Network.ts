@@ -14,6 +14,7 @@ interface Link {
   readonly random: Random
   /** The number of active partitions that cut this link. */
   partitionCount: number
+  /** How much active `slowLink` faults add to the maximum delay. */
   extraMs: number
 }
 
@@ -33,8 +34,9 @@ export class Network<Message> {
   private readonly deliver: (to: number, message: Message) => void
   private lossRatio = 0
   private duplicateRatio = 0
+  /** How much active `storm` faults add to the maximum delay of every link. */
   private extraMs = 0
-  /** The share of messages that are delayed by up to `Profile.stragglerMs`. */
+  /** The fraction of messages that are delayed by up to `Profile.stragglerMs`. */
   private stragglerRatio = 0
 
   constructor(
@@ -88,7 +90,7 @@ export class Network<Message> {
     this.applyFault(fault, -1)
   }
 
-  /** Stops losing and duplicating messages (SIM5). Call it after all faults have ended. */
+  /** Turns off message loss, duplication and stragglers (SIM5). Call it after all faults have ended. */
   heal(): void {
     this.lossRatio = 0
     this.duplicateRatio = 0
@@ -122,8 +124,8 @@ export class Network<Message> {
   private drawDelayMs(link: Link): number {
     const { delayMinMs, delayMaxMs, stragglerMs } = this.profile
     const isStraggler = link.random.chance(this.stragglerRatio)
-    const maxMs = (isStraggler ? stragglerMs : delayMaxMs) + this.extraMs + link.extraMs
-    return delayMinMs + link.random.next() * maxMs
+    const jitterMs = (isStraggler ? stragglerMs : delayMaxMs) + this.extraMs + link.extraMs
+    return delayMinMs + link.random.next() * jitterMs
   }
 
   private scheduleDelivery(atMs: number, to: number, message: Message): void {

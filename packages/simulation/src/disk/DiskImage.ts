@@ -2,7 +2,7 @@
  * The contents of one simulated machine's disk. The image outlives the machine's processes, which see each
  * other's writes. A machine crash keeps all synced data and a random part of the unsynced data (SIM4).
  *
- * Tests can also flip a bit, limit the capacity, lose the disk, or replace it with an old copy.
+ * Tests can also limit the capacity, erase the disk, restore an old copy, or flip a bit (`SimFile.flipBit`).
  */
 import type { Random } from "../random/Random.ts"
 import { SimFile } from "./SimFile.ts"
@@ -20,7 +20,7 @@ export interface ProcessLifetime {
  * @since 0.1.0
  */
 export class DiskImage {
-  /** How many bytes all files may have together. */
+  /** The limit on the total size of all files. */
   capacityBytes = Number.POSITIVE_INFINITY
   private directoryEntries = new DirectoryEntries()
   private directories = new Set([""])
@@ -49,7 +49,7 @@ export class DiskImage {
     this.directoryEntries.crash(random, keepRatio)
   }
 
-  /** Ends all processes while the machine keeps running: their writes remain, and their locks are released. */
+  /** Ends all processes without a machine crash: their writes remain, and their locks are released. */
   endProcesses(): void {
     for (const lifetime of this.lifetimes) lifetime.isOver = true
     this.lifetimes = []
@@ -63,7 +63,7 @@ export class DiskImage {
     this.directories = new Set([""])
   }
 
-  /** Copies the durable contents. To simulate restoring an old backup, use the copy in place of this image. */
+  /** Copies the durable contents. To simulate restoring an old backup, use the copy instead of this image. */
   copy(): DiskImage {
     const copy = new DiskImage()
     copy.capacityBytes = this.capacityBytes

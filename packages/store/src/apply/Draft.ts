@@ -1,14 +1,13 @@
 /**
  * A draft is the working copy of the state while one log entry is applied, with the changes made so far.
  *
- * If the command is refused, `apply` discards the draft. An operation can therefore fail halfway and
- * need not check everything in advance.
+ * If the command is refused, `apply` discards the draft.
  *
  * **Gotchas**
  *
- * Tree nodes created under `edit`, an ownership token (see `tree/Tree.ts`), are mutated in place, including
- * those of earlier drafts that share the edit. An operation that can be refused after it has written
- * must call `savepoint` first.
+ * Writes mutate in place the tree nodes created under `edit`, an ownership token (see `tree/Tree.ts`) that
+ * earlier drafts may share. Discarding the draft does not undo that, so an operation that can be refused
+ * after it has written must call `savepoint` first.
  */
 import type { Command } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -30,7 +29,7 @@ export interface Draft {
   readonly changes: Array<Change | Dropped>
   /** The language version of the command. Undefined in a dry run, which uses the latest. */
   readonly language: number | undefined
-  /** The time that `currentDate` writes. */
+  /** The time that the update operator `currentDate` writes. */
   readonly nowMs: number
   /** The size of the documents updated so far. */
   updatedBytes: number

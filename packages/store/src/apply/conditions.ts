@@ -1,4 +1,4 @@
-/** Evaluates the conditions of a write: `ifRev` and `if` on the old document, `constraints` on the new one. */
+/** Evaluates a write's conditions: `ifRev` and `if` on the old document, `constraints` on the new one. */
 import type { Constraint, DeleteDocument } from "../command/Command.ts"
 import { conditionPath, type OperationRefused } from "../command/Refusal.ts"
 import * as Matcher from "../filter/Matcher.ts"

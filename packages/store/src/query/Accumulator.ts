@@ -1,4 +1,4 @@
-/** The accumulators of an aggregation. Each reduces the values of a group to one, as in MongoDB's `$group`. */
+/** The accumulators of an aggregation. Each reduces a group's values to one, as in MongoDB's `$group`. */
 import { jsonBytes } from "../value/Canonical.ts"
 import { compare, isDate } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
@@ -34,29 +34,29 @@ class Count implements Accumulator {
   }
 }
 
-/** Ignores all values but numbers. Uses Neumaier's compensated summation, so rounding errors do not add up. */
+/** Ignores non-numeric values. Uses Neumaier's compensated summation, so rounding errors do not add up. */
 class Sum implements Accumulator {
   protected count = 0
   protected sum = 0
-  protected error = 0
+  protected compensation = 0
 
   add(value: Value | undefined): void {
     if (typeof value !== "number") return
     const { sum } = this
     const next = sum + value
-    this.error += Math.abs(sum) >= Math.abs(value) ? sum - next + value : value - next + sum
+    this.compensation += Math.abs(sum) >= Math.abs(value) ? sum - next + value : value - next + sum
     this.sum = next
     this.count += 1
   }
 
   result(): Value {
-    return this.sum + this.error
+    return this.sum + this.compensation
   }
 }
 
 class Average extends Sum {
   override result(): Value {
-    return this.count === 0 ? null : (this.sum + this.error) / this.count
+    return this.count === 0 ? null : (this.sum + this.compensation) / this.count
   }
 }
 

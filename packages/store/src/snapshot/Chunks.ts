@@ -1,5 +1,6 @@
 /**
  * Frames a snapshot as checksummed chunks, and reassembles them from a stream that is split anywhere.
+ * Snapshots are stored and sent between nodes, so the layout of a chunk must not change:
  *
  * ```
  * CRC-32C of all that follows (u32, big-endian) | length of the content (u32) | content
@@ -20,9 +21,9 @@ export const chunkMaxBytes = 4 * 1024 * 1024
 
 /** The size of the header: checksum and length. */
 export const headerBytes = 8
-const lengthAt = 4
+const lengthOffset = 4
 
-/** @category encoding */
+/** Frames `content`, which must not be empty. @category encoding */
 export const chunk = (content: Uint8Array): Uint8Array => {
   const bytes = new Uint8Array(headerBytes + content.length)
   bytes.set(content, headerBytes)
@@ -37,8 +38,8 @@ export const writeHeader = (bytes: Uint8Array): Uint8Array => {
     "ST18: a chunk must not exceed the size that the reader accepts"
   )
   const view = new DataView(bytes.buffer, bytes.byteOffset)
-  view.setUint32(lengthAt, length)
-  view.setUint32(0, Crc32c.of(bytes.subarray(lengthAt)))
+  view.setUint32(lengthOffset, length)
+  view.setUint32(0, Crc32c.of(bytes.subarray(lengthOffset)))
   return bytes
 }
 
@@ -63,25 +64,25 @@ export const makeReader = (
 ): Reader => {
   let bytes = new Uint8Array(headerBytes)
   let filled = 0
-  let count = 0
-  let start = 0
+  let chunkIndex = 0
+  let chunkOffset = 0
 
   const readHeader = (): string | undefined => {
-    const length = new DataView(bytes.buffer).getUint32(lengthAt)
+    const length = new DataView(bytes.buffer).getUint32(lengthOffset)
     if (length === 0 || length > chunkMaxBytes) return `invalid chunk length: ${length} bytes`
-    const head = bytes
+    const header = bytes
     bytes = new Uint8Array(headerBytes + length)
-    bytes.set(head)
+    bytes.set(header)
     return
   }
 
   function* finishChunk(): Work.Steps<string | undefined> {
-    const sum = new DataView(bytes.buffer).getUint32(0)
-    if (Crc32c.of(bytes.subarray(lengthAt)) !== sum) return "checksum mismatch"
+    const checksum = new DataView(bytes.buffer).getUint32(0)
+    if (Crc32c.of(bytes.subarray(lengthOffset)) !== checksum) return "checksum mismatch"
     const issue = yield* Work.wait(onContent(bytes.subarray(headerBytes)))
     if (issue !== undefined) return issue
-    count += 1
-    start += bytes.length
+    chunkIndex += 1
+    chunkOffset += bytes.length
     bytes = new Uint8Array(headerBytes)
     filled = 0
     return
@@ -100,7 +101,7 @@ export const makeReader = (
       }
       return
     }),
-    where: () => `chunk ${count}, at byte ${start}`,
+    where: () => `chunk ${chunkIndex}, at byte ${chunkOffset}`,
     isAtBoundary: () => filled === 0
   }
 }

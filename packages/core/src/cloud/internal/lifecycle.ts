@@ -68,8 +68,8 @@ export const startNode = Effect.fnUntraced(function* (
 
   const announceState = yield* Reporting.startReporting(report, yield* NodeList.start(node))
   yield* report.setState("catchingUp")
-  // Startup aborts on a fatal error, if another process has this node's name, or if
-  // another node's release does not support node names.
+  // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
+  // name and another node's release does not support names.
   yield* Effect.raceAllFirst([
     Effect.andThen(catchUp, awaitDenyList),
     halt.stopped,
@@ -80,7 +80,7 @@ export const startNode = Effect.fnUntraced(function* (
   const unreachableAddresses = member.unreachableSeeds()
   if (unreachableAddresses.length > 0)
     yield* Effect.logWarning(
-      `this node serves, but not the database: ${noCloudMessage(unreachableAddresses)}`
+      `this node is serving, but the database is unavailable: ${noCloudMessage(unreachableAddresses)}`
     )
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
@@ -134,7 +134,7 @@ const reportHalt = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
 const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
-/** Removes a stopping node from the voters, as `leaveOnStop` or its default requires. */
+/** Removes a stopping node from the voters if `leaveOnStop` is true, the default without a `data` folder. */
 const leaveIfNeeded = (
   { leaveForShutdown, status }: LogMember["Service"],
   node: string,

@@ -1,9 +1,9 @@
 /**
  * Decides when a node sends its report (`UpdateInfo`), and whether the report lists its collections.
  *
- * Changes are coalesced: reports are at least 50 ms and at most one second apart. `draining` is reported
- * immediately, because the node must reject every request that still arrives. Database changes do not affect
- * placement, so they wait for the next report.
+ * Changes are coalesced: reports are at least 50 ms apart. After one second without a change, a report or a
+ * heartbeat is due. `draining` is reported immediately, because the node must reject every request that still
+ * arrives. Database changes do not affect placement, so they wait for the next report.
  */
 import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
@@ -54,8 +54,8 @@ export const dueAtMs = (state: State): number => {
 }
 
 /**
- * Whether a heartbeat, which says only that the node is alive, is not enough: something has changed, or the
- * last report may have been lost.
+ * Whether the node must send a full report instead of a heartbeat: something has changed, or the last report
+ * may have been lost.
  */
 export const needsReport = ({ urgency, sentCollections }: State): boolean =>
   urgency !== "none" || sentCollections === undefined

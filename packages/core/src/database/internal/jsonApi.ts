@@ -75,7 +75,7 @@ const parseCollection = (text: string) =>
 /** Decodes a request whose data is the name of a collection. */
 export const decodeName = (data: Uint8Array) => Effect.flatMap(decodeUtf8(data), parseCollection)
 
-const Creation = Schema.Struct({
+const CreateRequest = Schema.Struct({
   name: Schema.String,
   indexes: Schema.optionalKey(
     Schema.Array(
@@ -94,14 +94,14 @@ const Creation = Schema.Struct({
 // A misspelled option must fail instead of being ignored.
 const rejectExcess = { onExcessProperty: "error" } as const
 
-const decodeCreation = Schema.decodeUnknownEffect(Creation, rejectExcess)
+const decodeCreateRequest = Schema.decodeUnknownEffect(CreateRequest, rejectExcess)
 
 /** Decodes `CreateCollection`: a name, or an object with the name and the options. */
 export const decodeCreate = (data: Uint8Array) =>
   Effect.flatMap(decodeUtf8(data), (text) =>
     text.trimStart().startsWith("{")
       ? Effect.flatMap(jsonOf(text), (json) =>
-          Effect.mapBoth(decodeCreation(json), {
+          Effect.mapBoth(decodeCreateRequest(json), {
             onSuccess: ({ name, ...options }) => ({ collection: name, ...options }),
             onFailure: ({ message }) => message
           })
@@ -109,7 +109,7 @@ export const decodeCreate = (data: Uint8Array) =>
       : parseCollection(text)
   )
 
-/** Decodes JSON, with dates and bytes, by a schema. */
+/** Returns a decoder that parses JSON, including `$date` and `$bytes`, and validates it against `schema`. */
 export const decodeAs = <A>(schema: Schema.Codec<A, unknown>) => {
   const decode = Schema.decodeUnknownEffect(schema, rejectExcess)
   return (data: Uint8Array): Effect.Effect<A, string> =>

@@ -28,12 +28,12 @@ export const replacementOf = ({ collection, upgrade }: DocumentCodec<unknown>, f
 export const tryReplace = <E>(
   execute: Documents<E>["execute"],
   replacement: typeof UpdateDocument.Type
-) => Effect.catchIf(Effect.as(execute(replacement), true), isLostRace, () => Effect.succeed(false))
+) => Effect.catchIf(Effect.as(execute(replacement), true), isConflict, () => Effect.succeed(false))
 
-const isLostRace = (error: unknown): boolean =>
+const isConflict = (error: unknown): boolean =>
   Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
 
-/** Goes through the collection by `_id`, and reports the progress after each page. */
+/** Migrates the documents in `_id` order, and reports the progress after each page. */
 export const migrate = <E>(
   { count, execute, get, read }: Documents<E>,
   codec: DocumentCodec<unknown>

@@ -98,7 +98,10 @@ export const make = <E>(
   }
 }
 
-/** If the update was rejected because it met a non-object value, returns that value's path. */
+/**
+ * If the update was rejected because it met a non-object value, returns that value's path. The texts come
+ * from the store's `update/Update.ts`. They are stored with results, so they do not change.
+ */
 const nonObjectPath = ({ issue, path }: InvalidDocument): string | undefined => {
   if (issue === "a value that has no fields") return path
   if (issue !== "a name, where an array has numbers") return undefined

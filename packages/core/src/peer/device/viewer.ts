@@ -1,6 +1,6 @@
 /**
- * The viewer's side of a peer: implements `accessResource`, which uses one view of another peer's
- * resource.
+ * The viewer's side of a peer: implements `accessResource`, which decrypts another peer's resource and
+ * consumes one of the grant's views.
  *
  * ```
  *   verify grant -> download and check file -> store nonce -> TakeView -> decrypt -> delete nonce
@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(function* (
   connections: Connections
 ) {
   const { call } = yield* Client
-  const { cloud, exchange } = yield* PeerKeys
+  const { cloud, exchange: exchangeKey } = yield* PeerKeys
   const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
   const downloadPermits = yield* Semaphore.make((yield* PeerLimits).transfersMax)
@@ -63,8 +63,8 @@ export const make = Effect.fnUntraced(function* (
     const nonceFile = makeNonceFile(folder, `${hashParts(owner, name)}.nonce`)
     const removeLocalFiles = Effect.andThen(cache.remove(terms), nonceFile.remove)
     const pendingNonce = yield* nonceFile.read
-    // With a pending nonce, continue even if the grant has ended: the lost reply may be that of its last
-    // view.
+    // With a pending nonce, continue even if the grant has ended: the interrupted attempt may have consumed
+    // the last view.
     if (pendingNonce === undefined && status.state !== "active")
       return yield* Effect.andThen(removeLocalFiles, Effect.fail(grantEndedError(status.state)))
 
@@ -87,7 +87,7 @@ export const make = Effect.fnUntraced(function* (
         () => removeLocalFiles
       )
     )
-    const bytes = yield* Grant.unwrap(terms, exchange, share).pipe(
+    const bytes = yield* Grant.unwrap(terms, exchangeKey, share).pipe(
       Effect.flatMap((key) => Envelope.open(file, key)),
       Effect.mapError(() => new GrantUnusable({ owner: status.ownerName }))
     )

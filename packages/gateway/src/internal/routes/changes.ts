@@ -45,7 +45,7 @@ export const changesRoute = (
     return event(toJson({ ...change, before, after }), { id: change.token })
   })
 
-  /** A typed watch skips a document that does not fit the schema. Without an event, a client would keep its old copy. */
+  /** Emits `undecodable` for a document that fails the schema, so that the client can drop its old copy. */
   const watch = (filter: Fields, from: ResumeToken) =>
     Stream.callback<string, Failure>(
       (queue) => {
@@ -58,11 +58,11 @@ export const changesRoute = (
       { bufferSize: 1 }
     )
 
-  /** A resumed watch is silent until the next change. One poll validates its token, so the status need not wait. */
-  const confirm = (filter: Fields, after: ResumeToken) =>
+  /** Validates the token and emits an SSE comment, so that the HTTP status is sent before the next change. */
+  const confirmResume = (filter: Fields, after: ResumeToken) =>
     client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
       Effect.as([": resumed\n\n"]),
-      // Another node may still have the changes. The watch asks each.
+      // Another node may still have the changes. The watch tries every node.
       Effect.catchTag("ResumeExpired", () => Effect.succeed([])),
       Stream.fromIterableEffect
     )
@@ -79,9 +79,9 @@ export const changesRoute = (
       const isResumed = from !== "now" && from !== "start"
       yield* exchange.sendStream(
         eventsType,
-        isResumed ? Stream.concat(confirm(filter, from), events) : events
+        isResumed ? Stream.concat(confirmResume(filter, from), events) : events
       )
-      // A trace would grow by a span for each poll.
+      // Tracing is off, because each poll of the watch would add a span to the request's trace.
     }, Effect.withTracerEnabled(false)),
     operation: {
       id: `${name}.changes`,
@@ -89,12 +89,12 @@ export const changesRoute = (
       summary: "Follow changes",
       query: parameters,
       headers: { "Last-Event-ID": text("Resumes after this event. Overrides `from`.") },
-      responses: { 200: { type: eventsType, schema: eventOf(definition.document) } }
+      responses: { 200: { type: eventsType, schema: eventSchemaOf(definition.document) } }
     }
   }
 }
 
-const eventOf = (document: Schema.Top) =>
+const eventSchemaOf = (document: Schema.Top) =>
   Schema.Union([
     Schema.Struct({
       ...WatchedChange.fields,

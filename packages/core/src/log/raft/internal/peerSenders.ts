@@ -3,9 +3,9 @@
  *
  * Frames go out synchronously if the connection has room. Otherwise a fiber sends them, so that a slow node
  * does not delay the others. Consecutive messages are merged, and under load a new commit index is delayed
- * briefly to travel with the next entries.
+ * briefly to piggyback on the next entries.
  *
- * A `peer` is the id of a Raft member, and a `node` is the name of its node. An append is Raft's
+ * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
  */
 import { entryBytes } from "@distri/raft/Entry"
@@ -27,7 +27,7 @@ const retryDelay = "50 millis"
 
 /** After a message with this many entries, more are expected soon. */
 const burstEntriesMin = 8
-/** How long a new commit index waits for entries to travel with. */
+/** How long a new commit index waits for entries to piggyback on. */
 const commitDelayMs = 5
 
 interface Outbox {
@@ -78,7 +78,7 @@ export class PeerSenders {
     outbox.isDue = true
   }
 
-  /** Makes the next `flush` send the delayed messages for `node`, and does not delay the next commit index. */
+  /** Makes the next `flush` send `node`'s delayed messages, and does not delay the next commit index. */
   cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
     if (outbox === undefined) return

@@ -67,20 +67,23 @@ export const createIdentity = Effect.fnUntraced(function* (
   return identity
 })
 
-/** Moves the log's files to a new subfolder `damaged-<n>`. Returns the new identity of the empty folder. */
+/**
+ * Moves the log's files to a new subfolder `damaged-<n>`, numbered after those in the folder's `listing`.
+ * Returns the folder's new identity.
+ */
 export const quarantine = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
-  names: ReadonlyArray<string>
+  listing: ReadonlyArray<string>
 ) {
-  const number = 1 + Math.max(0, ...names.map(damagedFolderNumber))
+  const number = 1 + Math.max(0, ...listing.map(damagedFolderNumber))
   const old = yield* readFile(folder, fileName)
   yield* folder.disk.makeDirectory(damagedFolder(folder, number).directory)
   if (old !== undefined) yield* replaceFile(damagedFolder(folder, number), fileName, old)
   return yield* finishQuarantine(folder, yield* createIdentity(folder, owner, number))
 })
 
-/** Moves the files and clears `quarantineNumber`. Also runs at startup, if a crash interrupted `quarantine`. */
+/** Moves the files and clears `quarantineNumber`. Also runs at startup, after a crash in `quarantine`. */
 export const finishQuarantine = Effect.fnUntraced(function* (folder: Folder, identity: Identity) {
   const target = damagedFolder(folder, identity.quarantineNumber)
   for (const name of yield* folder.disk.list(folder.directory)) {

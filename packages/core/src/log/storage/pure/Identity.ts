@@ -1,4 +1,11 @@
-/** Encodes and decodes the `identity` file, which records the cloud and node that own a data folder. */
+/**
+ * Encodes and decodes the `identity` file, which records the cloud and node that own a data folder. A change
+ * to its layout needs a new `formatVersion`.
+ *
+ * ```
+ * format marker | CRC-32C of the body (u32, little-endian) | body: the fields of `Identity`, in order
+ * ```
+ */
 import { Reader } from "@distri/raft/wire/Reader"
 import { Writer } from "@distri/raft/wire/Writer"
 import * as Crc32c from "@distri/store/value/Crc32c"
@@ -23,6 +30,9 @@ export interface Identity {
   readonly quarantineNumber: number
 }
 
+const checksumBytes = 4
+const bodyOffset = markerBytes + checksumBytes
+
 export const encodeIdentity = (identity: Identity): Uint8Array => {
   const writer = new Writer(256)
   writer.string(identity.cluster)
@@ -30,10 +40,10 @@ export const encodeIdentity = (identity: Identity): Uint8Array => {
   writer.string(identity.incarnation)
   writer.varint(identity.quarantineNumber)
   const body = writer.finish()
-  const bytes = new Uint8Array(markerBytes + 4 + body.length)
+  const bytes = new Uint8Array(bodyOffset + body.length)
   writeMarker(bytes, magicNumbers.identity)
   new DataView(bytes.buffer).setUint32(markerBytes, Crc32c.of(body), true)
-  bytes.set(body, markerBytes + 4)
+  bytes.set(body, bodyOffset)
   return bytes
 }
 
@@ -45,9 +55,9 @@ export const decodeIdentity = (
   bytes: Uint8Array
 ): Identity | { readonly newer: number } | undefined => {
   const version = readMarker(bytes, magicNumbers.identity)
-  if (version === undefined || bytes.length < markerBytes + 4) return undefined
+  if (version === undefined || bytes.length < bodyOffset) return undefined
   if (version > formatVersion) return { newer: version }
-  const body = bytes.subarray(markerBytes + 4)
+  const body = bytes.subarray(bodyOffset)
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   if (view.getUint32(markerBytes, true) !== Crc32c.of(body)) return undefined
   const reader = new Reader(body)
