@@ -6,12 +6,12 @@ import * as Programs from "./programs.ts"
 /** Starts the server, and resolves with its port once it accepts connections. */
 export const serveRedis = async (
   folder: string,
-  options: ReadonlyArray<string> = []
+  extraArgs: ReadonlyArray<string> = []
 ): Promise<number> => {
   const port = await freePort()
   const serverArgs = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder]
   const defaultArgs = ["--save", "", "--loglevel", "warning"]
-  await Programs.start("redis-server", [...serverArgs, ...defaultArgs, ...options], {
+  await Programs.start("redis-server", [...serverArgs, ...defaultArgs, ...extraArgs], {
     installHint: "apt-get install redis-server"
   })
   await awaitReady(port)

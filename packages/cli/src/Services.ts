@@ -35,7 +35,7 @@ export const services = Command.make(
       .filter(({ name }) => all || !isBuiltIn(name))
       .toSorted((a, b) => a.name.localeCompare(b.name) || a.node.localeCompare(b.node))
     const groups = Object.values(
-      Arr.groupBy(offers, (one): string => `${one.name} ${one.fingerprint}`)
+      Arr.groupBy(offers, (offer): string => `${offer.name} ${offer.fingerprint}`)
     )
     if (groups.length === 0) yield* note("only built-in services are offered; --all lists them")
     const rows = groups.map((group) => {
@@ -57,6 +57,8 @@ export const services = Command.make(
   withClient
 )
 
+const dataMaxMiB = 256
+
 export const call = Command.make(
   "call",
   {
@@ -68,7 +70,7 @@ export const call = Command.make(
     params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
     input: optionalFlag(
       Flag.Literals("stream", ["lines", "bytes"]),
-      "For a service that takes a stream: sends each line of DATA as an item, or its bytes in pieces"
+      "For a service that takes a stream: sends each line of DATA as an item, or its bytes in chunks"
     ),
     node: textFlag("node", "NODE", "Calls this node only"),
     timeout: optionalFlag(
@@ -99,15 +101,16 @@ export const call = Command.make(
     const bytes = Files.readArgument(data)
     const body =
       input === undefined
-        ? yield* Files.readAll(bytes, 256)
+        ? yield* Files.readAll(bytes, dataMaxMiB)
         : input === "lines"
           ? linesOf(bytes)
           : bytes
+    // The branches look alike, but select different overloads.
     const result: Effect.Effect<Uint8Array, StreamError | Unusable> =
       body instanceof Uint8Array
         ? sendDataWithParams(body, service, params, options)
         : sendDataWithParams(body, service, params, options)
-    // A node rejects a call of the wrong kind before it starts, and says which directions stream.
+    // If the service returns a stream, the node rejects this call before it runs. Retry it as a stream.
     yield* Effect.flatMap(result, (reply) => printReply(reply, false)).pipe(
       Effect.catchIf(
         (error) =>
@@ -147,7 +150,10 @@ const linesOf = (bytes: Files.Bytes): Files.Bytes =>
     Stream.map((line) => Buffer.from(line))
   )
 
-/** Passes bytes on unchanged, except to a terminal, with `--json`, and between the JSON items of a stream. */
+/**
+ * With `--json`, prints one line of JSON. Otherwise a terminal gets text only, and a pipe gets the raw bytes,
+ * with a newline after each JSON item of a stream.
+ */
 const printReply = Effect.fnUntraced(function* (reply: Uint8Array, isItem: boolean) {
   const { stdout } = yield* StandardStreams
   const text = isUtf8(reply) ? Buffer.from(reply).toString() : undefined

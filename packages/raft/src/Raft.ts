@@ -97,7 +97,7 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
       if (state.role === "follower") state.leader = undefined
       return
     default:
-      invariant(false, `RA17: an event is known: ${String((event satisfies never as Event)._tag)}`)
+      invariant(false, `RA17: unknown event: ${String((event satisfies never as Event)._tag)}`)
   }
 }
 

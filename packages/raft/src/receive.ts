@@ -72,7 +72,7 @@ const acceptTerm = (state: State, message: Message): boolean => {
       // A pre-vote request does not start the term that it names.
       return !ignoresVoteRequest(state, message)
     case "PreVoteResp":
-      // A grant carries the proposed term. A rejection with a higher term means that this node is behind.
+      // A granted pre-vote carries the proposed term. Only a rejection shows that this node is behind.
       if (message.granted) return true
       break
     default:

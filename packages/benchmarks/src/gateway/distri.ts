@@ -1,4 +1,4 @@
-/** The gateway with default options. It checks the request and the response, and records their duration. */
+/** Benchmarks Distri's gateway with default options, which include schema validation and latency metrics. */
 import { Client } from "@distri/core/client/Client"
 import { Gateway } from "@distri/gateway"
 import * as DistriNode from "@distri/node/DistriNode"

@@ -41,7 +41,10 @@ const command = (session: string, seq: number, ack = 0) =>
     operation: { ...increment, upsert: false }
   })
 
-/** Sessions that do not acknowledge their results. Refusals cost the most to measure and hash. */
+/**
+ * Sessions that do not acknowledge their results. Each write updates a missing document, because a refusal is
+ * the costliest result to measure and hash.
+ */
 export const results: Scenario = (client) => {
   const perSession = Limits.unacknowledgedMax - 1
   const ids: Array<string> = []
@@ -51,7 +54,7 @@ export const results: Scenario = (client) => {
     Effect.tap((id) => Effect.sync(() => ids.push(id))),
     Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
   )
-  const writeInAll = (seq: number, ack: number) =>
+  const writeInEachSession = (seq: number, ack: number) =>
     Effect.andThen(
       send(() => ids.map((id) => command(id, seq, ack))),
       client.collectStats
@@ -65,8 +68,8 @@ export const results: Scenario = (client) => {
       )
     ),
     "1,000 more writes": send(() => times(1000, (n) => command(ids[n % ids.length]!, 2000 + n))),
-    "each session acknowledges one": writeInAll(3000, 1),
-    "half of the results are acknowledged": writeInAll(3001, 512)
+    "each session acknowledges one": writeInEachSession(3000, 1),
+    "half of the results are acknowledged": writeInEachSession(3001, 512)
   }
 }
 

@@ -1,4 +1,9 @@
-/** The costliest operations that the limits in docs/database-reference.md allow, run in order. */
+/**
+ * The costliest operations that the limits in docs/database-reference.md allow. A scenario's steps run in
+ * order, and later steps use the data of earlier ones.
+ *
+ * `largestOrFilter` has 198 clauses. Multiplying by the prime 7919 shuffles values deterministically.
+ */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import type { ResumeToken } from "@distri/core/database/Documents"
 import * as Limits from "@distri/store/command/Limits"

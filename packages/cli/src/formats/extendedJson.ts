@@ -19,7 +19,7 @@ export const stringify = (value: unknown, indent?: number): string =>
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
   )
 
-/** Nodes may differ in the order of a document's fields, so those are sorted: equal data prints equally. */
+/** Sorts the fields of a document, `_id` first, because nodes may return them in different orders. */
 const toJson = (value: unknown, isInDocument = false): unknown => {
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map((item) => toJson(item, isInDocument))
@@ -35,17 +35,17 @@ const toJson = (value: unknown, isInDocument = false): unknown => {
     }
   }
   const fields: Record<string, unknown> = "_id" in value ? { _id: value._id } : {}
-  const sorts = isInDocument || "_id" in value
-  for (const name of sorts ? sortedNames(value) : Object.keys(value))
-    fields[name] = toJson((value as Fields)[name], sorts)
+  const shouldSort = isInDocument || "_id" in value
+  for (const name of shouldSort ? sortedNames(value) : Object.keys(value))
+    fields[name] = toJson((value as Fields)[name], shouldSort)
   return fields
 }
 
-/** Fails with the position and cause of a mistake. */
+/** Parses any value. The error message says where and why the text is invalid. */
 export const parseValue = (text: string): Effect.Effect<Value, string> =>
   Effect.flatMap(jsonOf(text), (json) =>
     Effect.try({
-      try: () => fromJson(text.includes("\\") ? JSON.parse(hideEscapedNames(text)) : json, []),
+      try: () => fromJson(text.includes("\\") ? JSON.parse(hexEncodeNames(text)) : json, []),
       catch: (error) => (error as Error).message
     })
   )
@@ -60,15 +60,15 @@ export const parse = (text: string): Effect.Effect<Fields, string> =>
 
 const hexPrefix = "$hex:"
 
-/** V8 can misread a field name that contains an escape (nodejs/node#63785), so those are passed in hex. */
-const hideEscapedNames = (text: string) =>
+/** V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded. */
+const hexEncodeNames = (text: string) =>
   text.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, literal: string, colon?: string) =>
     colon !== undefined && literal.includes("\\")
       ? `"${hexPrefix}${Buffer.from(JSON.parse(literal), "utf16le").toString("hex")}":`
       : all
   )
 
-const revealName = (name: string) =>
+const hexDecodeName = (name: string) =>
   name.startsWith(hexPrefix)
     ? Buffer.from(name.slice(hexPrefix.length), "hex").toString("utf16le")
     : name
@@ -78,7 +78,7 @@ const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value =>
   if (path.length > nestingMax) throw new Error(`more than ${nestingMax} levels`)
   if (Array.isArray(json)) return json.map((item, at) => fromJson(item, [...path, at]))
   const entries = Object.entries(json).map(
-    ([name, member]) => [revealName(name), fromJson(member, [...path, name])] as const
+    ([name, member]) => [hexDecodeName(name), fromJson(member, [...path, name])] as const
   )
   // Version 1 has the subtype of `$binary` in a second field.
   if (entries.length === 2 && "$binary" in json && "$type" in json)
@@ -99,7 +99,7 @@ const significantDigits = (text: string) =>
     .replaceAll(/\D/g, "")
     .replaceAll(/^0+|(?<!0)0+$/g, "")
 
-/** Parses a decimal number, unless it would be read back with other digits. */
+/** Parses a decimal number. Returns undefined if its digits do not survive a round trip through a double. */
 export const exactNumber = (text: Value) => {
   const number = finiteNumber(text)
   return significantDigits(String(number)) === significantDigits(String(text)) ? number : undefined
@@ -115,7 +115,7 @@ const date = (operand: Value) => {
   return Number.isFinite(parsed?.getTime()) ? parsed : undefined
 }
 
-/** A UUID (subtype 4) becomes its usual text, so that it can be an id. */
+/** A UUID (subtype 4) becomes its hyphenated string, so that it can be an id. */
 const binary = (operand: Value) => {
   const { base64, subType } = isObject(operand) ? operand : { base64: operand, subType: "00" }
   const bytes = typeof base64 === "string" ? Base64.decode(base64) : undefined
@@ -128,6 +128,7 @@ const binary = (operand: Value) => {
 
 const unsupported = () => undefined
 
+/** The converter for each type wrapper. It returns undefined if the operand cannot be stored. */
 const types = new Map<string, (operand: Value) => Value | undefined>(
   Object.entries({
     $oid: string,

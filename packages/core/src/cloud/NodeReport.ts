@@ -80,9 +80,8 @@ export const statsForCaller = (
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
-    // With a cloud key (the secret that authenticates nodes and clients), anonymous callers cannot call
-    // Stats. So an anonymous caller here is on this machine: without that key, a node listens on loopback
-    // only.
+    // An anonymous caller is local: a node that authenticates callers rejects anonymous Stats calls, and any
+    // other node listens on loopback only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
     return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
   })
@@ -98,7 +97,7 @@ export const accept =
   (from: NodeId, info: UpdateInfo): Effect.Effect<void> =>
     from === info.node
       ? report(info)
-      : Effect.logWarning(`a report of ${from} in the name of ${info.node} was dropped`)
+      : Effect.logWarning(`dropped a report from ${from} that describes another node, ${info.node}`)
 
 /**
  * @category models
@@ -173,7 +172,7 @@ export const make = Effect.fnUntraced(function* (options: {
   })
   const placementInputs = { state: tracker.state, load, log: member.status }
   const { collections, digest, version } = database
-  // The digest comes first: it may pause, and the rest must be current.
+  // The digest is read first: computing it may yield to other fibers, which would make the rest stale.
   const readStatus = Effect.all({ digest, ...placementInputs, collections })
 
   const current = Effect.gen(function* () {

@@ -1,6 +1,6 @@
 /**
- * The cryptography of a grant, which is an owner's permission for one viewer to view a resource a limited
- * number of times. The grant contains the resource's key, wrapped (encrypted) for that viewer.
+ * The cryptography of a grant, which contains the resource's content key, wrapped (encrypted) for the viewer.
+ * Grants are signed and stored, so their field names and this key derivation must not change:
  *
  * ```
  *   wrapping key = HKDF-SHA256(X25519(ephemeral key, viewer's key) || share,
@@ -79,33 +79,32 @@ type KeyBinding = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
 
 const label = "distri/grant/1"
 
-/** Wraps `key` for the holder of the X25519 public key `viewerKey`. @category functions */
+/** Wraps `key` for the viewer, with a new ephemeral key and a new share. @category functions */
 export const wrap = Effect.fnUntraced(function* (
   binding: KeyBinding,
   key: Envelope.ContentKey,
-  viewerKey: Uint8Array
+  viewerPublicKey: Uint8Array
 ) {
   const privateKey = yield* randomBytes(32)
   const share = yield* randomBytes(32)
-  const wrappingKey = yield* deriveWrappingKey(binding, privateKey, viewerKey, share)
+  const wrappingKey = yield* deriveWrappingKey(binding, privateKey, viewerPublicKey, share)
   const wrapped = yield* seal(wrappingKey, label, Redacted.value(key))
   return { share, wrapped, ephemeral: yield* publicKeyOf(privateKey) }
 })
 
 /**
- * Decrypts the resource's key. Fails unless both the viewer's private key `viewerKey` and the share are
- * right.
+ * Decrypts the resource's key. Fails unless both the viewer's private key and the share are correct.
  *
  * @category functions
  */
 export const unwrap = Effect.fnUntraced(function* (
   terms: Terms,
-  viewerKey: Secret,
+  viewerPrivateKey: Secret,
   share: Uint8Array
 ) {
   const wrappingKey = yield* deriveWrappingKey(
     terms,
-    Redacted.value(viewerKey),
+    Redacted.value(viewerPrivateKey),
     terms.ephemeral,
     share
   )

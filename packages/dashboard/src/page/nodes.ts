@@ -1,4 +1,4 @@
-/** The table of nodes. Rows stay where they are: a heading sorts once, when it is pressed. */
+/** The table of nodes. A click on a heading sorts the rows once, so they do not move as values change. */
 import type { Metric, NodeRow, Status } from "../internal/api.ts"
 import { h } from "./dom.ts"
 import { duration, millis, number, percent } from "./format.ts"
@@ -18,11 +18,13 @@ export const columns = [
 const rowsMax = 12
 const severity = { ok: 0, warning: 1, unknown: 2, critical: 3 }
 
-let isUnfolded = false
+let isExpanded = false
+/** The sort column, and each node's value in it at the time of the click. The highest comes first. */
 let order = { title: "Node", ranks: new Map<string, number>() }
 
 const hasGraph = (metric: Metric) => metric === "requests" || metric === "loopMs"
-const urgency = ({ level, state }: NodeRow) =>
+/** Decides which nodes keep a row in the collapsed table: voters first, then the others by severity. */
+const priority = ({ level, state }: NodeRow) =>
   state === "leader" || state === "voter" ? 4 : severity[level]
 const rankOf = ({ name }: NodeRow) => order.ranks.get(name) ?? 0
 
@@ -30,8 +32,8 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
   const isLarge = nodes.length > rowsMax
   const notable = nodes
     .filter(({ isNotable }) => isNotable)
-    .toSorted((a, b) => urgency(b) - urgency(a))
-  const shown = new Set(isLarge && !isUnfolded ? notable.slice(0, rowsMax) : nodes)
+    .toSorted((a, b) => priority(b) - priority(a))
+  const shown = new Set(isLarge && !isExpanded ? notable.slice(0, rowsMax) : nodes)
   const rows = nodes.filter((node) => shown.has(node)).toSorted((a, b) => rankOf(b) - rankOf(a))
   if (shown.size < nodes.length) rows.push(summaryOf(nodes.filter((node) => !shown.has(node))))
   const scales = {
@@ -50,8 +52,8 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
     `lines: the last ${duration(historyLength * intervalMs)}, up to ${number(scales.requests)} requests/s and ${scales.loopMs} ms`,
     isLarge &&
       button(
-        isUnfolded ? "Show fewer" : `Show all ${nodes.length}`,
-        () => (isUnfolded = !isUnfolded)
+        isExpanded ? "Show fewer" : `Show all ${nodes.length}`,
+        () => (isExpanded = !isExpanded)
       ),
     h(
       "table",
@@ -63,13 +65,13 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
 }
 
 const headings = (nodes: ReadonlyArray<NodeRow>) => {
-  const heading = (name: string, title: string, rank: (node: NodeRow) => number) => {
-    const direction = name === "name" ? "ascending" : "descending"
+  const heading = (column: string, title: string, rank: (node: NodeRow) => number) => {
+    const direction = column === "name" ? "ascending" : "descending"
     const sort = () =>
       (order = { title, ranks: new Map(nodes.map((node) => [node.name, rank(node)])) })
     return h(
       "th",
-      { class: name, "aria-sort": order.title === title ? direction : undefined },
+      { class: column, "aria-sort": order.title === title ? direction : undefined },
       button(title, sort)
     )
   }
@@ -111,7 +113,7 @@ const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
   )
 }
 
-/** One row for the folded nodes: sums of counts, and otherwise the highest values. */
+/** One row for the hidden nodes. Each metric uses its column's `combine`; the graphs show the maximum. */
 const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
   const unhealthy = nodes.filter(({ level }) => level !== "ok").length
   const length = max(nodes.map(({ history }) => history.requests.length))!

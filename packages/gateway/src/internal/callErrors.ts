@@ -1,4 +1,4 @@
-/** Tells the errors of a call from the typed errors of its service, which may have the same tags. */
+/** Recognizes Distri's call errors by class, because a service's own errors may have the same tags. */
 import { CloudUnreachable, StreamBroken, UnknownOutcome } from "@distri/core/client/CallError"
 import { RpcError } from "@distri/core/rpc/RpcError"
 

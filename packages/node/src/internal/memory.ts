@@ -14,13 +14,13 @@ import * as vm from "node:vm"
 import { findOldSpaceLimitBytes } from "./processLimits.ts"
 
 /**
- * The fractions of each limit that the process may fill. Both are below 0.85, where a node starts to shed
+ * The fractions of each limit at which no headroom is left. Both are below 0.85, where a node starts to shed
  * load, so writes that grow the database are rejected before other requests.
  */
 const heapSafeRatio = 0.7
 const containerSafeRatio = 0.8
 
-/** The minimum interval between forced GCs is one second per 50 MB of heap limit. This bounds their CPU time. */
+/** Forced GCs are at least one second apart per 50 MB of heap limit, which bounds their CPU time. */
 const heapBytesPerIntervalMs = 50_000
 
 export const make = Effect.fnUntraced(function* (

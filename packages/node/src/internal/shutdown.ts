@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 const duplicateWithinMs = 300
 /** If shutdown takes longer than this, a hint is logged. */
 const hintAfterMs = 1000
+const sigintExitCode = 130
 
 const logHint = Effect.logInfo(
   "this program is shutting down gracefully, which takes a moment; press Ctrl-C once more to end it at once"
@@ -24,7 +25,7 @@ export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A
       const onInterrupt = () => {
         const nowMs = performance.now()
         if (firstSignalMs !== undefined && nowMs - firstSignalMs > duplicateWithinMs)
-          process.exit(130)
+          process.exit(sigintExitCode)
         if (firstSignalMs !== undefined) return
         firstSignalMs = nowMs
         setTimeout(() => Effect.runForkWith(context)(logHint), hintAfterMs).unref()

@@ -75,7 +75,7 @@ export class EntryBuffer {
     return { index: position, term: localTerm ?? 0 }
   }
 
-  /** The entries from `from` on that fit into `maxBytes`, and at least one if there is one. */
+  /** The entries starting at `from` that fit into `maxBytes`. The first is included even if it is larger. */
   slice(from: LogIndex, maxBytes: number): ReadonlyArray<Entry> {
     let to = from - 1
     let bytes = 0
@@ -97,7 +97,7 @@ export class EntryBuffer {
 
   /** The entries from `from` to `to`, both included. */
   protected range(from: LogIndex, to: LogIndex): ReadonlyArray<Entry> {
-    invariant(from > this.baseIndex && to <= this.lastIndex, "RA7: only what is retained is read")
+    invariant(from > this.baseIndex && to <= this.lastIndex, "RA7: a range is within the log")
     const count = to - from + 1
     if (count <= 0) return noEntries
     if (this.cachedRange.length !== count || this.cachedRange[0]!.index !== from) {
@@ -106,7 +106,7 @@ export class EntryBuffer {
     return this.cachedRange
   }
 
-  /** Adds `entries` from position `start` of that array on. */
+  /** Appends `entries`, skipping the first `start` of them. */
   protected push(entries: ReadonlyArray<Entry>, start: number): void {
     for (let position = start; position < entries.length; position++) {
       const entry = entries[position]!
@@ -127,7 +127,7 @@ export class EntryBuffer {
   /** Deletes the entries before index `from`. The term at `from - 1` must be known. */
   protected dropBefore(from: LogIndex): void {
     const term = this.term(from - 1)
-    invariant(term !== undefined, "RA7: only what is retained is dropped")
+    invariant(term !== undefined, "RA7: the compaction point is within the log")
     this.entries = this.entries.slice(from - this.firstIndex)
     this.cachedRange = noEntries
     this.baseIndex = from - 1

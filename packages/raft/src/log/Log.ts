@@ -35,7 +35,7 @@ export class Log extends EntryBuffer implements LogView {
   installedSnapshotIndex: LogIndex = 0
   private readonly injectedBugs: InjectedBugs
 
-  /** Starts from the contents of the disk. The application starts at the snapshot. */
+  /** Restores the log from the contents of the disk. The entries after the snapshot will be applied again. */
   constructor(
     restored: {
       readonly snapshot: SnapshotMeta
@@ -51,7 +51,7 @@ export class Log extends EntryBuffer implements LogView {
     const overlaps = first !== undefined && first.index <= snapshot.index
     super(overlaps ? first.index : snapshot.index, overlaps ? first.term : snapshot.term)
     this.push(entries, overlaps ? 1 : 0)
-    invariant(this.matches(snapshot.index, snapshot.term), "RA3: the snapshot fits the log")
+    invariant(this.matches(snapshot.index, snapshot.term), "RA3: the snapshot matches the log")
     this.snapshot = snapshot
     this.commit = Math.max(restored.commit, snapshot.index)
     invariant(this.commit <= this.lastIndex, "RA7: commit <= last")
@@ -78,7 +78,7 @@ export class Log extends EntryBuffer implements LogView {
     return this.durability.hasUnsubmitted(this.lastIndex)
   }
 
-  /** Adds a leader's own entries (RA2: at the end). */
+  /** Appends a leader's own entries. A leader never overwrites entries (RA2). */
   append(entries: ReadonlyArray<Entry>): void {
     this.push(entries, 0)
   }
@@ -147,7 +147,7 @@ export class Log extends EntryBuffer implements LogView {
     // The calling code may report entries as applied after a received snapshot has replaced them.
     if (index <= this.installedSnapshotIndex) return
     invariant(index >= this.applied, "RA7: applied never goes back")
-    invariant(index <= this.handedOut, "RA7: only what was handed out is applied")
+    invariant(index <= this.handedOut, "RA7: applied <= handedOut")
     this.applied = index
   }
 
@@ -156,12 +156,12 @@ export class Log extends EntryBuffer implements LogView {
     return this.hasConfChange(this.applied + 1, this.commit)
   }
 
-  /** The application has taken `snapshot`: entries before `keepFrom` are not needed any more. */
+  /** Records a snapshot that the calling code has taken, and drops the entries before `keepFrom`. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     // A newer snapshot has arrived from the leader in the meantime.
     if (snapshot.index < this.snapshot.index) return
-    invariant(snapshot.index <= this.applied, "RA14: a snapshot holds what is applied")
-    invariant(this.matches(snapshot.index, snapshot.term), "RA14: a snapshot is of this log")
+    invariant(snapshot.index <= this.applied, "RA14: a snapshot covers only applied entries")
+    invariant(this.matches(snapshot.index, snapshot.term), "RA14: the snapshot matches the log")
     invariant(keepFrom <= snapshot.index + 1, "RA7: first <= commit + 1")
     this.snapshot = snapshot
     if (keepFrom > this.firstIndex) this.dropBefore(keepFrom)

@@ -1,4 +1,4 @@
-/** Encodes and decodes snapshot metadata, for messages and disk records. */
+/** Encodes and decodes snapshot metadata. Messages and disk records contain it, so the layout is fixed. */
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 import type { Configuration } from "../membership/Configuration.ts"
 import type { SnapshotMeta } from "../SnapshotMeta.ts"

@@ -1,6 +1,6 @@
 /**
- * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes random kinds of faults. The
- * other schedules repeat one scenario, to find races that `swarm` rarely hits.
+ * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes random kinds of faults.
+ * The other schedules repeat one scenario, to find races that `swarm` rarely hits.
  */
 import type { Fault } from "./Fault.ts"
 import type { RunOptions } from "./Report.ts"
@@ -17,8 +17,8 @@ const nodeNames = (nodes: number): ReadonlyArray<string> =>
   Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
 
 /**
- * Frequent competing elections, with crashes and fast restarts. This provokes double votes after a restart,
- * reused terms, and committed entries of earlier terms being overwritten. Pre-vote and check-quorum are off,
+ * Frequent competing elections, with crashes and fast restarts. This exposes bugs that vote twice after a
+ * restart, reuse a term, or overwrite committed entries of earlier terms. Pre-vote and check-quorum are off,
  * so a live leader does not prevent an election.
  */
 export const duels: Schedule = (seed) => {

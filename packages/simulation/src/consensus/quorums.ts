@@ -7,6 +7,7 @@ import type { Configuration } from "@distri/raft/membership/Configuration"
 import type { Cloud } from "./Cloud.ts"
 import type { Process } from "./Process.ts"
 
+/** True for no `ids`: outside a joint configuration, there are no outgoing voters. */
 const hasMajority = (ids: ReadonlyArray<IncarnationId>, isAlive: (id: IncarnationId) => boolean) =>
   ids.length === 0 || 2 * ids.filter(isAlive).length > ids.length
 

@@ -2,7 +2,8 @@
  * Validates an operation without reading the state: names, ids, sizes and contents.
  *
  * A node validates a command before appending it, to keep invalid ones out of the log. Every node validates
- * it again when applying it, so that the result depends on the log alone.
+ * it again when applying it, so that the result depends on the log alone. Refusals are stored in the
+ * replicated state, so their texts and the order of the checks must not change.
  */
 import * as Schema from "effect/Schema"
 import { own, parsePath } from "../filter/Path.ts"
@@ -30,8 +31,8 @@ export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | 
 
 /**
  * Like `check`, but only for the metadata of the operation, such as names and ids. Skips the parts that
- * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and values
- * (`update`) and filters (`Filter.parse`).
+ * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and
+ * values (`update`) and filters (`Filter.parse`).
  *
  * @category predicates
  */
@@ -88,7 +89,7 @@ export const checkSender = (sender: Command.Sender): OperationRefused | undefine
 
 /**
  * Hashes an operation that passed `check`. Ignores key order, and what may differ in a retry: generated ids
- * and the checks of a typed collection.
+ * and the checks of a typed collection. The hash is stored with the result, so it must not change.
  *
  * @category getters
  */
@@ -126,7 +127,10 @@ const checkBatch = (
   })
 }
 
-/** Allowed once per batch, because each may scan a whole collection while all other commands wait. */
+/**
+ * Allowed once per batch, because each may scan a whole collection while all other commands wait. A delete
+ * with limit 1 is exempt, unless language version 1 can decode it: the rules of that version are fixed.
+ */
 const isOnceInBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||
   operation._tag === "AlterCollection" ||
@@ -283,7 +287,7 @@ const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefus
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const replacementId = own(replace, "_id")
-  // The id of a match is not known yet, so any valid one stands in for it.
+  // An update by filter has no id yet, so a placeholder is validated instead.
   const id = op._tag === "UpdateDocument" ? op.id : (replacementId ?? "_")
   if (replacementId !== undefined && replacementId !== id) return changedId
   return checkDocument({ ...replace, _id: id }, scope)

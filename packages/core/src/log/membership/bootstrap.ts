@@ -1,6 +1,6 @@
 /**
- * Finds the cloud's log and joins it, or founds (creates) a new cloud, by polling the other nodes (here
- * called peers) with `JoinLog` requests.
+ * Finds the cloud's log and joins it, or founds (creates) a new cloud, by polling the other nodes with
+ * `JoinLog` requests.
  *
  * The node whose name sorts first founds the cloud, but only after every known address has replied that it
  * has no log. An unreachable node therefore never causes a second cloud. The other nodes join when a reply
@@ -145,7 +145,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   })
 
   const run = Effect.gen(function* () {
-    if (isMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
+    if (isActiveMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
       refusedMs = undefined
       resetWait()
       return yield* coarseSleep(pollMs)
@@ -177,7 +177,8 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
     ? []
     : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
 
-const isMember = (raftNode: RaftNode | undefined, id: string) =>
+/** Whether the node is a voter or learner, and knows the leader. */
+const isActiveMember = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
 
 const createCloud = Effect.fnUntraced(function* (
@@ -194,8 +195,8 @@ const createCloud = Effect.fnUntraced(function* (
   if (initial !== undefined)
     yield* Effect.logInfo(`restored the backup of version ${initial.index}, digest ${initial.id}`)
   // Founding a single-node cloud is routine, so it is logged at debug level.
-  const log = others.length === 0 ? Effect.logDebug : Effect.logInfo
-  yield* log(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
+  const logMessage = others.length === 0 ? Effect.logDebug : Effect.logInfo
+  yield* logMessage(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
 })
 
 /** If the replies name several logs, chooses one that has a leader. */

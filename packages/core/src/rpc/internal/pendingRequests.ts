@@ -2,7 +2,7 @@
  * Tracks the queued and in-flight requests of a client connection, and matches replies to them by id.
  *
  * A node rejects requests beyond its per-connection limits, and each rejection costs a retry. The client
- * therefore queues the excess here, in order, at no cost to the node. `Wire.ts` describes the kinds of frames.
+ * therefore queues the excess here, in order, at no cost to the node. `Wire.ts` describes the frames.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -25,9 +25,10 @@ interface Entry {
   readonly bytes: number
   /** False while the request is queued. */
   isSent: boolean
-  isUploading?: true
-  hasProceed?: true
+  isEagerUpload?: true
+  receivedProceed?: true
   stream?: OpenStream
+  /** A reply whose body is still arriving in chunks. */
   reply: { readonly head: Wire.ReplyHead; readonly assembler: Wire.BodyAssembler } | undefined
 }
 
@@ -39,7 +40,6 @@ export interface Options {
   readonly limits: ConnectionLimits
   /** Default: no limit. */
   readonly replyMaxBytes?: number
-  /** Sends the request. */
   readonly send: (id: number, request: Request) => void
   /** Sends the body of a large request. */
   readonly upload: (id: number, body: Uint8Array) => void
@@ -49,8 +49,8 @@ export interface Options {
   readonly onReport: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
   /** Called for each heartbeat of the node. */
   readonly onHeartbeat: () => Effect.Effect<void> | undefined
-  /** Builds the error for a request without a reply. `started`: whether the request was sent. */
-  readonly lostError: (started: boolean) => RequestLost
+  /** Builds the error for a request without a reply. */
+  readonly lostError: (wasSent: boolean) => RequestLost
   /** Defers `callback` until the current synchronous work has finished. */
   readonly defer: (callback: () => void) => void
 }
@@ -149,9 +149,9 @@ export class PendingRequests {
       case "Proceed": {
         const entry = this.#entries.get(message.id)
         if (entry === undefined) return
-        if (entry.hasProceed) return failMalformed("duplicate Proceed frame")
-        entry.hasProceed = true
-        if (!entry.isUploading) this.#options.upload(message.id, entry.request.body)
+        if (entry.receivedProceed) return failMalformed("duplicate Proceed frame")
+        entry.receivedProceed = true
+        if (!entry.isEagerUpload) this.#options.upload(message.id, entry.request.body)
         return
       }
       case "Items":
@@ -173,7 +173,7 @@ export class PendingRequests {
     }
   }
 
-  /** Fails the requests that can be retried elsewhere. Each stays in the table until its caller cancels it. */
+  /** Fails the requests that can be retried elsewhere. Each stays pending until its caller cancels it. */
   failRetryable(): void {
     for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)
@@ -250,7 +250,7 @@ export class PendingRequests {
     }
     this.#options.send(id, entry.request)
     if (this.#inFlight === 1 && entry.bytes > Wire.inlineMaxBytes && entry.bytes <= eagerMaxBytes) {
-      entry.isUploading = true
+      entry.isEagerUpload = true
       this.#options.upload(id, entry.request.body)
     }
   }
@@ -265,10 +265,10 @@ export class PendingRequests {
   }
 
   #flushQueue(): void {
-    for (const [next, waiting] of this.#queue) {
-      if (!this.#hasCapacity(waiting)) return
-      this.#queue.delete(next)
-      this.#send(next, waiting)
+    for (const [id, entry] of this.#queue) {
+      if (!this.#hasCapacity(entry)) return
+      this.#queue.delete(id)
+      this.#send(id, entry)
     }
   }
 }

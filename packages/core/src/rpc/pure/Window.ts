@@ -36,6 +36,7 @@ export const hasRoom = ({ bytes, items }: Amount): boolean => items < max.items 
 export const allowsBatch = (window: Amount, items: number): boolean =>
   hasRoom(window) && items >= 1 && items <= batchItemsMax
 
+/** Whether `part` is at most the window, in both items and bytes. */
 export const includes = (window: Amount, part: Amount): boolean =>
   part.items <= window.items && part.bytes <= window.bytes
 
@@ -43,6 +44,6 @@ export const includes = (window: Amount, part: Amount): boolean =>
 export const isFullBatch = ({ bytes, items }: Amount): boolean =>
   items >= batchItemsMax || bytes >= batchBytesTarget
 
-/** How many items fit in `batchBytesTarget`, at the mean item size of the given, previous batch. */
+/** Given the previous batch, estimates how many items fit in `batchBytesTarget`. */
 export const nextBatchItems = ({ bytes, items }: Amount): number =>
   Math.max(1, Math.floor((items * batchBytesTarget) / Math.max(bytes, 1)))

@@ -1,4 +1,4 @@
-/** Defines a route. One definition serves the requests and yields the route's part of the OpenAPI document. */
+/** Defines a route. One definition both handles the requests and describes them in the OpenAPI document. */
 import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type { Permission } from "../../GatewayOptions.ts"
@@ -11,7 +11,7 @@ export interface Route {
   readonly path: string
   /** The user needs all of them. If absent, the route needs no login. */
   readonly permissions?: ReadonlyArray<Permission>
-  /** Probes reach the route under any host name. */
+  /** Skips the check of the `Host` header, so that health probes can use any host name. */
   readonly allowsAnyHost?: boolean
   /** Exempts the route from `limits.requestsMax`. Its handler must not wait. */
   readonly isUnlimited?: boolean
@@ -24,6 +24,7 @@ export interface ApiRoute extends Route {
   readonly operation: Operation
 }
 
+/** The route's OpenAPI operation. */
 export interface Operation {
   readonly id: string
   readonly tag: string
@@ -31,7 +32,7 @@ export interface Operation {
   readonly query?: Parameters
   readonly headers?: Parameters
   readonly body?: Content | undefined
-  /** By status. `undefined` means no body. */
+  /** Keyed by HTTP status. `undefined` means no body. */
   readonly responses: Readonly<Record<number, Content | undefined>>
 }
 
@@ -40,6 +41,6 @@ export type Parameters = Readonly<Record<string, Schema.Top>>
 
 export interface Content {
   readonly type: string
-  /** Of the body, of each event, or of the member `error` of a problem. Absent for bytes and plain text. */
+  /** Describes the body, each event, or the `error` field of an error response. Absent for bytes and text. */
   readonly schema?: Schema.Top
 }

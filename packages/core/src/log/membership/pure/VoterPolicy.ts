@@ -46,7 +46,7 @@ export interface ClusterState {
   readonly candidates: ReadonlyArray<Candidate>
   /** The incarnations whose removal was requested. */
   readonly leaving: ReadonlySet<IncarnationId>
-  /** The time since this leader was elected. If absent, it is assumed to know all candidates. */
+  /** The time since this leader was elected. If absent, `candidates` is assumed to be complete. */
   readonly sinceElectionMs?: number
   readonly limits: Limits
 }
@@ -91,7 +91,7 @@ const sizeKnownAfterMs = 15_000
 /** Extracts the node name from `node/incarnation`. */
 export const nodeOf = (id: IncarnationId): string => id.slice(0, id.lastIndexOf("/"))
 
-/** The number of voters for a cloud of `nodes`. Odd, because one more would tolerate no further failure. */
+/** The number of voters for a cloud of `nodes`. Odd, because an even count adds no fault tolerance. */
 export const voterCountFor = (nodes: number, votersMax: number): number => {
   const count = nodes < 3 ? 1 : nodes < 7 ? 3 : 5
   return Math.min(count, votersMax)
@@ -162,9 +162,9 @@ const keepsQuorumWithout = (
   const isResponsive = (voter: IncarnationId) =>
     voter === self || (members.get(voter)?.silentMs ?? Infinity) < limits.presentMs
   const remaining = voters.filter((voter) => voter !== id)
-  const isMajority = (of: ReadonlyArray<IncarnationId>) =>
-    of.filter(isResponsive).length * 2 > of.length
-  return remaining.length > 0 && isMajority(remaining) && isMajority(voters)
+  const hasQuorum = (ids: ReadonlyArray<IncarnationId>) =>
+    ids.filter(isResponsive).length * 2 > ids.length
+  return remaining.length > 0 && hasQuorum(remaining) && hasQuorum(voters)
 }
 
 /**
