@@ -1,4 +1,4 @@
-/** Runs servers of NATS on loopback: the newest `nats-server` that is installed. */
+/** Runs NATS servers on loopback, using the newest installed `nats-server`. */
 import { homedir } from "node:os"
 import { join } from "node:path"
 import * as Programs from "./programs.ts"
@@ -7,7 +7,7 @@ import * as Programs from "./programs.ts"
 const installHint =
   "go install github.com/nats-io/nats-server/v2@latest, or apt-get install nats-server"
 
-/** Resolves when the process runs. It may not accept connections yet. */
+/** Resolves once the process has spawned. It may not accept connections yet. */
 export const startNats = (port: number, name = "nats", options: ReadonlyArray<string> = []) => {
   const listenArgs = ["--name", name, "--addr", "127.0.0.1", "--port", String(port)]
   return Programs.start(findNewestServer().command, [...listenArgs, ...options], {

@@ -18,7 +18,7 @@ export { parseDate } from "./internal/storedTypes.ts"
 const notFound = ({ path }: Exchange) =>
   Effect.fail(new Problem(404, `there is nothing at ${path}`))
 
-/** Serves `routes` with the gateway's limits, login, and checks of host and origin. Returns the URL. */
+/** Serves `routes` with the gateway's limits, authentication, and Host and Origin checks. Returns the URL. */
 export const serve = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
   options: GatewayOptions

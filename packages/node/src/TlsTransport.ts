@@ -2,7 +2,7 @@
  * Implements `Transport` over TLS 1.3. Each end authenticates as a node or a client, or stays anonymous.
  *
  * ```
- *   dialler    accepts only the certificate of a node of this cloud
+ *   dialer     accepts only the certificate of a node of this cloud
  *   listener   accepts any certificate or none, and reports the verified identity in `Connection.proof`
  * ```
  *

@@ -8,22 +8,25 @@ type RunLoad = (load: Load) => Promise<Run>
 
 /** Selects the task named in the module's URL. */
 export const selectTask =
-  (module: string, tasks: Tasks): Contender["connect"] =>
+  (moduleUrl: string, tasks: Tasks): Contender["connect"] =>
   async (port) => {
-    const name = new URL(module).searchParams.get("task") ?? ""
+    const name = new URL(moduleUrl).searchParams.get("task") ?? ""
     const task = tasks[name]
     if (task === undefined) throw new Error(`there is no task ${name}`)
     return task(port)
   }
 
-/** Like `selectTask`, where `load.inFlight` is the number of documents. The warm-up round does the setup. */
+/**
+ * Like `selectTask`, but reads `load.inFlight` as the number of documents, and runs one operation at a time.
+ * The setup for a size runs in its first round, the warm-up.
+ */
 export const selectSizedTask =
   (
-    module: string,
+    moduleUrl: string,
     tasks: Readonly<Record<string, (size: number) => () => unknown>>
   ): Contender["connect"] =>
   async () => {
-    const task = tasks[new URL(module).searchParams.get("task") ?? ""]!
+    const task = tasks[new URL(moduleUrl).searchParams.get("task") ?? ""]!
     let current: { readonly size: number; readonly run: RunLoad } | undefined
     return (load) => {
       const size = load.inFlight

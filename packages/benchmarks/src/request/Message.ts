@@ -1,4 +1,4 @@
-/** The request payloads: one small object, or 100 objects whose schema validates every field. */
+/** The request payloads: one small object, or 100 objects whose schema also has checks on the values. */
 import * as Schema from "effect/Schema"
 
 export interface Message {
@@ -49,5 +49,5 @@ const messages = {
 } satisfies Readonly<Record<string, Message>>
 
 /** The message named in the URL of a contender's module. Default: `person`. */
-export const messageOf = (module: string): Message =>
-  new URL(module).searchParams.get("message") === "people" ? messages.people : messages.person
+export const messageOf = (url: string): Message =>
+  new URL(url).searchParams.get("message") === "people" ? messages.people : messages.person

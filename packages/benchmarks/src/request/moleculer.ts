@@ -26,6 +26,7 @@ export const connect: Contender["connect"] = async (port) => {
   return loopPromise(() => broker.call("people.echo", value))
 }
 
+/** `urls` lists the other brokers to connect to, as `host:port/nodeID`. */
 export const makeBroker = (nodeID: string, port: number, urls: string) =>
   new ServiceBroker({
     nodeID,

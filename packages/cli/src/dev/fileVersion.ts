@@ -1,4 +1,4 @@
-/** Shared by the supervisor and its agent, which must start quickly and so imports little. */
+/** Detects file changes for `distri dev`. Keep the imports few: `agent.ts` loads this into every node. */
 import { statSync } from "node:fs"
 
 /** A value that changes whenever the file is written, replaced, created or deleted. */

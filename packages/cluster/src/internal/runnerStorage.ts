@@ -1,7 +1,7 @@
 /**
- * The `RunnerStorage` of one runner.
+ * Implements Effect Cluster's `RunnerStorage` for one runner: its registration, and its locks on shards.
  *
- * The runner has one lease, which expires in the log's time. A lock names the lease of its owner, and is free
+ * The runner has one lease, which expires by the log's clock. A lock names its owner's lease, and is free
  * once that lease has ended. So one write renews all locks of a runner.
  */
 import { Database } from "@distri/core/database/Database"
@@ -29,18 +29,20 @@ interface Lease {
   /** The revisions of its locks, by shard. */
   readonly held: Map<string, LogIndex>
   /** When the runner last tried to acquire or refresh each shard. */
-  readonly wantedMs: Map<string, number>
-  renewedMs: number
+  readonly wantedAtMs: Map<string, number>
+  /** Monotonic, like `wantedAtMs`. */
+  renewedAtMs: number
 }
 
 const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
-const machineIds = 1024
+/** A Snowflake id has 10 bits for the machine id. */
+const machineIdCount = 1024
 /** A stopping runner does not wait long for a leader, because its lease expires anyway. */
-const briefly = { timeout: "2 seconds" } as const
+const shutdownOptions = { timeout: "2 seconds" } as const
 
 export const make = Effect.fnUntraced(function* (leaseMs: number) {
   const leases = yield* open(Leases)
-  const grant = yield* makeGrant(leaseMs)
+  const createLease = yield* makeCreateLease(leaseMs)
   const locks = yield* makeLocks(leaseMs)
   const renewal = Semaphore.makeUnsafe(1)
   let current: Lease | undefined
@@ -50,16 +52,16 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
       Effect.suspend(() => (current === undefined ? Effect.succeed(otherwise) : use(current)))
     )
 
-  // Effect refreshes before each reply. The fence makes that safe without a write each time.
+  // Effect calls `refresh` before each reply. Most calls can skip the write, because replies are fenced.
   const renewIfDue = Effect.fnUntraced(function* (lease: Lease) {
     const nowMs = yield* monotonicMs
-    if (nowMs - lease.renewedMs < leaseMs / 4) return
+    if (nowMs - lease.renewedAtMs < leaseMs / 4) return
     const { matched } = yield* leases.updateOne(
       { _id: lease.id },
       { currentDate: { until: leaseMs } }
     )
     if (matched === 0) return lease.held.clear()
-    lease.renewedMs = nowMs
+    lease.renewedAtMs = nowMs
     yield* locks.reconcile(lease, nowMs)
   }, renewal.withPermits(1))
 
@@ -70,14 +72,14 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
       PersistenceError.refail
     ),
     register: Effect.fnUntraced(function* (address, runner, isHealthy) {
-      const renewedMs = yield* monotonicMs
-      const { id, machineId } = yield* grant(address, runner, isHealthy)
-      current = { id, renewedMs, held: new Map(), wantedMs: new Map() }
+      const renewedAtMs = yield* monotonicMs
+      const { id, machineId } = yield* createLease(address, runner, isHealthy)
+      current = { id, renewedAtMs, held: new Map(), wantedAtMs: new Map() }
       return machineId
     }, PersistenceError.refail),
     unregister: () =>
       withLease(undefined, ({ id }) =>
-        ignoreObsolete(leases.update(id, { set: { isListed: false } }, briefly))
+        ignoreObsolete(leases.update(id, { set: { isListed: false } }, shutdownOptions))
       ),
     setRunnerHealth: (address, isHealthy) =>
       PersistenceError.refail(leases.updateAll({ address }, { set: { isHealthy } })),
@@ -91,13 +93,14 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   return { storage, fence }
 })
 
+/** Marks `shards` as wanted, runs `update`, and returns those of them that the lease then holds. */
 const heldAfter = Effect.fnUntraced(function* <E>(
   lease: Lease,
   shards: ReadonlyArray<string>,
   update: Effect.Effect<void, E>
 ) {
   const nowMs = yield* monotonicMs
-  for (const shard of shards) lease.wantedMs.set(shard, nowMs)
+  for (const shard of shards) lease.wantedAtMs.set(shard, nowMs)
   yield* update
   return shards.filter((shard) => lease.held.has(shard))
 })
@@ -105,6 +108,7 @@ const heldAfter = Effect.fnUntraced(function* <E>(
 const fenceOf = ({ held, id }: Lease, shard: string): ReturnType<Fence> => {
   const ifRev = held.get(shard)
   if (ifRev === undefined) return undefined
+  // Two no-op updates: the first fails if the lease has ended, the second if the lock has changed.
   return [
     { _tag: "UpdateDocument", collection: Leases.collection, id, max: { machineId: 0 } },
     { _tag: "UpdateDocument", collection: Locks.collection, id: shard, set: { lease: id }, ifRev }
@@ -112,14 +116,14 @@ const fenceOf = ({ held, id }: Lease, shard: string): ReturnType<Fence> => {
 }
 
 /** A new lease ends the earlier one of its address, so a restarted node gets its shards back at once. */
-const makeGrant = Effect.fnUntraced(function* (leaseMs: number) {
+const makeCreateLease = Effect.fnUntraced(function* (leaseMs: number) {
   const { documents } = yield* Database
   const random = yield* SecureRandom
   const { collection } = Leases
   return (address: string, runner: string, isHealthy: boolean) =>
     Effect.gen(function* () {
       const id = yield* random.ulid
-      const machineId = Math.floor((yield* Random.next) * machineIds)
+      const machineId = Math.floor((yield* Random.next) * machineIdCount)
       const set = { address, runner, machineId, isHealthy, isListed: true }
       const currentDate = { until: leaseMs }
       yield* documents.execute({
@@ -131,6 +135,7 @@ const makeGrant = Effect.fnUntraced(function* (leaseMs: number) {
       })
       return { id, machineId }
     }).pipe(
+      // Another runner has the same machine id: draw again.
       Effect.retry({ while: (error) => reasonOf(error)._tag === "DuplicateKey" }),
       // Effect logs this only at the debug level.
       Effect.tapError(({ message }) =>
@@ -151,21 +156,21 @@ const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
   }, Semaphore.makeUnsafe(1).withPermits(1))
 
   const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {
-    // Locks are read first: a lease that a lock names, and that a later read lacks, has ended.
+    // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
     const found = yield* Stream.runCollect(locks.stream({}, { limit: 1000 }))
     const owners = new Map(found.map(({ document }) => [document._id, document.lease]))
     const running = yield* Stream.runCollect(leases.stream({}, local))
     const live = new Set(running.map(({ document }) => document._id))
     if (!live.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }
-    const takes = shards.flatMap((id): Array<SingleOperation> => {
+    const claims = shards.flatMap((id): Array<SingleOperation> => {
       const owner = owners.get(id)
       if (owner === undefined)
         return [{ _tag: "UpdateDocument", collection, id, setOnInsert: set, upsert: true }]
       if (live.has(owner)) return []
       return [{ _tag: "UpdateDocuments", collection, filter: { _id: id, lease: owner }, set }]
     })
-    for (const operations of Arr.chunksOf(takes, 100))
+    for (const operations of Arr.chunksOf(claims, 100))
       yield* documents.execute({ _tag: "Batch", operations })
     yield* readHeld(lease)
   })
@@ -180,12 +185,12 @@ const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
     acquire,
     release,
     releaseAll: ({ held, id }: Lease) =>
-      Effect.map(locks.deleteAll({ lease: id }, briefly), () => held.clear()),
-    /** An `acquire` that timed out may still have taken locks. The lease would keep them forever. */
+      Effect.map(locks.deleteAll({ lease: id }, shutdownOptions), () => held.clear()),
+    /** Releases locks that were not wanted for `leaseMs`, such as those of an `acquire` that timed out. */
     reconcile: Effect.fnUntraced(function* (lease: Lease, nowMs: number) {
       yield* readHeld(lease)
       const unwanted = [...lease.held.keys()].filter(
-        (shard) => nowMs - lease.wantedMs.get(shard)! > leaseMs
+        (shard) => nowMs - lease.wantedAtMs.get(shard)! > leaseMs
       )
       yield* Effect.forEach(unwanted, (shard) => release(lease, shard), { concurrency: 100 })
     })

@@ -5,8 +5,8 @@
  * |---|---|
  * | the state is `draining`: nodes and clients are notified; the listener stays open | - |
  * | new and queued requests are rejected, and clients retry them on other nodes | - |
- * | a leader transfers leadership; a node without a disk leaves the log (stops being a voter) | 8 s, parallel to the next step |
- * | running handlers finish, and their replies are sent | `drainTimeout` less 5 s |
+ * | a leader transfers leadership; a node without a disk leaves the log (stops being a voter) | 8 s |
+ * | meanwhile, running handlers finish, and their replies are sent | `drainTimeout` minus 5 s |
  * | remaining handlers are interrupted; their callers see a broken connection | 1 s |
  * | the notified clients close their connections; late requests still get a reply | 2 s |
  * | the other connections are flushed and closed when their scopes close | 2 s each |
@@ -46,7 +46,7 @@ const disconnectTimeout = "2 seconds"
 
 /**
  * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clientCount` counts open client
- * connections. Handlers get `drainTimeout` less 5 s to finish, and one more second to react to interruption.
+ * connections. Handlers get `drainTimeout` minus 5 s to finish, and one more second to react to interruption.
  *
  * @category constructors
  * @since 0.1.0
@@ -62,7 +62,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
       concurrency: 2
     }
   )
-  // Callers of interrupted handlers wait for the connection to close, so do not wait for them.
+  // Callers of interrupted handlers get no reply, so they would not disconnect first.
   if (!isDone) return
   yield* Effect.sync(clientCount).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),

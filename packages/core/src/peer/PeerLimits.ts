@@ -14,7 +14,7 @@ export interface PeerLimits {
   readonly grantsMax: number
   /** On a node: connection requests per peer per minute. */
   readonly connectsPerMinute: number
-  /** On a node: attempts to use a view (`accessResource`) per peer per minute. */
+  /** On a node: attempts to access a granted resource (`accessResource`) per peer per minute. */
   readonly viewsPerMinute: number
   /** On a node: concurrent connections that it relays between peers that cannot dial each other. */
   readonly relaysMax: number
@@ -24,7 +24,7 @@ export interface PeerLimits {
   readonly relayBytesPerSecond: number
   /** On a node: a relayed connection is closed after this many bytes. */
   readonly relayBytesMax: number
-  /** On a peer: concurrent downloads. Further ones wait. */
+  /** On a peer: concurrent downloads. Additional downloads are queued. */
   readonly transfersMax: number
   /** On a peer: the size of the download cache on disk. The least recently used file is evicted first. */
   readonly cacheBytesMax: number

@@ -29,7 +29,7 @@ import { CurrentDenyList, denyListName, denialMessage, type LogVersion } from ".
 import type { NodeId, UpdateInfo } from "./UpdateInfo.ts"
 
 /**
- * The result of handling a frame of Raft messages. An `issue` closes the connection.
+ * The result of handling a frame of Raft messages. If it has an `issue`, the node closes the connection.
  *
  * @category models
  */
@@ -48,6 +48,7 @@ export interface InboundConnection {
 /** The dependencies that all inbound connections of a node share. @category models */
 export interface ServerContext {
   readonly node: NodeId
+  /** The name of the cloud. */
   readonly cluster: string
   readonly server: Server["Service"]
   /** If absent, only the transport limits the number of connections. */
@@ -72,7 +73,7 @@ export interface ServerContext {
 
 /**
  * Takes over the connection of a peer that asks the node to forward its frames to another peer. `session` is
- * the id of that relay, from the peer's hello (its handshake frame). Default: the connection is closed.
+ * the id of that relay, from the peer's hello. Default: the connection is closed.
  *
  * @category references
  */
@@ -99,6 +100,7 @@ export const serve = Effect.fnUntraced(function* (
 ) {
   const { proof = local } = connection
   const quotaReason = context.quota?.acquire(proof)
+  // `passes` marks the rejection as transient.
   if (quotaReason !== undefined)
     return yield* Handshake.reject(connection, { reason: quotaReason, passes: true })
   return yield* Effect.ensuring(
@@ -126,6 +128,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
       cluster,
       node,
       limits: server.connectionLimits,
+      // Tells an anonymous caller that the reports list only the services that it may call.
       ...(proof._tag === "Nothing" && { tellsPart: true }),
       ...(seen !== undefined && { seen })
     },
@@ -139,6 +142,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
     }
   )
   const identity = identify(proof, negotiated.remoteHello.node)
+  // Only narrows the type: a string is a reason for rejection, and the handshake has failed with it.
   if (typeof identity === "string") return
   const name = denyListName(identity)
   const disconnect = connection.cut ?? connection.close

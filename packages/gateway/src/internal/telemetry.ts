@@ -28,16 +28,16 @@ const duration = Metric.histogram("http.server.request.duration", {
   boundaries
 })
 
-/** Taken from the route and not from the request, so that clients cannot add series. */
+/** Taken from the route and not from the request, which bounds the cardinality of the metric. */
 const attributesOf = (route: Route | undefined) => ({
   "http.request.method": route?.method ?? Tracing.other,
   "http.route": route?.path ?? Tracing.other
 })
 
-/** As in nginx, 499 stands for a client that left before the response. */
+/** As in nginx, 499 stands for a client that disconnected before the response. */
 const statusOf = ({ response }: Exchange) => (response.headersSent ? response.statusCode : 499)
 
-/** Returns the function that wraps the handling of a request. */
+/** Returns a middleware that times and traces a request. Its `route` is undefined if none matched. */
 export const makeObserve = Effect.gen(function* () {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
@@ -52,7 +52,7 @@ export const makeObserve = Effect.gen(function* () {
   }
   return (exchange: Exchange, route: Route | undefined, serve: Effect.Effect<void>) => {
     const start = clock.monotonicTimeNanosUnsafe()
-    // Probes and scrapes would crowd out the other traces.
+    // Health checks (which have no `permissions`) and scrapes would crowd out the other traces.
     const isTraced = hasTracer && route?.permissions !== undefined && route !== metricsRoute
     return Effect.onExit(isTraced ? traced(exchange, route, serve) : serve, () => {
       const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9

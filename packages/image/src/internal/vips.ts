@@ -19,7 +19,7 @@ const threadsForDisk = 2
 const threadPermits = Semaphore.makeUnsafe(defaultPoolSize - threadsForDisk)
 
 /**
- * Sizes the permits to leave two threads of the pool free. Otherwise an fsync of the database's log could
+ * Sizes the semaphore to leave two threads of the pool free. Otherwise an fsync of the database's log could
  * wait behind image work (LI3).
  */
 export const resizeThreadPermits = Config.Int("UV_THREADPOOL_SIZE").pipe(
@@ -38,8 +38,8 @@ export const untrustedInput = {
 } as const satisfies SharpOptions
 
 /**
- * Runs a pipeline. An exception other than a timeout becomes `onDamaged()`, or a defect without that
- * callback.
+ * Runs a pipeline. An exception other than a timeout is taken for a corrupt image, and fails with
+ * `onDamaged()`. Without that callback, it is a defect.
  */
 export const run = <A, E = never>(
   pipeline: () => Promise<A>,

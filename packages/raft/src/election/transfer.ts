@@ -18,7 +18,8 @@ export const requestTransfer = (state: State, to: IncarnationId): void => {
 
 /**
  * During a transfer the leader rejects proposals, so that the target can catch up. The transfer is aborted
- * after `electionTicks` (see `tick.ts`), or when another target is requested.
+ * after `electionTicks` (see `tick.ts`), or when another target is requested. A transfer to the leader itself
+ * only aborts the one in progress.
  */
 export const startTransfer = (state: State, to: IncarnationId): void => {
   const progress = state.tracker.get(to)

@@ -1,7 +1,7 @@
 /** Defines a configuration change: a request to add, promote, demote or remove members. */
 import type { IncarnationId } from "../IncarnationId.ts"
 
-/** One step of a change. `Remove` takes away a voter or a learner. */
+/** One step of a change. `AddVoter` also promotes a learner, and `AddLearner` also demotes a voter. */
 export interface ConfChangeStep {
   readonly kind: "AddVoter" | "AddLearner" | "Remove"
   readonly node: IncarnationId
@@ -10,7 +10,7 @@ export interface ConfChangeStep {
 /**
  * A change of membership. One that touches at most one voter takes effect directly. Others go through a
  * joint configuration, in which decisions need a majority of both the old and the new voters. An empty
- * `changes` leaves the joint configuration.
+ * `changes` ends the joint configuration. `transition` selects how the change is applied:
  *
  * - `Auto`: directly if possible, otherwise like `JointImplicit`.
  * - `JointImplicit`: enters a joint configuration, which the leader leaves automatically.

@@ -26,6 +26,7 @@ import { Writer } from "./Writer.ts"
  */
 export type StoredBatch = Pick<Batch, "hardState" | "truncateFrom" | "entries" | "snapshot">
 
+/** The first byte of every record. Records are stored, so a change of their encoding needs a new version. */
 const version = 1
 
 /** @since 0.1.0 */
@@ -72,12 +73,12 @@ export const encodeEntry = (entry: Entry): Uint8Array => {
 export const decodeEntry: Decode<Entry> = (bytes: Uint8Array, limit?: EntryLimit) =>
   decode(bytes, (reader) => {
     const entries = readIndexedEntries(reader, limit)
-    if (entries.length !== 1) reader.fail("not one entry")
+    if (entries.length !== 1) reader.fail("expected exactly one entry")
     return entries[0]!
   })
 
-const makeVersionedWriter = (size: number): Writer => {
-  const writer = new Writer(1 + size)
+const makeVersionedWriter = (initialCapacity: number): Writer => {
+  const writer = new Writer(1 + initialCapacity)
   writer.byte(version)
   return writer
 }
@@ -127,6 +128,6 @@ const writeIndexedEntries = (writer: Writer, entries: ReadonlyArray<Entry>): voi
 const readIndexedEntries = (reader: Reader, limit?: EntryLimit): ReadonlyArray<Entry> => {
   const firstIndex = reader.varint()
   const entries = readEntries(reader, firstIndex, 0, limit)
-  if (entries.length === 0 && firstIndex !== 0) reader.fail("no entry where some begin")
+  if (entries.length === 0 && firstIndex !== 0) reader.fail("a first index without entries")
   return entries
 }

@@ -25,7 +25,7 @@ export class BudgetExceeded extends Error {
 }
 
 const recentEventsMax = 50
-/** The number of events between two hashes of a node's whole Raft state. */
+/** Once in this many events, if the event is `Stepped`, the node's whole Raft state is hashed. */
 const stateHashInterval = 1_000
 
 const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
@@ -112,6 +112,7 @@ export class Journal {
     this.violation ??= { rule, detail, atMs: Math.round(atMs) }
   }
 
+  /** Adds 32 bits to the hash. The multipliers are those of FNV-1a and MurmurHash3. */
   private mix(bits: number): void {
     this.hashLow = Math.imul(this.hashLow ^ bits, 0x01000193)
     this.hashHigh = Math.imul(this.hashHigh ^ bits ^ (this.hashLow >>> 15), 0x85ebca6b)

@@ -56,19 +56,22 @@ export class SimFile {
     this.loseWaiting()
   }
 
-  /** Syncs one write, and nothing else. */
+  /** Persists only the sectors of one write, as `O_DSYNC` does. */
   syncWrite(offset: number, length: number): void {
     this.resizeDurable(Math.max(this.durableSize, offset + length))
     for (const sector of sectorsOf(offset, length)) this.persist(sector, this.cachedSector(sector))
     this.loseWrite(offset, length)
   }
 
-  /** Like `loseWaiting`, but only for the sectors of one write. */
+  /** Marks the sectors of one write as clean, without persisting them. */
   loseWrite(offset: number, length: number): void {
     for (const sector of sectorsOf(offset, length)) this.dirtySectors.delete(sector)
   }
 
-  /** Simulates a failed sync: programs still see the unsynced bytes, but no later sync persists them. */
+  /**
+   * Marks all sectors as clean, without persisting them. On its own this simulates a failed sync: programs
+   * still see the unsynced bytes, but no later sync persists them.
+   */
   loseWaiting(): void {
     this.dirtySectors = new Map()
     this.unsyncedSizes = []

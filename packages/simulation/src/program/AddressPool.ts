@@ -41,9 +41,9 @@ export class AddressPool {
   }
 
   /**
-   * Moves each node `offset` positions forward in the pool. Returns false, and moves none, if a target
-   * address is in use. With `isKilled`, the nodes lose power, so packets to the vacated addresses are
-   * dropped.
+   * Moves each node `offset` positions forward in the pool, wrapping around. Returns false, and moves none,
+   * if a target address is in use. `isKilled` means that the nodes lose power: their old addresses are free
+   * at once, and packets to those that stay unassigned are dropped.
    */
   move(nodes: ReadonlyMap<string, Host>, offset: number, isKilled: boolean): boolean {
     const { net, indexByNode } = this

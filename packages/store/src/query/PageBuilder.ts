@@ -1,4 +1,4 @@
-/** Collects the documents of one page, up to the query's limit or `pageMaxBytes`, which fits in one reply. */
+/** Collects the documents of one page, up to `limit` documents or `pageMaxBytes`, so that it fits a reply. */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { Stored } from "../state/State.ts"
@@ -67,7 +67,7 @@ export class PageBuilder {
 
 type PageOrRefusal = { readonly _tag: "Page"; readonly page: Page } | ReadRefused
 
-/** Measures the values as a JSON array (one comma or bracket each), and stops once over the limit. */
+/** Whether the values exceed `positionMaxBytes` as a JSON array, counting its brackets and commas. */
 export const isTooLong = (values: ReadonlyArray<Value>): boolean => {
   let bytes = 1
   return values.some((value) => (bytes += jsonBytes(value) + 1) > positionMaxBytes)

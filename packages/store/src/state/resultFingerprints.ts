@@ -1,6 +1,7 @@
 /**
- * Hashes ("fingerprints") the command results that are stored for deduplication, so that the hash of the
- * state (its digest, see `Digest.ts`) covers sessions and idempotency keys.
+ * Fingerprints the command results that are stored for deduplication, so that the state's digest
+ * (`Digest.ts`) covers sessions and idempotency keys. Snapshots store the digest, so the strings that are
+ * hashed here must not change.
  *
  * **Gotchas**
  *

@@ -68,7 +68,7 @@ const pathCost = 16
 interface RequestedChange {
   readonly operator: keyof Operators
   readonly path: string
-  /** Undefined if the field is removed. */
+  /** Undefined if the field is removed. For the target of a rename, the source path. */
   readonly operand?: Value
 }
 
@@ -129,17 +129,17 @@ const add = (root: Root, text: string, change: Change): Issue.Issue | undefined 
   if (path._tag === "Issue") return Issue.make(path.issue)
   const { segments } = path
   if (segments[0]!.name === "_id") return Issue.make("the _id of a document never changes")
-  let at: Branch = root
+  let branch: Branch = root
   for (let depth = 0; depth < segments.length - 1; depth += 1) {
     const { name } = segments[depth]!
-    const child = at.children.get(name) ?? makeBranch()
+    const child = branch.children.get(name) ?? makeBranch()
     if (child._tag !== "Branch") return conflict
-    at.children.set(name, child)
-    at = child
+    branch.children.set(name, child)
+    branch = child
   }
   const last = segments.at(-1)!.name
-  if (at.children.has(last)) return conflict
-  at.children.set(last, change)
+  if (branch.children.has(last)) return conflict
+  branch.children.set(last, change)
   if (change._tag === "Compute") root.computed.push({ path, compute: change.compute })
   return
 }
@@ -147,6 +147,6 @@ const add = (root: Root, text: string, change: Change): Issue.Issue | undefined 
 const conflict = Issue.make("another change of this update is at this path, above it or below it")
 
 const toRefusal = (operator: string, path: string, { issue, path: inside }: Issue.Issue) => {
-  const place = Issue.inField(Issue.inField(Issue.make(issue, inside), path), operator)
-  return { _tag: "InvalidCommand", path: place.path, issue } as const
+  const located = Issue.inField(Issue.inField(Issue.make(issue, inside), path), operator)
+  return { _tag: "InvalidCommand", path: located.path, issue } as const
 }

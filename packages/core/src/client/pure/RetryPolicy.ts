@@ -6,7 +6,7 @@
  * and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling
  * a call, no third node is tried: the handler may be crashing them.
  *
- * Pure: time and randomness arrive as numbers.
+ * The caller supplies the time, the random number and the budget.
  */
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Repeat } from "../../rpc/Access.ts"
@@ -50,7 +50,7 @@ export type Decision =
   | { readonly _tag: "Ambiguous" }
 
 export interface State {
-  /** The service's idempotency level. It is safe to retry unless the level is `once`. */
+  /** With `once`, a request that may have started is not retried. */
   readonly repeat: Repeat
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
@@ -62,6 +62,7 @@ export interface State {
   readonly resends: number
   /** The number of nodes that were lost while handling the call. */
   readonly lostNodes: number
+  /** The call ends as `Ambiguous` when `lostNodes` reaches this number. */
   readonly lostNodesMax: number
   /** The shortest delay that an overloaded node asked for, or 0 if none did. */
   readonly retryAfterMs: number

@@ -22,9 +22,11 @@ interface Options {
   readonly cluster: ClusterId
   readonly id: IncarnationId
   readonly durability: JoinResponse["durability"]
+  /** Undefined while this node has not created or joined a log. */
   readonly raftNode: () => RaftNode | undefined
   /** The leader and the members, as the other nodes last reported them. */
   readonly discovery: () => Discovery
+  /** This node's own log, which forwards no request to the leader. */
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
   readonly transport: RaftTransport["Service"]
@@ -90,7 +92,7 @@ const receive = (
 const join = (options: Options, request: JoinRequest): JoinResponse => {
   const { raftNode, durability, discovery, id, transport, autopilot } = options
   const current = raftNode()
-  // Members must share one durability, or an in-memory copy would count in a quorum like one on disk.
+  // All members need the same durability, or an in-memory copy would count in a quorum like one on disk.
   if (request.durability === durability) {
     // Followers also record which nodes leave or could join, because any of them may be the next leader.
     if (request.leaves === false) autopilot.unmarkLeaving(request.id)

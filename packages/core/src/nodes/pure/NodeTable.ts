@@ -1,5 +1,6 @@
 /**
- * Keeps the newest report (UpdateInfo) of each node, and derives the node's status from the age of that report.
+ * Keeps the newest report (UpdateInfo) of each node. A node's status follows from how long it has been
+ * silent: the age of that report, or of a later heartbeat.
  *
  * Reports are ordered by (incarnation, seq); each restart of a node is a new incarnation, identified by its
  * start time, and `seq` numbers the reports within it. The age of a report is the time since its arrival, by
@@ -8,7 +9,7 @@
  * ```
  *   up ──3 s silent, or connection was lost───> suspect ──10 s silent──> down ──10 min──> forgotten
  *    ^                                             │                      │
- *    └───────────────── a newer report ────────────┴──────────────────────┘
+ *    └──────── a newer report or heartbeat ────────┴──────────────────────┘
  * ```
  *
  * **Gotchas**
@@ -57,6 +58,7 @@ export type Event =
   | {
       readonly _tag: "Reported"
       readonly info: UpdateInfo
+      /** How old the report was when another node forwarded it. */
       readonly ageMs: number
       readonly nowMs: number
     }
@@ -77,7 +79,7 @@ export interface Command {
 interface Entry extends NodeView {
   /** The seq of the report that brought `collections`; -1 before the first. */
   readonly collectionsSeq: number
-  /** When this process's connection to the node last broke. The node is not `up` until `heardAtMs` is later. */
+  /** When the connection to the node last broke. The node is not `up` until `heardAtMs` is later. */
   readonly disconnectedAtMs: number
 }
 
@@ -91,20 +93,20 @@ export interface State {
 export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map() }
 
 /**
- * The next time at which a status changes or a node is removed, unless a message arrives first. `heartbeats`: the
- * heartbeat times since the last tick.
+ * The next time at which a status changes or a node is removed, unless a message arrives first.
+ * `heartbeats`: the heartbeat times since the last tick.
  */
 export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number>): number => {
   let dueMs = Infinity
   for (const [node, { disconnectedAtMs, heardAtMs: reportedAtMs, status }] of nodes) {
     const heardAtMs = Math.max(reportedAtMs, heartbeats.get(node) ?? reportedAtMs)
-    const nextMs =
+    const thresholdMs =
       status === "down"
         ? forgetAfterMs
         : status === "suspect" || disconnectedAtMs >= heardAtMs
           ? downAfterMs
           : suspectAfterMs
-    dueMs = Math.min(dueMs, heardAtMs + nextMs)
+    dueMs = Math.min(dueMs, heardAtMs + thresholdMs)
   }
   return dueMs
 }
@@ -147,12 +149,13 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   }
   // If a clock was set back, the running process has the lower incarnation. Other nodes forward reports of
   // both incarnations, so the winner must not depend on arrival order, or the two would alternate forever.
-  const isLater = info.incarnation > previous.info.incarnation
-  const [higherSeenAtMs, lowerSeenAtMs] = isLater
+  const isHigher = info.incarnation > previous.info.incarnation
+  const [higherSeenAtMs, lowerSeenAtMs] = isHigher
     ? [heardAtMs, previous.heardAtMs]
     : [previous.heardAtMs, heardAtMs]
   const isHigherStale = nowMs - higherSeenAtMs >= staleAfterMs && lowerSeenAtMs > higherSeenAtMs
-  if (isLater === isHigherStale) return { ...state, nowMs }
+  // The higher incarnation wins unless it is stale. A report of the loser is ignored.
+  if (isHigher === isHigherStale) return { ...state, nowMs }
   return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.disconnectedAtMs))
 }
 

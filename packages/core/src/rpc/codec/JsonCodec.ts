@@ -82,14 +82,15 @@ export const decodeUtf8 = (data: Uint8Array): Effect.Effect<string, string> =>
   Effect.try({
     try: () => utf8.decode(data),
     catch: () =>
-      isUtf16(data)
+      hasUtf16Bom(data)
         ? "the data is text in UTF-16; save it as UTF-8"
         : "the data is not text in UTF-8"
   })
 
-const isUtf16 = ([first, second]: Uint8Array) =>
+const hasUtf16Bom = ([first, second]: Uint8Array) =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
 
+/** Runs a scan to its end, and yields to other fibers between its steps. */
 const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
   const step = steps.next()
   return step.done === true
@@ -111,6 +112,7 @@ const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, st
     issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
   )
 
+/** Parses JSON. Fails on a syntax error, or on an integer that a JavaScript number would round. */
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parse(text), (json) => rejectIfRounded(text, json))
 

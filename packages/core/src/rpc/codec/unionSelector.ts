@@ -1,7 +1,7 @@
 /** Finds the member of a union that a value belongs to, by its type or by a literal property. */
 import type * as SchemaAST from "effect/SchemaAST"
 
-/** Returns the index of the member, or -1. */
+/** Returns the index of the only member that the value can match, or -1. Does not validate the value. */
 type Select = (value: unknown) => number
 
 /**

@@ -12,6 +12,7 @@ import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
 import * as Wire from "../Wire.ts"
 
+/** A request whose body is still arriving in chunks. */
 interface Upload {
   readonly id: number
   readonly assembler: Wire.BodyAssembler
@@ -79,8 +80,6 @@ export class ServedRequests {
       case "Alive":
         return this.#onAlive()
       case "Probe":
-        // If the caller may not call the service, it gets the node's load without the service's mean handler
-        // time.
         return Effect.flatMap(
           this.#server.load(this.#serviceNameIfAllowed(message.service)),
           (load) => this.#connection.send(Wire.encodeLoad(message.id, load))
@@ -90,6 +89,7 @@ export class ServedRequests {
     }
   }
 
+  /** Empty if the caller may not call `service`. The load then omits that service's mean handler time. */
   #serviceNameIfAllowed(service: string): string {
     return this.#server.mayCall(service, this.#caller) ? service : ""
   }
@@ -97,8 +97,8 @@ export class ServedRequests {
   #onLog(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
     if (identity._tag !== "Node") return failMalformed("a client sent Log")
-    const issue = this.#nodeCallbacks.onRaftFrame(identity.node as NodeId, messages)
-    return issue === undefined ? undefined : failMalformed(issue.issue)
+    const failure = this.#nodeCallbacks.onRaftFrame(identity.node as NodeId, messages)
+    return failure === undefined ? undefined : failMalformed(failure.issue)
   }
 
   #onAlive(): FollowUp {
@@ -209,7 +209,10 @@ export class ServedRequests {
     return offer(Wire.headBuffer, length, body)
   }
 
-  /** Closes the connection after `replyTimeout`. `id` is 0 if the server rejected the request on arrival. */
+  /**
+   * Sends a reply, and closes the connection if that takes longer than `replyTimeout`. `id` is 0 if the
+   * server rejected the request on arrival.
+   */
   #replyWithTimeout(
     wireId: number,
     response: Response,

@@ -1,7 +1,7 @@
 /**
  * Checks RA14 (Raft §7): a state machine restored from a snapshot equals one that applied every entry up to
- * the snapshot's index. Both must have the same digest (hash of the state) and the same last command in each
- * session.
+ * the snapshot's index. Both must have the same digest (hash of the state), and in each session the same
+ * last command and number of executed commands.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { decodeCommand } from "../Command.ts"

@@ -1,8 +1,7 @@
 /**
  * Contract tests for restarting and closing a log, and for interrupted calls.
  *
- * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
- * acknowledged entry.
+ * `leader` and `other` are one log as seen from two nodes.
  */
 import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
@@ -52,9 +51,10 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
         ],
         { concurrency: "unbounded" }
       )
-      for (let position = 0; position < 50; position += 1) {
-        const fiber = yield* Effect.forkChild(calls, { startImmediately: position % 2 === 0 })
-        if (position % 3 === 0) yield* Effect.yieldNow
+      // The rounds vary how far the calls get before they are interrupted.
+      for (let round = 0; round < 50; round += 1) {
+        const fiber = yield* Effect.forkChild(calls, { startImmediately: round % 2 === 0 })
+        if (round % 3 === 0) yield* Effect.yieldNow
         yield* Fiber.interrupt(fiber)
       }
       const index = yield* append(log, "whole")
