@@ -75,7 +75,7 @@ export const measure = async (
   return results
 }
 
-/** Runs until `operations` are done and the rate has stopped rising, but no longer than `maxMs`. */
+/** Runs until `operations` are done and the rate gains less than 5%. Starts no run after `maxMs`. */
 const warmUp = async ({ run }: Runner, load: Load, operations: number, maxMs: number) => {
   const startMs = performance.now()
   let completedOperations = 0
@@ -154,6 +154,7 @@ const startRunner = async (name: string, module: URL, profileFolder?: string): P
     const server = contender.serve === undefined ? undefined : launch("serve")
     const port = server === undefined ? 0 : (await awaitReply(server, "port")).port
     const client = launch("connect", String(port))
+    // From a client, this reply only signals that it is ready.
     await awaitReply(client, "port")
     const run = async (load: Load) => {
       const before = { client: await usageOf(client), server: await usageOf(server) }
@@ -223,7 +224,7 @@ const sendRequest = <K extends ReplyKind>(
 
 const awaitReply = <K extends ReplyKind>(child: ChildProcess, kind: K) =>
   new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
-    const onExit = (code: number | null) => reject(new Error(`its process ended with ${code}`))
+    const onExit = (code: number | null) => reject(new Error(`its process exited with ${code}`))
     child.once("exit", onExit)
     child.once("message", (message: Reply) => {
       child.off("exit", onExit)

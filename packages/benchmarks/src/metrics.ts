@@ -9,7 +9,7 @@ export const perSecond = (name = "per second"): Metric => ({ name, better: "more
 export const p50: Metric = { name: "p50 us", better: "less", compute: ({ p50Us }) => p50Us }
 export const p99: Metric = { name: "p99 us", better: "less", compute: ({ p99Us }) => p99Us }
 
-/** Processor time of one operation: the client, the server, and all child processes that they started. */
+/** CPU time per operation, summed over the client, the server, and their child processes. */
 export const cpu: Metric = {
   name: "CPU us",
   better: "less",
@@ -17,28 +17,28 @@ export const cpu: Metric = {
     (client.cpuUs + client.programsCpuUs + server.cpuUs + server.programsCpuUs) / operations
 }
 
-const client: Metric = {
+const clientCpu: Metric = {
   name: "client",
   compute: ({ client, operations }) => client.cpuUs / operations
 }
 
 /** The parts of `cpu`, for contenders whose server may start a broker. */
 export const cpuByProcess: ReadonlyArray<Metric> = [
-  client,
+  clientCpu,
   { name: "server", compute: ({ operations, server }) => server.cpuUs / operations },
   { name: "broker", compute: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 
 /** The parts of `cpu`, for contenders of up to three nodes. A single server counts as the leader. */
 export const cpuByNode: ReadonlyArray<Metric> = [
-  client,
+  clientCpu,
   ...["leader", "2nd node", "3rd node"].map((name, index) => ({
     name,
     compute: (run: MeasuredRun) => (nodesCpuUs(run)[index] ?? 0) / run.operations
   }))
 ]
 
-/** The processor time of each node: the leader first, then the others from busiest to least busy. */
+/** The CPU time of each node: the leader first, then the others from busiest to least busy. */
 export const nodesCpuUs = ({ leader, server }: MeasuredRun): ReadonlyArray<number> =>
   Object.entries(server.cpuUsByProgram)
     .toSorted(([a, aUs], [b, bUs]) => Number(b === leader) - Number(a === leader) || bUs - aUs)

@@ -12,12 +12,15 @@ import { address, path, protocolsFor, toByteSocket } from "./internal/websocket/
 export interface Options {
   /** The gateway's URL, such as `https://api.example.com`, or `location.origin` if it serves the page. */
   readonly url: string | URL
-  /** Passed to the gateway's `authenticate`. An effect runs for each new connection. Cookies are sent anyway. */
+  /**
+   * The credential for the gateway's `authenticate`. If it is an effect, it runs for each new connection. The
+   * browser sends its cookies with or without a token.
+   */
   readonly token?: string | Effect.Effect<string> | undefined
 }
 
 /**
- * A client with the rights that the gateway gives to its user. It reconnects by itself.
+ * A client with the permissions that the gateway gives to its user. It reconnects automatically.
  *
  * @category layers
  */

@@ -1,7 +1,8 @@
 /**
- * Fills nodes with small heaps until writes fail with `DatabaseFull`, then reads, restarts a node, deletes
- * and refills: `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`. Exits with status 1 if a
- * step fails.
+ * Fills nodes with small heaps until writes fail with `DatabaseFull`, restarts a node if the data can survive
+ * that, deletes half of the documents, and refills. Exits with status 1 if a step fails.
+ *
+ * Usage: `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`
  */
 import { Client } from "@distri/core/client/Client"
 import * as DistriNode from "@distri/node/DistriNode"
@@ -28,7 +29,7 @@ const { positionals, values } = parseArgs({
 const list = <A>(length: number, make: () => A) => Array.from({ length }, make)
 const randomWord = () => String.fromCharCode(...list(8, () => 97 + Math.random() * 26))
 
-/** Document generators by SHAPE. Each shape gets its own cloud, and a collection of its name. */
+/** Document generators by SHAPE. Each shape gets its own cloud, and a collection named after it. */
 const shapes: Record<string, () => Fields> = {
   people: () => ({ name: randomWord(), age: 30, text: "x".repeat(175) }),
   texts: () => ({ text: "x".repeat(100_000) }),

@@ -1,5 +1,5 @@
 /**
- * etcd with three nodes, in the write benchmarks. Needs Debian's `etcd-server`.
+ * Runs a three-node etcd cluster for the write benchmarks. Needs Debian's `etcd-server`.
  *
  * The client speaks gRPC to the leader directly over one node:http2 connection, because both etcd's JSON
  * gateway and npm's gRPC library are slower. With memory storage, etcd's files are on a RAM disk.
@@ -111,7 +111,7 @@ export const get = async (session: ClientHttp2Session, key: string): Promise<str
   return decodeField(pair, 5).toString()
 }
 
-/** One unary call of gRPC. Messages have a header of 5 bytes. */
+/** Makes a unary gRPC call. Each message has a 5-byte prefix: a compression flag and the length. */
 const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
   new Promise<Buffer>((resolve, reject) => {
     const stream = session.request({
@@ -136,7 +136,7 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
     stream.end(Buffer.concat([header, message]))
   })
 
-/** Encodes a protobuf string field. */
+/** Encodes a protobuf string field of less than 16 KiB. */
 const encodeField = (fieldNumber: number, text: string): Buffer => {
   const bytes = Buffer.from(text)
   const { length } = bytes
@@ -144,7 +144,7 @@ const encodeField = (fieldNumber: number, text: string): Buffer => {
   return Buffer.concat([Buffer.from([(fieldNumber << 3) | 2, ...size]), bytes])
 }
 
-/** The first field `fieldNumber` of a message whose fields are all integers, text or messages. */
+/** Returns the first field with this number. Supports only the varint and length-delimited wire types. */
 const decodeField = (message: Buffer, fieldNumber: number): Buffer => {
   let offset = 0
   const readVarint = () => {

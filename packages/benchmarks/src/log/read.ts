@@ -1,4 +1,7 @@
-/** Measures typed reads by id from three in-memory nodes. The module's URL sets the consistency level. */
+/**
+ * Measures typed reads by id from three in-memory nodes. The query parameter `consistency` of this module's
+ * URL sets the consistency level.
+ */
 import type { CallError } from "@distri/core/client/CallError"
 import type { CollectionClient } from "@distri/core/database/CollectionClient"
 import type { Consistency } from "@distri/core/database/Documents"

@@ -21,13 +21,16 @@ const columnsMax = 1000
 /** Without it, Excel does not read the file as UTF-8. */
 const byteOrderMark = "\uFEFF"
 
+/** Matches paths that the reader may alter: it trims headings, drops stray dots and strips `.type()`. */
+const changedOnImport = /^\s|\.[\s)]|(^|[\s.]|\(\))$/
+
 interface Column {
   type: Type | undefined
-  /** The reader would infer another type, so the heading declares it. */
+  /** Whether the heading declares the type, as in `zip.string()`, because the reader would infer another. */
   isDeclared: boolean
 }
 
-/** Columns are in the order of `fields`, else by name. */
+/** The first column is `_id`. The others are sorted by their position in `fields`, and then by name. */
 export const toCsv = Effect.fnUntraced(function* <E, R>(
   documents: Stream.Stream<Fields, E, R>,
   fields: ReadonlyArray<string>
@@ -50,9 +53,9 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
   const spooled = yield* spool(
     toLines(Stream.mapArrayEffect(documents, (page) => Effect.forEach(page, observe)))
   )
-  const unreadable = [...columns.keys()].find((path) => /^\s|\.[\s)]|(^|[\s.]|\(\))$/.test(path))
-  if (unreadable !== undefined)
-    yield* note(`the field "${unreadable}" would import under another name; JSON keeps it`)
+  const renamed = [...columns.keys()].find((path) => changedOnImport.test(path))
+  if (renamed !== undefined)
+    yield* note(`the field "${renamed}" would import under another name; JSON keeps it`)
   if (hasBlanks)
     yield* note(
       "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
@@ -88,7 +91,7 @@ const isBlank = (value: Value) => value === null || value === ""
 
 const parsers = parsersFor({})
 
-/** A column with values of several types holds JSON. */
+/** Widens the column's type to include `value`. A column with values of several types holds JSON. */
 const widen = (column: Column, value: Value): void => {
   const isIsoDate = value instanceof Date && /^\d/.test(value.toISOString())
   const type = isIsoDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)

@@ -1,11 +1,11 @@
-/** Parses dates as spreadsheets write them. `Date.parse` would guess the order, and accept 30 February. */
+/** Parses spreadsheet dates. `Date.parse` would guess the order of day and month, and accept 30 February. */
 import * as DateTime from "effect/DateTime"
 
 const months =
   "january february march april may june july august september october november december".split(" ")
 
 const weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?"
-const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<half>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?`
+const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<meridiem>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?`
 
 /** `first` and `next` are day and month, in an order that the text does not show. */
 const patterns = [
@@ -20,7 +20,10 @@ const patterns = [
 /** The form that exports use. `Date` reads it much faster than the patterns do. */
 const isoUtc = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{3})?Z$/
 
-/** Without `order`, a text such as 01/02/2026 is not a date. A time without an offset is in `timeZone`, or UTC. */
+/**
+ * Returns undefined for an invalid date, and for one such as 01/02/2026 if `order` is missing. A time without
+ * an offset is in `timeZone` (default UTC).
+ */
 export const parseDate = (
   text: string,
   order?: "dmy" | "mdy",
@@ -35,7 +38,7 @@ export const parseDate = (
   const {
     first,
     fraction = "",
-    half,
+    meridiem,
     hour = 0,
     minute = "00",
     name,
@@ -49,8 +52,8 @@ export const parseDate = (
     ? 1 + months.findIndex((full) => full.startsWith(name.toLowerCase()))
     : (parts["month"] ?? (order === "dmy" ? next : first))
   const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
-  if (half && Number(hour) > (/p/i.test(half) ? 23 : 12)) return undefined
-  const hours = half ? (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0) : hour
+  if (meridiem && Number(hour) > (/p/i.test(meridiem) ? 23 : 12)) return undefined
+  const hours = meridiem ? (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0) : hour
   const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hours)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
   const asUtc = new Date(iso)
   if (asUtc.getUTCDate() !== Number(day)) return undefined
@@ -60,7 +63,7 @@ export const parseDate = (
     : asUtc
 }
 
-/** Rewrites the number of days since 30 December 1899, in which spreadsheets store a date. */
+/** Converts an Excel serial date (days since 30 December 1899) to ISO 8601. Other text is unchanged. */
 export const expandDayNumber = (text: string): string => {
   if (!/^\d{5}([.,]\d+)?$/.test(text)) return text
   const seconds = Math.round(Number(text.replace(",", ".")) * 86_400)

@@ -10,7 +10,7 @@ import { Ambiguous, TooLarge, Unavailable } from "../log/ReplicatedLog.ts"
 import { Overloaded } from "../rpc/RpcError.ts"
 
 /**
- * There is no room for more documents. Nothing was written; deleting still works.
+ * The database has reached its size or memory limit. Nothing was written; deleting still works.
  *
  * @category errors
  * @since 0.1.0
@@ -108,7 +108,7 @@ export class CollectionDropped extends Schema.TaggedError<CollectionDropped>()(
   }
 }
 
-/** Why a write failed. Only `Ambiguous` may have taken effect. @category schemas @since 0.1.0 */
+/** Why a write failed. Only `Ambiguous` leaves its outcome unknown. @category schemas @since 0.1.0 */
 export const WriteError = Schema.Union([
   ...Refusal.members,
   DatabaseFull,

@@ -49,9 +49,13 @@ const options = {
  * Returns a collection's changes after the position `WatchPoll.after`. Poll again with the `token` of the
  * reply.
  *
- * When called with `sendDataWithParams`: data is a filter or empty; parameters are the collection, a token or
- * the version of a read (default: from now on), the most events per reply, and the wait in ms. `""` selects a
- * parameter's default. The reply has `events` and `token`.
+ * With `sendDataWithParams`, the data is a JSON filter or empty, and the reply is JSON with `events` and
+ * `token`. These are the parameters, where `""` selects the default:
+ *
+ * 1. the collection
+ * 2. the position: a token, or the version of a read (default: now)
+ * 3. the maximum number of events per reply
+ * 4. the maximum wait in ms
  *
  * @category protocols
  * @since 0.1.0
@@ -61,6 +65,6 @@ export class Watch extends Service.make("Watch", options) {}
 /** `Watch` under a name that only nodes with text search offer (QA10). @category protocols */
 export class WatchText extends Service.make("distri/Watch", options) {}
 
-/** The service whose nodes all understand the filter of a poll. @category getters */
+/** Picks the service for a poll, so that it reaches a node that supports its filter. @category getters */
 export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) =>
   searchesText(filter) ? WatchText : Watch

@@ -1,9 +1,8 @@
 /**
  * Defines caller identities, and the rules that authorize a caller to use a service.
  *
- * A caller's identity comes from what the transport authenticated (`Proof`) and from the caller's hello, its
- * handshake frame. Handlers read it as `PeerIdentity`. The server checks a service's rule before it runs the
- * handler.
+ * A caller's identity comes from the connection's proof and the caller's hello. Handlers read it as
+ * `PeerIdentity`. The server checks a service's `callers` option before it runs the handler.
  *
  * The cloud key is the secret that all nodes share. A client key identifies one client.
  */
@@ -38,8 +37,8 @@ export type AccessKind = "internal" | "public" | "database"
 export type Repeat = "read" | "pure" | "keyed" | "once"
 
 /**
- * How many handlers of one service run at once on one node: one per core for work that keeps the
- * processor busy, or a number.
+ * How many handlers of one service run at once on one node: a number, or `cores` for one per core, which
+ * suits CPU-bound work.
  *
  * @category models
  * @since 0.1.0

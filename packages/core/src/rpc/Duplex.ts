@@ -51,7 +51,7 @@ interface Batch extends Window.Amount {
 /** `E` is the error type of the incoming stream. @category models */
 export class Duplex<E = never> {
   readonly #connection: Connection
-  readonly #id: number
+  readonly #requestId: number
 
   #unacknowledgedSent = Window.zero
   readonly #writable = Latch.makeUnsafe(true)
@@ -68,9 +68,9 @@ export class Duplex<E = never> {
   /** The number of items delivered to the reader. */
   received = 0
 
-  constructor(connection: Connection, id: number) {
+  constructor(connection: Connection, requestId: number) {
     this.#connection = connection
-    this.#id = id
+    this.#requestId = requestId
   }
 
   /** Handles a frame from the other end. If the frame violates the protocol, returns the reason. */
@@ -117,12 +117,12 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let [credited, acknowledgedNanos] = [0, 0n]
+    let [creditedItems, lastCreditNanos] = [0, 0n]
     const decode = this.#decode(decoder)
     const refill = Effect.gen({ self: this }, function* () {
-      acknowledgedNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - credited
-      credited += items
+      lastCreditNanos = yield* Clock.monotonicTimeNanos
+      const items = this.received - creditedItems
+      creditedItems += items
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
@@ -141,7 +141,7 @@ export class Duplex<E = never> {
       return items
     }
     const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
-      this.#decoded.length > 0 && now - acknowledgedNanos < acknowledgeEveryNanos
+      this.#decoded.length > 0 && now - lastCreditNanos < acknowledgeEveryNanos
         ? Effect.succeed(next())
         : refill
     )
@@ -156,22 +156,22 @@ export class Duplex<E = never> {
   ): Effect.Effect<void, E1 | E2, R> {
     const maxBytes = Window.batchBytesMax
     // Item sizes are unknown before encoding, so start with a batch of one.
-    let count = 1
+    let batchSize = 1
     return Stream.runForEachArray(
       stream,
       Effect.fnUntraced(function* (this: Duplex<E>, items: ReadonlyArray<unknown>) {
         for (let at = 0; at < items.length;) {
           yield* this.#writable.await
-          const batch = items.slice(at, at + count)
+          const batch = items.slice(at, at + batchSize)
           const encoded = yield* Effect.exit(encode(batch))
           if (encoded._tag === "Success" && encoded.value.length <= maxBytes) {
             const amount = { items: batch.length, bytes: encoded.value.length }
             at += batch.length
-            count = Math.min(itemsMax, Window.nextBatchItems(amount))
+            batchSize = Math.min(itemsMax, Window.nextBatchItems(amount))
             this.#unacknowledgedSent = Window.plus(this.#unacknowledgedSent, amount)
             if (!Window.hasRoom(this.#unacknowledgedSent)) this.#writable.closeUnsafe()
-            yield* this.#send(Wire.encodeItems(this.#id, batch.length), encoded.value)
-          } else if (batch.length > 1) count = batch.length >>> 1
+            yield* this.#send(Wire.encodeItems(this.#requestId, batch.length), encoded.value)
+          } else if (batch.length > 1) batchSize = batch.length >>> 1
           else {
             const bytes = (yield* encoded).length
             return yield* Effect.fail(tooLarge(new BodyTooLarge({ bytes, maxBytes })))
@@ -182,7 +182,7 @@ export class Duplex<E = never> {
   }
 
   /** Signals to the node that the caller has no more items. */
-  readonly closeSend = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#id)))
+  readonly closeSend = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#requestId)))
 
   /** Decodes the next batch, or several small batches. A decoding error ends the stream. */
   #decode({ decode }: Decoder<E>): Effect.Effect<void> {
@@ -207,7 +207,7 @@ export class Duplex<E = never> {
     const credit = { items, bytes: this.#decoded.length === 0 ? this.#decodedBytes : 0 }
     this.#decodedBytes -= credit.bytes
     this.#unacknowledgedReceived = Window.minus(this.#unacknowledgedReceived, credit)
-    return this.#send(Wire.encodeCredit(this.#id, credit))
+    return this.#send(Wire.encodeCredit(this.#requestId, credit))
   }
 
   /** Ignores send errors, because a lost connection ends the call anyway. */

@@ -2,8 +2,8 @@
  * Reads entries in order, without a JetStream consumer.
  *
  * The stream republishes each committed message to all nodes, at most once. A reader fetches what it has
- * missed from any replica. So the servers keep no state for a reader, and there is none to recover when one of
- * them fails.
+ * missed from any NATS server that stores the stream. So the servers keep no state for a reader, and there is
+ * none to recover when one of them fails.
  *
  * The timestamps of a stream may go back when its leader changes. The time of an entry is therefore the
  * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
@@ -47,11 +47,11 @@ export const entriesAfter = (position: Position, messages: ReadonlyArray<LogEntr
 }
 
 export const make = (streams: Streams, snapshots: Snapshots, state: LogState) => {
-  const running = Effect.mapError(state.running, (error) => state.regression ?? error)
+  const ensureRunning = Effect.mapError(state.running, (error) => state.regression ?? error)
 
-  const startBefore = Effect.fnUntraced(function* (from: number) {
+  const positionBefore = Effect.fnUntraced(function* (from: number) {
     for (; ; yield* Effect.sleep(retryDelay)) {
-      yield* running
+      yield* ensureRunning
       const manifest = yield* Effect.orElseSucceed(snapshots.manifest, () => undefined)
       if (manifest === undefined) continue
       yield* failIfCompacted(manifest, from)
@@ -59,14 +59,14 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     }
   })
 
-  /** Finds out why a replica lacks a committed entry. Returns normally if the replica only lags. */
-  const explainMissing = Effect.fnUntraced(
+  /** Finds out why a server lacks a committed entry: compaction (fails), loss (records it), or lag. */
+  const diagnoseGap = Effect.fnUntraced(
     function* (index: number) {
       const { api, log, offset } = streams
       const info = yield* attempt(() => api.info(log.name, { deleted_details: true }))
       const seq = index - offset
       if (seq >= info.state.first_seq && !info.state.deleted?.includes(seq)) return
-      // Unlike a read of the manifest, an update is never stale.
+      // A plain read of the manifest may be stale. A no-op compare-and-swap returns the current one.
       yield* failIfCompacted(yield* snapshots.update(identity), index)
       state.regress(`entry ${index}`, `that it was removed from the stream ${log.name}`)
     },
@@ -74,21 +74,21 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   )
 
   const open = Effect.fnUntraced(function* (from: number) {
-    let position: Position = yield* startBefore(from)
+    let position: Position = yield* positionBefore(from)
     const live = yield* subscribeToLive(streams, state)
     let mustFetch = true
     return Effect.gen(function* () {
       for (;;) {
-        yield* running
+        yield* ensureRunning
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
         if (entries.length > 0) mustFetch = false
         else if (mustFetch || live.hasMessages()) {
-          const isCommitted = state.commit > position.index || live.hasMessages()
+          const isBehind = state.commit > position.index || live.hasMessages()
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
-          mustFetch = isCommitted || fetched.length > 0
+          mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
-            yield* Effect.andThen(explainMissing(position.index + 1), Effect.sleep(retryDelay))
+            yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
         } else mustFetch = yield* Effect.isFailure(Effect.timeout(live.arrival, pollEvery))
         position = entries.at(-1) ?? position
         state.observe(position.index)

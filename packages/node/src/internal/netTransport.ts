@@ -24,7 +24,7 @@ import type * as net from "node:net"
 /** Takes ownership of an incoming socket. */
 export type Accept = (socket: net.Socket) => Effect.Effect<ByteSocket, unknown, Scope.Scope>
 
-/** Dials with the sockets that `open` opens, within the dial timeout. */
+/** Builds a transport's `dial` from `open`, by adding the dial timeout and framing. */
 export const dial =
   (
     limits: TransportLimits,
@@ -99,7 +99,7 @@ export const awaitConnected = (
     })
   })
 
-/** The connection broke, as when a node stops during the handshake. Other errors come from TLS itself. */
+/** Whether the connection broke, as when a node stops in mid-handshake. Other errors come from TLS. */
 const isNetworkError = (error: Error) => "syscall" in error || codeOf(error) === "ECONNRESET"
 
 export const codeOf = (cause: unknown): string =>

@@ -22,9 +22,9 @@ export class Visited {
   private readonly keys = new Set<string>()
   private readonly stateIds = new Map<unknown, number>()
   private nextStateId = 0
-  private cacheSize = 0
+  private cacheWords = 0
 
-  /** `limit`: the size at which the cache is cleared, in units of about two bytes. */
+  /** `limit`: the size at which the cache is cleared, in 16-bit words. The default is about 256 MiB. */
   constructor(requiredCount: number, optionalCount: number, limit = 1 << 27) {
     this.limit = limit
     this.requiredWords = (requiredCount + 15) >> 4
@@ -63,18 +63,18 @@ export class Visited {
     while (this.highWord >= 0 && this.bitset[this.highWord] === 0) this.highWord--
   }
 
-  /** Caches the current set of placed operations with a state. Returns false if the pair is already cached. */
+  /** Caches the current set of placed operations with a state. Returns false if the pair is not new. */
   add(stateId: number): boolean {
     const key = this.key(stateId)
     const sizeBefore = this.keys.size
     this.keys.add(key)
     if (this.keys.size === sizeBefore) return false
-    // The set entry, the string header and the entry in `stateIds` cost about 100 bytes.
-    this.cacheSize += key.length + 50
-    if (this.cacheSize > this.limit) {
+    // The set entry, the string header and the entry in `stateIds` cost about 50 words.
+    this.cacheWords += key.length + 50
+    if (this.cacheWords > this.limit) {
       this.keys.clear()
       this.stateIds.clear()
-      this.cacheSize = 0
+      this.cacheWords = 0
     }
     return true
   }

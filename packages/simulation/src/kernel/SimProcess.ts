@@ -83,9 +83,9 @@ export class SimProcess {
     this.tasksUntilCallback = Infinity
   }
 
-  /** Calls `callback` after `tasks` more tasks have run. Used to crash a process in the middle of its work. */
-  afterTasks(tasks: number, callback: () => void): void {
-    this.tasksUntilCallback = tasks
+  /** Calls `callback` after `count` more tasks have run. Used to crash a process in mid-operation. */
+  afterTasks(count: number, callback: () => void): void {
+    this.tasksUntilCallback = count
     this.callback = callback
   }
 

@@ -48,7 +48,7 @@ export const of = (node: Expression): Clauses => {
     if (test._tag === "StartsWith")
       add(`${path.text}.$folded`, { _tag: "Prefix", prefix: test.folded })
     if (!("folded" in test)) add(path.text, test)
-    // An empty text contains the empty operand, but has no suffix in the index.
+    // The index cannot serve a search for "": an empty text matches it, but has no suffix in the index.
     else if (test.folded !== "")
       add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
   }

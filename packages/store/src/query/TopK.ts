@@ -24,11 +24,13 @@ export class TopK {
   private readonly sort: Sort.Sort
   private readonly limit: number
   private readonly after: Position | undefined
+  /** The size of `after`, for estimating the cost of a comparison with it. */
   private readonly afterBytes: number
   private readonly order: (a: Entry, b: Entry) => number
   private buffer: Array<Entry> = []
   /** The documents with long sort values: sorted, and at most `limit`. */
   private readonly longEntries: Array<Entry> = []
+  /** The position of the last document that the latest truncation kept. */
   private cutoff: Position | undefined
 
   /** Documents at or before the position `after` are ignored. */

@@ -26,14 +26,14 @@ import { TopK } from "./TopK.ts"
  */
 export const find = Work.fn(function* (
   collection: Collection,
-  node: Filter.Expression,
+  filter: Filter.Expression,
   time: LogTime,
   max: number,
   sort: Sort.Sort = Sort.byId,
   after?: Position
 ): Work.Steps<ReadonlyArray<Stored>> {
   if (max === 0) return []
-  const search = { collection, clauses: Clauses.of(node), matcher: Matcher.make(node), time }
+  const search = { collection, clauses: Clauses.of(filter), matcher: Matcher.make(filter), time }
   const { access, fallback } = plan(collection, search.clauses, sort)
   if (access.ordered) return yield* take(openMatches(search, access, sort, after), max)
   const matches = openMatches(search, access, sort)
@@ -57,7 +57,7 @@ function* take(matches: Matches, max: number): Work.Steps<ReadonlyArray<Stored>>
   return found
 }
 
-/** Parses the filter of a command, and charges the cost to the current step. @category constructors */
+/** Parses the filter of a command, and charges the cost to the `Work` budget. @category constructors */
 export const parseFilter = (
   filter: Fields,
   language?: number

@@ -3,6 +3,9 @@
  *
  * `fromJson` accepts untrusted input. It decodes both documents and filters, so it leaves their specific
  * rules (such as no `$` in a document's field names) to `Canonical` and the filter parser.
+ *
+ * The error texts can end up in stored results, so they must not change. In them, "half of a character" means
+ * a lone surrogate.
  */
 import * as Base64 from "./Base64.ts"
 import { date, isDate, isPlain } from "./Compare.ts"
@@ -90,6 +93,7 @@ const read = (reader: Reader, json: unknown, depth: number): Value => {
         : json
     case "number":
       if (!Number.isFinite(json)) return refuse(reader, "a number that is not finite")
+      // Normalizes -0.
       return json === 0 ? 0 : json
     case "object":
       if (json === null) return null

@@ -103,7 +103,7 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
     )
   })
 
-/** Whether any live node is staying. If not, no node can commit the removal and retrying is pointless. */
+/** Whether a successor or a responsive voter remains. If not, no node can commit the removal. */
 const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
   const current = raftNode()
   const voters = current?.view.configuration.voters ?? []
@@ -150,8 +150,8 @@ const awaitSuccessor = (
 
 /**
  * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
- * re-add a node that left or remove one that stayed. In a cloud of more than `fullMeshMax` nodes, only connected
- * nodes are notified, because only they were polled recently.
+ * re-add a node that left or remove one that stayed. In a cloud of more than `fullMeshMax` nodes, only
+ * connected nodes are notified, because only they were polled recently.
  */
 const announceLeaving = (
   { cluster, durability, id, transport }: Options,
@@ -186,9 +186,9 @@ const sendLeaveRequest = ({
     const node = nodeOf(id)
     const reportedLeader = leader()
     // Stale poll replies may still name this node as the leader. In that case, try the first voter.
-    const [successor = id] = current.view.configuration.voters
+    const [firstVoter = id] = current.view.configuration.voters
     const to =
-      reportedLeader === undefined || reportedLeader === node ? nodeOf(successor) : reportedLeader
+      reportedLeader === undefined || reportedLeader === node ? nodeOf(firstVoter) : reportedLeader
     if (to === node) return unavailable("NoLeader")
     return transport
       .call(to)(LeaveLog, { cluster, log: LogId.make(current.log), node })

@@ -39,8 +39,7 @@ const eventsPerIterationMax = 1024
 const inboxMax = 4096
 /** While this many writes wait for the disk, entries and snapshots from the leader are dropped. */
 const pendingWritesMax = 1024
-/** The maximum size of one batch of proposals. */
-const proposedMaxBytes = 1024 * 1024
+const proposalBatchMaxBytes = 1024 * 1024
 
 /** Shared, to avoid allocating an error for each rejection under overload. */
 const logFullError = new Overloaded({ retryAfterMs: 500, reason: "log" })
@@ -55,7 +54,9 @@ export interface Options {
   readonly random: () => number
   /** A monotonic clock. */
   readonly nowMs: () => number
+  /** Supplies the timestamps of new entries. */
   readonly clock: LogClock
+  /** The memory limit for committed entries. A follower accepts twice as much as the leader. */
   readonly retainedMaxBytes: number
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
@@ -66,7 +67,7 @@ export interface Options {
   readonly checkOrFetchSnapshot: (message: Snap) => boolean
   /** Called when a reader needs compacted entries that no snapshot covers yet. */
   readonly onSnapshotNeeded: () => void
-  /** Called when this follower drops entries. Only a compaction lets it take more. */
+  /** Called when this follower drops incoming entries because its log is full and needs compaction. */
   readonly onFull: () => void
 }
 
@@ -92,7 +93,7 @@ export class RaftNode {
    * Raft's output names a proposal by its token. Membership changes count down from -1, appends up from 1.
    */
   #changeToken = 0
-  #steppedDownMs = 0
+  #steppedDownAtMs = 0
   #isClosed = false
   #hasReplicaData = false
   readonly #monitor: LeaderMonitor
@@ -212,7 +213,7 @@ export class RaftNode {
     return this.#loop.run
   }
 
-  /** Missed ticks are not replayed: after a pause, the node has no recent information. */
+  /** Missed ticks are not replayed, so that a pause of this process does not look like a peer's silence. */
   tick(): void {
     this.#isTickDue = true
     this.#loop.schedule()
@@ -229,10 +230,7 @@ export class RaftNode {
     if (this.#monitor.requestCommitIndex()) this.#loop.schedule()
   }
 
-  /**
-   * Called when the follower `node` asks for the commit index: sends the commit index that `PeerSenders` was
-   * delaying.
-   */
+  /** Sends the delayed messages for the follower `node` now, because it has asked for the commit index. */
   flushTo(node: string): void {
     this.#options.senders.cancelDelay(node)
     this.#loop.schedule()
@@ -340,7 +338,7 @@ export class RaftNode {
   readonly #step = (event: Event): void => {
     const wasLeader = this.isLeader
     step(this.#raft, event, this.#options)
-    if (wasLeader && !this.isLeader) this.#steppedDownMs = this.#options.nowMs()
+    if (wasLeader && !this.isLeader) this.#steppedDownAtMs = this.#options.nowMs()
   }
 
   #handle(event: Event): void {
@@ -355,7 +353,7 @@ export class RaftNode {
   }
 
   #proposeQueued(): void {
-    const batch = this.#proposals.nextBatch(proposedMaxBytes)
+    const batch = this.#proposals.nextBatch(proposalBatchMaxBytes)
     if (batch === undefined) return
     const { data, token } = batch
     this.#step({ _tag: "Proposed", token, entries: data, timeMs: this.#options.clock.next() })
@@ -372,7 +370,7 @@ export class RaftNode {
     this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
     // After an election timeout, a new leader would have committed or overwritten the pending proposals.
     const graceMs = tickMs * (raft.electionTicks ?? defaults.electionTicks)
-    if (!this.isLeader && nowMs - this.#steppedDownMs > graceMs) this.#proposals.abandon()
+    if (!this.isLeader && nowMs - this.#steppedDownAtMs > graceMs) this.#proposals.abandon()
     for (const { index, peer } of this.transfers.expire(nowMs, this.view.progress))
       this.#step({ _tag: "SnapshotFailed", peer, index })
   }

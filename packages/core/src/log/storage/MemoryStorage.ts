@@ -136,9 +136,9 @@ export function* chunksFrom(
   chunks: ReadonlyArray<Uint8Array>,
   offset: number
 ): Generator<Uint8Array> {
-  let before = 0
+  let chunkStart = 0
   for (const chunk of chunks) {
-    if (before + chunk.length > offset) yield chunk.subarray(Math.max(0, offset - before))
-    before += chunk.length
+    if (chunkStart + chunk.length > offset) yield chunk.subarray(Math.max(0, offset - chunkStart))
+    chunkStart += chunk.length
   }
 }

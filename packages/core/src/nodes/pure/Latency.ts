@@ -3,15 +3,17 @@
  *
  * A slower sample raises the estimate at once; a faster one lowers it gradually. Without samples, the
  * estimate decays towards the median of the other nodes. Otherwise a node that was slow once would be avoided
- * forever, because it would get no requests that could correct its estimate (CL5).
+ * forever, because it would get no requests that could correct its estimate (CL5). The model is PeakEwma of
+ * the Rust library tower, plus this decay towards the median.
  *
  * **Gotchas**
  *
- * The median is recomputed about ten times a second, so it may be slightly stale. Modelled on PeakEwma in the
- * Rust library tower, which does not decay towards the other nodes.
+ * The median is recomputed about ten times a second, so it may be slightly stale.
  */
+
+/** The time constant of the decay: a sample's weight falls to 1/e in this time. */
 const decayMs = 10_000
-/** At high request rates, a sample decays over this many later samples per node instead of over `decayMs`. */
+/** The same constant as a number of later samples per node. The faster of the two decays applies. */
 const decaySamples = 100
 /** The estimate while no node has a sample. */
 const defaultMs = 100
@@ -23,7 +25,7 @@ const peakRatioMax = 10
 
 interface Entry {
   valueMs: number
-  atMs: number
+  sampledAtMs: number
   /** The value of `Latencies.sampleCount` at this node's last sample. */
   atSample: number
   /** The entry's index in `sorted`, or -1 before the next sort. */
@@ -65,13 +67,13 @@ export const recordSample = (
   const entry = latencies.entries.get(node)
   const atSample = ++latencies.sampleCount
   if (entry === undefined) {
-    latencies.entries.set(node, { valueMs: sampleMs, atMs: nowMs, atSample, rank: -1 })
+    latencies.entries.set(node, { valueMs: sampleMs, sampledAtMs: nowMs, atSample, rank: -1 })
     return
   }
   const current = estimate(latencies, entry, nowMs)
   const averageMs = sampleMs + (entry.valueMs - sampleMs) * remainingWeight(latencies, entry, nowMs)
   entry.valueMs = sampleMs >= current ? sampleMs : Math.min(current, averageMs)
-  entry.atMs = nowMs
+  entry.sampledAtMs = nowMs
   entry.atSample = atSample
 }
 
@@ -85,7 +87,7 @@ export const remove = (latencies: Latencies, node: string): void => {
 const remainingWeight = ({ sampleCount, entries }: Latencies, entry: Entry, nowMs: number) =>
   Math.exp(
     -Math.max(
-      (nowMs - entry.atMs) / decayMs,
+      (nowMs - entry.sampledAtMs) / decayMs,
       (sampleCount - entry.atSample) / (decaySamples * entries.size)
     )
   )

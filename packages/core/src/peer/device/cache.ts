@@ -2,7 +2,7 @@
  * A disk cache of the sealed (encrypted) files downloaded from other peers, limited to `cacheBytesMax`.
  *
  * File names are hashes that this peer computes, never strings from another peer (PE9). A download is a
- * `.part` file until its hash matches the `contentId` in the grant (`Terms`), and a `.dst` file afterwards.
+ * `.part` file until its hash matches the `contentId` in the grant (`Terms`), and is then renamed to `.dst`.
  * The hash is checked again at each use, so nothing here needs an fsync. The file `order` lists the names
  * from least to most recently used.
  */

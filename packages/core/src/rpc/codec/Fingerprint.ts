@@ -1,9 +1,9 @@
 /**
  * Hashes the schemas of a service, so that a caller and a node can detect that their schemas differ.
  *
- * The fingerprint covers the encoded side of payload, success and error. Documentation and checks
- * that do not change the bytes do not change it. If their fingerprints are equal, caller and node use the
- * fast encoding of `CompactCodec.ts`. Otherwise the caller compares the schemas field by field
+ * The fingerprint covers the encoded side of payload, success, error and stream items, without annotations
+ * and checks. It is part of the wire format. If their fingerprints are equal, caller and node use the fast
+ * encoding of `CompactCodec.ts`. Otherwise the caller compares the schemas field by field
  * (`Compatibility.ts`).
  */
 import * as Hash from "effect/Hash"

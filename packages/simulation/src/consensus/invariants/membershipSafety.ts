@@ -80,7 +80,7 @@ const checkQuorumOverlap = (
   if (newConfig.voters.length === 0) return "the last voter is gone"
   const oldHalves = [oldConfig.voters, oldConfig.votersOutgoing]
   const newHalves = [newConfig.voters, newConfig.votersOutgoing]
-  // A joint quorum needs a majority of each half (outgoing and new voters), so one overlapping pair is enough.
+  // A joint quorum needs a majority of both the outgoing and the new voters, so one overlap is enough.
   const overlaps = oldHalves.some((left) => newHalves.some((right) => alwaysOverlap(left, right)))
   return overlaps
     ? undefined

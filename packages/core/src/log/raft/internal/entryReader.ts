@@ -26,6 +26,7 @@ const leaderCheckInterval = "1 second"
 const retryDelay = "200 millis"
 
 export interface ReaderOptions {
+  /** This node's member id. */
   readonly id: string
   readonly remote: LogClient
   readonly raftNode: () => RaftNode | undefined
@@ -66,8 +67,7 @@ export const readBatch = (
       // This node may become a member during the request.
       Effect.raceFirst(Effect.as(committed.changed, [])),
       Effect.flatMap((entries) => {
-        // Discard the entries if this node gave up their log (see `membership/bootstrap.ts`) during the
-        // request.
+        // Discard the entries if this node has abandoned their log meanwhile (`membership/bootstrap.ts`).
         if (entries.length === 0 || raftNode() !== current) return retry
         current.markHasReplicaData()
         return Effect.succeed(entries)
@@ -76,8 +76,8 @@ export const readBatch = (
   })
 
 /**
- * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to `onEntries`
- * synchronously. Remote reads, and backlogs that need to yield, go through `readBatch` in a fiber.
+ * Implements `ReplicatedLog.consume`. On the fast path, a listener passes newly committed entries to
+ * `onEntries` synchronously. Remote reads, and backlogs that need to yield, go through `readBatch`.
  */
 export const consume = (
   options: ReaderOptions
@@ -90,8 +90,8 @@ export const consume = (
       return onEntries(entries)
     }
     /**
-     * The effect that `onEntries` returned. It runs after `listen`, where `leaderLost` cannot interrupt it,
-     * because its entries are not delivered again.
+     * The effect that `onEntries` returned. Its entries are not delivered again, so it runs outside the race
+     * with `leaderLost`, which could interrupt it.
      */
     let pending: ReturnType<EntryHandler<E>>
     const runPending = Effect.suspend(() => {
