@@ -22,12 +22,12 @@ export const client = Command.make(
   })
 ).pipe(
   describe(
-    "Prints a key for a client. It is signed by the cloud key that DISTRI_KEY names, without a running cloud. The client then runs with its own key in DISTRI_KEY",
+    "Prints a key for a client. It is signed with the cloud key in DISTRI_KEY; the cloud need not be running. The client then runs with its own key in DISTRI_KEY",
     "DISTRI_KEY=cloud.key distri client web > web.key"
   )
 )
 
-/** Reads the key file that the environment variable DISTRI_KEY names. Fails unless it holds the cloud key. */
+/** Reads the key from DISTRI_KEY, which holds a path or the key itself. Fails unless it is the cloud key. */
 export const cloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)

@@ -27,7 +27,7 @@ export const share = Command.make(
   {
     files: Argument.String("FILE").pipe(
       Argument.variadic(),
-      Argument.withDescription("Up to 16 MiB each. Files that were shared before stay")
+      Argument.withDescription("Up to 16 MiB each. Files that were shared before stay published")
     ),
     viewers: repeatableFlag(
       "with",
@@ -131,7 +131,7 @@ const publish = Effect.fnUntraced(function* (
     if (type !== "File") return yield* unusable(`${file} is not a file; name the files in it`)
     if (Number(size) === 0 || Number(size) > Envelope.contentMaxBytes)
       return yield* unusable(
-        `${file} has ${formatBytes(Number(size))}, and a shared file has 1 byte to 16 MiB`
+        `${file} has ${formatBytes(Number(size))}, and a shared file must have 1 byte to 16 MiB`
       )
     if (names.indexOf(resourceNameOf(file)) < index)
       return yield* unusable(`two files are named ${resourceNameOf(file)}; rename one`)
@@ -201,6 +201,7 @@ const promptForViews = Effect.gen(function* () {
   })
   const validLine = question.pipe(
     Effect.repeat({ until: (line) => /^\d*$/.test(line) }),
+    // Lets readline consume earlier input before the prompt appears.
     Effect.delay("500 millis")
   )
   const line = yield* Effect.raceFirst(interruptOnClose, validLine)

@@ -1,5 +1,5 @@
 /**
- * Serves a page that shows a cloud live: whether writes work, its nodes, services, collections and events.
+ * Serves a live status page for a cloud: its write availability, nodes, services, collections and events.
  *
  * The dashboard is a `Client` of the cloud, in a node's process or in one of its own. It polls the nodes
  * only while a page is open.
@@ -33,7 +33,7 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
   readonly listen?: string | undefined
   /**
    * The secret that the login asks for: at least 16 random characters. Required if the cloud has a key, if
-   * `listen` is not a loopback address, or with `hosts`.
+   * `listen` is not a loopback address, or if `hosts` is set.
    */
   readonly token?: string | undefined
   /** Lets the page call the application's services. Default false: the page is read-only. */
@@ -97,7 +97,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     listen,
     hosts,
     tls,
-    authenticate: token === undefined ? "anyone" : byToken(token.trim()),
+    authenticate: token === undefined ? "anyone" : tokenAuthenticator(token.trim()),
     drainTimeout: "2 seconds",
     limits: { bodyBytesMax: 16 * 1024 * 1024, streamsMax: 64, requestsMax: 512 }
   }).pipe(
@@ -123,7 +123,7 @@ const tokenIssue = (token: string | undefined, isExposed: boolean, hasKey: boole
 
 const digest = (text: string) => hash("sha256", text, "buffer")
 
-const byToken =
+const tokenAuthenticator =
   (expected: string) =>
   ({ token = "" }: Credentials) =>
     Effect.succeed(

@@ -1,5 +1,5 @@
 /**
- * Keeps the log of a cloud on NATS JetStream, in place of the embedded one. See `docs/engines.md`.
+ * Keeps the log of a cloud on NATS JetStream, instead of in the embedded Raft. See `docs/engines.md`.
  *
  * ```ts
  * const engine = JetStreamLog.layer({ servers: "nats-1,nats-2,nats-3", stream: "shop" })
@@ -53,6 +53,7 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
 
   const state = new LogState()
   const { leads, resign, status } = yield* Lease.start(streams, state, self)
+  // The NATS servers replicate the log, so no node is a voter or learner.
   const members = Stream.tick("1 second").pipe(
     Stream.mapEffect(() => Effect.andThen(state.running, status)),
     Stream.map(({ leader }) => ({ voters: [], learners: [], leader: leader?.node })),

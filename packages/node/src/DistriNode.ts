@@ -70,9 +70,9 @@ const loadTlsLayer = (key: string, source: string) =>
  *
  * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
  *   node finds its entry by host name or IP address. Default: `127.0.0.1:7400` alone.
- * - `DISTRI_SELF`: where others reach this node, if it cannot be found or is not in the list.
+ * - `DISTRI_SELF`: this node's advertised address. Set it if the node cannot find itself in the list.
  * - `DISTRI_NAME`: the node's name. Default: its address. Set it if the node has moved to a new address.
- * - `DISTRI_DATA`: the folder for its data. Default: memory.
+ * - `DISTRI_DATA`: the folder for its data. Default: none, so the data is only in memory.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  *
  * The node listens on all interfaces, unless its address is a loopback address. Fails with `SettingRefused`.

@@ -142,8 +142,8 @@ export const makeClient = (name: string, key: CloudKey): Effect.Effect<string, C
   Effect.suspend(() => {
     if (!isClientName(name)) return Effect.fail(new ClientNameRefused({ name }))
     const { privateKey } = crypto.generateKeyPairSync("ed25519")
-    const secret = privateKey.export({ type: "pkcs8", format: "pem" })
-    return Effect.succeed(`${secret}${certify(name, privateKey, key)}`)
+    const privatePem = privateKey.export({ type: "pkcs8", format: "pem" })
+    return Effect.succeed(`${privatePem}${certify(name, privateKey, key)}`)
   })
 
 /** Issues a client certificate for the key `subject`. Returns it and the CA certificates, as PEM. */
@@ -193,7 +193,7 @@ const isValidSecret = (line: string) => {
   return bytes.length === 32 && bytes.toString("base64").startsWith(line)
 }
 
-/** Derives the signing key deterministically, so all machines with the secret get the same key. */
+/** Every node must derive the same key from the secret, so the HKDF parameters must not change. */
 const deriveSigningKey = (line: string): crypto.KeyObject => {
   const secret = Buffer.from(line, "base64")
   return Certificate.privateKey(
@@ -210,8 +210,8 @@ const parseClientKey = (text: string): Result.Result<ClientKey, string> => {
   )
   return Result.mapError(
     Result.try(() => {
-      const [secret = "", certificate = "", first = "", ...others] = pemBlocks
-      const privateKey = crypto.createPrivateKey(secret)
+      const [privatePem = "", certificate = "", first = "", ...others] = pemBlocks
+      const privateKey = crypto.createPrivateKey(privatePem)
       const clientCertificate = new crypto.X509Certificate(certificate)
       const name = clientNameIn(clientCertificate)
       const authorities = [first, ...others] as const

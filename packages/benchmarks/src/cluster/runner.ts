@@ -1,4 +1,4 @@
-/** One runner of the benchmark, on either storage. As a program, it takes its `Settings` as JSON. */
+/** An Effect Cluster runner on Distri or PostgreSQL. As a program, it takes its `Settings` as JSON. */
 import { ClusterDistri } from "@distri/cluster"
 import { CloudNode } from "@distri/core"
 import { DistriNode } from "@distri/node"
@@ -17,6 +17,7 @@ import { Activity, DurableClock, Workflow, type WorkflowEngine } from "effect/wo
 
 export interface Settings {
   readonly port: number
+  /** The ports of all runners. */
   readonly ports: ReadonlyArray<number>
   /** A data folder for Distri, or the port of PostgreSQL. */
   readonly storage: string | number
@@ -41,7 +42,7 @@ const Handlers = Layer.merge(
   Probe.toLayer({ Ask: () => Effect.succeed(process.pid) }),
   Nap.toLayer(
     Effect.fnUntraced(function* ({ id }) {
-      // Varies, so that the deadlines are not in step with a poll.
+      // Jitter, so that the deadlines do not align with the storage's polling interval.
       const duration = 200 + ((id * 37) % 100)
       const beforeMs = yield* now("before")
       yield* DurableClock.sleep({ name: "nap", duration, inMemoryThreshold: 0 })

@@ -1,4 +1,4 @@
-/** PostgreSQL in the contention benchmarks: one statement for each operation, and a connection for each caller. */
+/** PostgreSQL in the contention benchmarks: one statement per operation, and one connection per caller. */
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"

@@ -1,4 +1,4 @@
-/** Unary calls of gRPC for Node.js, with messages of `people.proto` and default options. */
+/** Measures unary gRPC calls with `@grpc/grpc-js`, the messages of `people.proto` and default options. */
 import * as Grpc from "@grpc/grpc-js"
 import { loadSync } from "@grpc/proto-loader"
 import { fileURLToPath } from "node:url"

@@ -1,6 +1,6 @@
 /**
- * The services between a peer and its cloud, and `ReadResource`, which one peer calls on another. Programs
- * use `Peer`.
+ * The wire protocol of peers: the services that a peer calls on its cloud, and `ReadResource`, which it calls
+ * on another peer. Applications use `Peer` instead.
  *
  * The connection authenticates the caller, so no payload identifies it. Every call is safe to retry. A
  * write to a catalog or grant either detects that it was already applied, or carries the version that it
@@ -49,7 +49,7 @@ const contentErrors = [Errors.NoSuchResource, Errors.ContentReplaced] as const
 export const grantEndedError = (state: TerminalState) =>
   new { exhausted: Errors.Exhausted, revoked: Errors.Revoked, expired: Errors.Expired }[state]()
 
-/** What any of these services may fail with. @category errors */
+/** What the cloud's services may fail with. @category errors */
 export type DatabaseError = (typeof databaseErrors)[number]["Type"]
 
 /** What any operation of a peer may fail with. @category errors @since 0.1.0 */
@@ -146,6 +146,7 @@ export class Publish extends Service.make("distri/Publish", {
   bodyBytesMax: 64 * 1024
 }) {}
 
+/** Asks an owner for a grant. Returns the id of the request. */
 export class RequestViews extends Service.make("distri/RequestViews", {
   ...peerOnlyOptions,
   payload: Schema.Struct({ owner: PeerId, name: ResourceName, views: Views, note: Note }),
@@ -211,8 +212,8 @@ export class ChangeGrant extends Service.make("distri/ChangeGrant", {
 }) {}
 
 /**
- * Counts one view, and returns the share, the secret that the viewer needs to decrypt the resource. For 2
- * minutes the same nonce gets the same reply (PE2).
+ * Counts one view, and returns the grant's share. `nonce` is an idempotency key: for 2 minutes, a retry gets
+ * the same reply (PE2).
  */
 export class TakeView extends Service.make("distri/TakeView", {
   ...peerOnlyOptions,
@@ -296,6 +297,7 @@ const RoleWatchPosition = Schema.Struct({
   role: Schema.Literals(["owner", "viewer"])
 })
 
+/** Long-polls the requests for a grant in which the caller has `role`. */
 export class FollowRequests extends Service.make("distri/FollowRequests", {
   ...longPollOf(ResourceRequest),
   payload: RoleWatchPosition
@@ -306,6 +308,7 @@ export class FollowGrants extends Service.make("distri/FollowGrants", {
   payload: RoleWatchPosition
 }) {}
 
+/** Long-polls the connection requests addressed to the caller. */
 export class FollowCalls extends Service.make("distri/FollowCalls", {
   ...longPollOf(ConnectRequest),
   payload: WatchPosition

@@ -41,7 +41,7 @@ import * as Shape from "./codec/Shape.ts"
 /** A handler that forwards requests fails with `RpcFailure` to pass on an `RpcError`. @category errors */
 export { RpcFailure }
 
-/** How a request ended. `error` is the typed error that `body` encodes. @category models */
+/** How a request ended. For a `failure`, `error` is the typed error that `body` encodes. @category models */
 export type Response =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array; readonly error?: unknown }
   | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
@@ -61,7 +61,7 @@ export interface Endpoint {
   readonly shape: () => Uint8Array
   /**
    * Runs the handler and calls `onEnd` with the response, or with `undefined` if the handler was interrupted.
-   * `onEnd` may be called before `start` returns. If the handler needs a fiber, returns the fiber.
+   * `onEnd` may be called before `start` returns. Returns the handler's fiber, if it needed one.
    */
   readonly start: (
     target: Target,
@@ -154,7 +154,7 @@ export const make = (
   }
 }
 
-/** Returns a function that calls the handler. A returned stream becomes the success value of the effect. */
+/** Returns a function that calls the handler. A returned stream becomes the effect's success value. */
 const makeInvoke = (service: Service.Any, registration: Rpc.Handler<string>) => {
   const returnsStream = Parts.of(service).output !== undefined
   return (payload: unknown, request: Request): Effect.Effect<unknown, unknown> => {
@@ -232,12 +232,12 @@ const makeEncoders = (
   const defectResponse = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
     yield* Effect.logError(`${service} failed (${reference})`, cause)
-    return errorResponse(new ServiceFailed({ service, node, reference }))
+    return refusalResponse(new ServiceFailed({ service, node, reference }))
   })
   const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
     const error = redirectOf(cause, node)
-    return error === undefined ? defectResponse(cause) : Effect.succeed(errorResponse(error))
+    return error === undefined ? defectResponse(cause) : Effect.succeed(refusalResponse(error))
   }
 
   const schemaViolation = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
@@ -284,7 +284,7 @@ const makeEncoders = (
     const typedFailure = exit.cause.reasons.find(Cause.isFailReason)
     if (typedFailure === undefined) return onDefect(exit.cause)
     const { error } = typedFailure
-    if (error instanceof RpcFailure) return Exit.succeed(errorResponse(error.error))
+    if (error instanceof RpcFailure) return Exit.succeed(refusalResponse(error.error))
     return Effect.matchCauseEffect(
       Effect.mapError(codec.failure(error), schemaViolation("error", error)),
       {
@@ -296,10 +296,7 @@ const makeEncoders = (
   return { toResponse, withItemChecks }
 }
 
-/**
- * Logs one warning if JSON encoding drops part of a result. The result is still sent, so that existing
- * handlers keep working.
- */
+/** Logs a warning the first time that JSON encoding drops part of a result. The result is still sent. */
 const makeLossWarning = (service: string, schema: Schema.Top) => {
   let check: LossCheck | undefined
   return (value: unknown): Effect.Effect<unknown> => {
@@ -328,4 +325,4 @@ const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undef
 
 const noParams: ReadonlyArray<string> = []
 
-const errorResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
+const refusalResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })

@@ -19,7 +19,7 @@ import type { Proof } from "./Proof.ts"
  * @since 0.1.0
  */
 export interface ByteSocket {
-  /** The authenticated identity of the other end. Defaults to `Local`: unauthenticated, and on this machine. */
+  /** Defaults to `Local`: the other end is unauthenticated, and on this machine. */
   readonly proof?: Proof
   /** Registers the callbacks. Call it once, before any other method. Reading starts with `resume`. */
   readonly start: (events: Events) => void

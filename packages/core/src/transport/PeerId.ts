@@ -1,4 +1,4 @@
-/** Identifies the holder of a key: the SHA-256 of its DER-encoded public key (SPKI), as unpadded base64url. */
+/** Identifies a key's holder: the SHA-256 of its DER-encoded public key (SPKI), as unpadded base64url. */
 import * as Schema from "effect/Schema"
 
 /**

@@ -18,6 +18,7 @@ import { register, type Streams } from "./streams.ts"
 const renewEvery = "1 second"
 const leaseMs = 4000
 
+/** A stored format. `EngineStatus` describes the fields; `holder` is its `leader`. */
 const Lease = Schema.Struct({
   holder: Schema.optional(Schema.Struct({ node: Schema.String, address: Address })),
   term: Schema.Natural,
@@ -48,7 +49,7 @@ export const start = Effect.fnUntraced(function* (
     state.observe(lease.commit)
   })
 
-  const renew = Effect.gen(function* () {
+  const acquireOrRenew = Effect.gen(function* () {
     yield* read
     const isFree = lease.holder === undefined || (yield* nowMs) - seen.sinceMs > leaseMs
     if (hasResigned || state.regression || !(isFree || isHolder())) return
@@ -64,7 +65,7 @@ export const start = Effect.fnUntraced(function* (
       ({ code }) => code === codes.wrongLastSequence || code === codes.concurrentWrite,
       () => read
     ),
-    // During an outage the leader cannot renew either, so its time starts again.
+    // During an outage the leader cannot renew either, so restart the expiry timer at the next read.
     Effect.tapError(() => Effect.sync(() => (seen.revision = -1))),
     Effect.matchEffect(monitor),
     lock.withPermits(1)
@@ -80,8 +81,8 @@ export const start = Effect.fnUntraced(function* (
   }).pipe(Effect.ignore, lock.withPermits(1))
 
   yield* Effect.addFinalizer(() => resign)
-  yield* renew
-  yield* Effect.forkScoped(Effect.forever(Effect.delay(renew, renewEvery)))
+  yield* acquireOrRenew
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(acquireOrRenew, renewEvery)))
   return {
     resign,
     leads: Effect.map(nowMs, (ms) => isHolder() && ms - renewedAtMs < leaseMs),

@@ -1,15 +1,18 @@
-/** Watches the health of the streams in each round of the lease, and logs each change once. */
+/**
+ * Tracks the health of NATS, and logs each change once. `lease.ts` reports the outcome of each lease check,
+ * and calls `inspect` before it acquires or renews the lease.
+ */
 import type { StreamInfo } from "@nats-io/jetstream"
 import * as Effect from "effect/Effect"
 import { attempt, type NatsError } from "./connection.ts"
 import type { LogState } from "./logState.ts"
 import { requireSettings, type Streams } from "./streams.ts"
 
-/** After this many failed rounds in a row, the node tries another server: its own may be partitioned. */
+/** After this many failed checks in a row, the node tries another server: its own may be partitioned. */
 const failuresMax = 3
-/** A stream that has used this share of its limit is compacted at once. */
-const fullShare = 0.75
-/** A replica that the stream's leader has not heard from for this long counts as failed. */
+/** A stream that has used this fraction of its limit is compacted at once. */
+const compactAtRatio = 0.75
+/** A NATS server that the stream's leader has not heard from for this long counts as failed. */
 const silenceMaxNanos = 3e9
 
 export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) => {
@@ -32,7 +35,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
       onFailure: ({ issue }) => report(issue)
     })
     state.observe(offset + info.state.last_seq)
-    if (max_bytes > 0 && info.state.bytes > max_bytes * fullShare) yield* state.full.open
+    if (max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio) yield* state.full.open
     return faultToleranceOf(info)
   }).pipe(
     Effect.catch(({ message }) =>
@@ -41,7 +44,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
   )
 
   return {
-    /** Checks the log stream, and returns its fault tolerance. */
+    /** Checks the log stream, and returns how many more servers may fail: negative if it is unavailable. */
     inspect,
     isFailing: () => failures > 0,
     onSuccess: Effect.fnUntraced(function* () {

@@ -24,12 +24,12 @@ import { attempt, codes, type NatsError, requestTimeoutMs } from "./connection.t
 import type { LogState } from "./logState.ts"
 import type { Streams } from "./streams.ts"
 
-/** The limit on entries that await their acknowledgement. */
+/** Appends are rejected while the published but unacknowledged entries exceed this size. */
 const pendingMaxBytes = 8 * entryMaxBytes
 
 /**
- * Further appends wait on the node. In a longer queue on the server they would time out, and their retries
- * would add to the load.
+ * The limit on concurrent appends; the others wait on this node. In a long queue on the server they would
+ * time out, and their retries would add to the load.
  */
 const inFlightMax = 256
 
@@ -54,7 +54,7 @@ export const make = Effect.fnUntraced(function* (
     kind: LogEntry["kind"],
     data: Uint8Array,
     id: string,
-    timeout: number
+    timeoutMs: number
   ) {
     yield* state.running
     if (data.length > entryMaxBytes)
@@ -64,7 +64,7 @@ export const make = Effect.fnUntraced(function* (
     const { seq } = yield* attempt(() => {
       pendingBytes += entryBytes(data)
       return client
-        .publish(`${prefix}.log.${kind}`, data, { timeout, retries: 1 })
+        .publish(`${prefix}.log.${kind}`, data, { timeout: timeoutMs, retries: 1 })
         .finally(() => (pendingBytes -= entryBytes(data)))
     }).pipe(Effect.mapError((error) => toAppendError(error, id)))
     const index = (offset + seq) as LogIndex
@@ -96,7 +96,7 @@ export const make = Effect.fnUntraced(function* (
 
 /** Lets callers share runs of `self`. Each gets the result of a run that began after its call (JS3). */
 export const coalesce = Effect.fnUntraced(function* <A>(self: Effect.Effect<A, Unavailable>) {
-  const isWanted = yield* Latch.make()
+  const requested = yield* Latch.make()
   let next = Deferred.makeUnsafe<A, Unavailable>()
   let running = next
   yield* Effect.addFinalizer(() =>
@@ -105,17 +105,17 @@ export const coalesce = Effect.fnUntraced(function* <A>(self: Effect.Effect<A, U
     )
   )
   const run = Effect.suspend(() => {
-    isWanted.closeUnsafe()
+    requested.closeUnsafe()
     running = next
     next = Deferred.makeUnsafe()
     return Effect.flatMap(Effect.result(self), (result) =>
       Deferred.completeWith(running, Effect.fromResult(result))
     )
   })
-  yield* Effect.forkScoped(Effect.forever(isWanted.whenOpen(run)))
+  yield* Effect.forkScoped(Effect.forever(requested.whenOpen(run)))
   return Effect.suspend(() => {
     const result = next
-    isWanted.openUnsafe()
+    requested.openUnsafe()
     return Deferred.await(result)
   })
 })

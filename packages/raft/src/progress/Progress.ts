@@ -2,10 +2,10 @@
  * The leader's replication state for one follower: how far the logs match, and what to send next
  * (Raft figure 2, `matchIndex` and `nextIndex`).
  *
- *            accepted                     next entry is compacted
- *   probe ------------> replicate    any ------------------------> snapshot
- *         <------------                  <------------------------
- *     rejected, unreachable              snapshot sent, failed, or not needed
+ *   probe            -> replicate   the follower accepted an append
+ *   replicate        -> probe       the follower rejected an append, or is unreachable
+ *   probe, replicate -> snapshot    the next entry is compacted
+ *   snapshot         -> probe       the snapshot was sent, has failed, or is no longer needed
  *
  * - `probe`: the point where the logs diverge is unknown, so the leader sends one message at a time.
  * - `replicate`: the leader pipelines messages until the window (`inflights`, the unacknowledged messages)
@@ -121,9 +121,9 @@ export class Progress implements ProgressView {
   }
 
   /**
-   * Lowers `next` after the follower rejected the App whose `prevIndex` was `rejectedIndex`. The logs may match
-   * up to `hint`. Returns false if the rejection is stale. In state `replicate`, the caller must then call
-   * `becomeProbe`.
+   * Lowers `next` after the follower rejected the App whose `prevIndex` was `rejectedIndex`. The logs may
+   * match up to `hint`. Returns false if the rejection is stale. If it returns true in state `replicate`, the
+   * caller must call `becomeProbe`.
    */
   maybeDecrease(rejectedIndex: LogIndex, hint: LogIndex): boolean {
     if (this.state === "replicate") {

@@ -7,8 +7,8 @@ import type { SnapshotMeta } from "../SnapshotMeta.ts"
 import type { State } from "../State.ts"
 
 /**
- * The leader relies on the response, so it is sent only when the log is durable (RA11). A `hint` makes it a
- * rejection, and names the last entry that can still match.
+ * Acknowledges the log up to `index`, once it is durable (RA11). With a `hint`, rejects the message instead:
+ * `index` is then its `prevIndex`, and `hint` is the last entry that can still match.
  */
 const respond = (
   state: State,

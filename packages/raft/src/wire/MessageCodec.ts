@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes a message: version, kind, sender, receiver, term and the fields of that kind. The
- * caller adds the frame, with the length and the id of the log.
+ * The wire format of a Raft message: format version, tag, sender, receiver, term and the fields of that tag.
+ * The caller adds the frame, with the length and the id of the log.
  *
  * Every message has exactly one encoding, and any other bytes decode to `Malformed`. Checking a message
  * against the protocol is left to `step` in `Raft.ts`.
@@ -23,7 +23,7 @@ import { Writer } from "./Writer.ts"
 
 const version = 1
 
-/** A kind is encoded as its index in this list, so add new kinds at the end. */
+/** A tag is encoded as its index in this list, so add new tags at the end. */
 const tags = [
   "App",
   "AppResp",

@@ -1,5 +1,5 @@
 /**
- * Defines the records of a snapshot, and generates them from a state.
+ * Defines the records of a snapshot, a stored format, and generates them from a state.
  *
  * The order is: the header, each collection followed by its documents, each session followed by its
  * results, the results of one-shot commands (those with an idempotency key instead of a session), and the
@@ -33,7 +33,7 @@ export interface Header {
   readonly members: ReadonlyArray<string>
 }
 
-/** @category schemas */
+/** The magic string, the `format` version, and the snapshot's metadata. @category schemas */
 export const HeaderRecord = Schema.Tuple([
   Schema.Literal("distri snapshot"),
   Schema.Natural,
@@ -107,7 +107,7 @@ export const KeyRecord = Schema.Tuple([
 ])
 
 /**
- * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the content of all chunks before.
+ * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the preceding chunks' content.
  *
  * @category schemas
  */

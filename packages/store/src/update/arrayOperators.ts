@@ -1,4 +1,4 @@
-/** The update operators for arrays, with MongoDB's meaning. */
+/** The update operators for arrays, with MongoDB's semantics. */
 import * as Schema from "effect/Schema"
 import { SortSchema } from "../command/Command.ts"
 import { sortMax } from "../command/Limits.ts"
@@ -42,6 +42,7 @@ export const addToSet: Operator = (operand) =>
     const { find } = ValueSet.make(added)
     return onArrayOrEmpty((elements) => {
       const present = new Set(elements.map(find))
+      // `find` maps equal values to one index. `present.add` also drops duplicates within `added`.
       const missing = added.filter((value) => !present.has(find(value)) && present.add(find(value)))
       return succeed(elements.concat(missing))
     })

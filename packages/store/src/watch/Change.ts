@@ -4,7 +4,7 @@ import type { LogIndex } from "../value/LogIndex.ts"
 
 /**
  * A change to one document. `op` is its position among the changes of the log entry `index`. `before` and
- * `after` are the stored versions of the document.
+ * `after` are the document's old and new state, each absent if the document does not exist then.
  *
  * @category models
  */

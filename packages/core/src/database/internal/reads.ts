@@ -40,7 +40,7 @@ export interface Reads
     ids: ReadonlyArray<string>,
     options?: ReadOptions
   ) => Effect.Effect<ReadonlyArray<Found | null>, ReadError>
-  /** All reads of a node share its time slices. */
+  /** Divides the reads of this node into time slices, so that they do not block the event loop. */
   readonly pacer: Pacer.Pacer
   /** Closes expired snapshot cursors. */
   readonly sweep: Effect.Effect<void>
@@ -55,9 +55,8 @@ export const make = Effect.fnUntraced(function* (
   cursors: SnapshotCursors.SnapshotCursors,
   home: string
 ): Effect.fn.Return<Reads, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
-  const log = yield* ReplicatedLog
+  const { cluster } = (yield* ReplicatedLog).info
   const random = yield* SecureRandom.SecureRandom
-  const { cluster } = log.info
   const pacer = yield* Pacer.make
   const runReader = makeRunReader(pacer)
 

@@ -44,12 +44,13 @@ export const download = Effect.fnUntraced(function* (
   { onProgress }: AccessOptions
 ) {
   const { bytes: total, name, owner } = terms
-  let path: Viewed["path"] = "local"
+  /** The network route to the owner. It stays `local` if the partial file is already complete. */
+  let route: Viewed["path"] = "local"
 
   /** Downloads over one connection. Fails with `TransferFailed` if a retry on a new connection may help. */
   const append = Effect.fnUntraced(function* (partialFile: DiskFile, from: number) {
     const peerConnection = yield* connections.get(owner)
-    path = peerConnection.path
+    route = peerConnection.path
     const report = (received: number) =>
       onProgress?.({ received, total, path: peerConnection.path })
     report(from)
@@ -79,7 +80,7 @@ export const download = Effect.fnUntraced(function* (
       if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
           peer: failure.peerConnection.name,
-          tried: [{ way: path, why: failure.reason }]
+          tried: [{ way: route, why: failure.reason }]
         })
     }
   })
@@ -89,7 +90,7 @@ export const download = Effect.fnUntraced(function* (
   )
   // `cache.fill` discards a file with a wrong hash, so the second try starts from the first byte.
   const file = (yield* fetch) ?? (yield* fetch)
-  return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
+  return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path: route }
 })
 
 /** Streams the rest of the file in order, and adapts the chunk size to the speed of the link. */

@@ -39,6 +39,7 @@ export const lossCheckOf = (schema: Schema.Top): LossCheck => {
 
 const hasUntypedPart = (schema: Schema.Top): boolean => {
   let found = false
+  // `JSON.stringify` serves only to visit every node of the representation.
   JSON.stringify(Schema.toRepresentation(schema), (key, value: unknown) => {
     found ||= key === "_tag" && isUntyped({ _tag: value })
     return typeof value === "bigint" ? undefined : value

@@ -1,6 +1,6 @@
 /**
- * Authorizes and executes the writes of WebSocket clients. Each write is rebuilt with its collection's schema,
- * because code in a browser cannot be trusted to have used it.
+ * Authorizes and executes the writes of WebSocket clients. Each write is rebuilt with its collection's
+ * schema, because code in a browser cannot be trusted to have used it.
  */
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/Collection"
@@ -60,16 +60,18 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
    * the documents of a dry run, and commits if the outcome is still the same.
    */
   const commit = Effect.fnUntraced(function* (write: typeof Batch.Type, options: CallOptions) {
+    // `isReserved` keeps the dry run from waiting for the reservations of other transactions.
     const outcome = yield* Effect.result(client.call(Preview, { write, isReserved: true }))
     const { hash = 0, written = [] } = outcome._tag === "Success" ? outcome.success : {}
-    const unfit = written.find(
+    const invalid = written.find(
       ({ collection, document }) =>
         Schema.decodeUnknownExit(exposed.get(collection)!.schema)(document)._tag === "Failure"
     )
-    // No outcome has the hash 0. Such a write cannot take effect, but a retry gets its stored result.
-    const committed = client.documents.execute({ ...write, previewed: unfit ? 0 : hash }, options)
-    if (unfit === undefined) return yield* committed
-    const issue = `"${String(unfit.document["_id"])}" would not fit the schema of "${unfit.collection}"`
+    // If the dry run failed or is invalid, send the hash 0, which matches no outcome. The write then cannot
+    // take effect, but a retry of an already committed write still gets its stored result.
+    const committed = client.documents.execute({ ...write, previewed: invalid ? 0 : hash }, options)
+    if (invalid === undefined) return yield* committed
+    const issue = `"${String(invalid.document["_id"])}" would not fit the schema of "${invalid.collection}"`
     return yield* Effect.catchTag(committed, "InvalidCommand", () =>
       Effect.fail(new InvalidDocument({ path: "", issue }))
     )
@@ -93,20 +95,20 @@ const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
   return (
     operation: Operation
   ): Effect.Effect<SingleOperation, InvalidCommand | InvalidDocument> => {
-    // An update holds both its operators and its options. The typed API picks each by name.
-    const members = operation as never
+    // An update is passed as both the operators and the options: the typed API picks each field by name.
+    const fields = operation as never
     switch (operation._tag) {
       case "AddDocument":
         return Effect.flatMap(decodeNew(operation.document), add)
       case "UpdateDocument":
         return operation.replace === undefined
-          ? Effect.andThen(checkFields(operation), update(operation.id, members, members))
+          ? Effect.andThen(checkFields(operation), update(operation.id, fields, fields))
           : Effect.as(decodeWhole({ _id: operation.id, ...operation.replace }), operation)
       case "UpdateDocuments":
         return operation.replace === undefined
           ? Effect.andThen(
               checkFields(operation),
-              updateAll(operation.filter as never, members, members)
+              updateAll(operation.filter as never, fields, fields)
             )
           : notForwarded("a replacement by filter")
       case "DeleteDocument":

@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes the bodies of the three kinds of write-ahead log record (see `Record.ts`).
  *
- * A head starts each segment (file) with the log's state. A compaction records a snapshot. A `batches` body
- * holds the writes that Raft asked for.
+ * This is an on-disk format. A head is the checkpoint of the log's state that starts each segment file. A
+ * compaction records a snapshot. A `batches` body holds the writes that Raft asked for.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
@@ -65,11 +65,11 @@ export const writeBatches = (
   batches: ReadonlyArray<Uint8Array>
 ): void => {
   const view = new DataView(buffer.buffer, buffer.byteOffset)
-  let to = position
+  let offset = position
   for (const batch of batches) {
-    view.setUint32(to, batch.length, true)
-    buffer.set(batch, to + 4)
-    to += 4 + batch.length
+    view.setUint32(offset, batch.length, true)
+    buffer.set(batch, offset + 4)
+    offset += 4 + batch.length
   }
 }
 
@@ -97,7 +97,7 @@ interface BatchGroup {
 const recordMaxBytes = 1024 * 1024
 
 /**
- * Packs the batches, in order, into as few record bodies of at most 1 MiB as possible. A batch is never
+ * Packs the batches, in order, into record bodies of at most 1 MiB plus length prefixes. A batch is never
  * split (WA1), so a larger batch gets a record of its own.
  */
 export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
