@@ -14,8 +14,8 @@ export const optionalArgument = (name: string, description: string) =>
 export const optionalFlag = <A>(flag: Flag.Flag<A>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional, Flag.map(Option.getOrUndefined))
 
-export const textFlag = (name: string, value: string, description: string) =>
-  optionalFlag(Flag.withMetavar(Flag.String(name), value), description)
+export const textFlag = (name: string, metavar: string, description: string) =>
+  optionalFlag(Flag.withMetavar(Flag.String(name), metavar), description)
 
 export const countFlag = (name: string, description: string) =>
   optionalFlag(
@@ -23,7 +23,7 @@ export const countFlag = (name: string, description: string) =>
       Flag.withMetavar("N"),
       Flag.filter(
         (count) => count >= 1,
-        () => "a number from 1"
+        () => "a positive integer"
       )
     ),
     description
@@ -32,17 +32,17 @@ export const countFlag = (name: string, description: string) =>
 export const booleanFlag = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDefault(false), Flag.withDescription(description))
 
-export const repeatableFlag = (name: string, value: string, description: string) =>
+export const repeatableFlag = (name: string, metavar: string, description: string) =>
   Flag.String(name).pipe(
-    Flag.withMetavar(value),
+    Flag.withMetavar(metavar),
     Flag.atLeast(0),
     Flag.withDescription(`${description}. May be repeated`)
   )
 
 /** Takes values that are separated by commas, or given in repeated flags. */
-export const listFlag = (name: string, value: string, description: string) =>
+export const listFlag = (name: string, metavar: string, description: string) =>
   Flag.String(name).pipe(
-    Flag.withMetavar(`${value},...`),
+    Flag.withMetavar(`${metavar},...`),
     Flag.atLeast(0),
     Flag.withDescription(description),
     Flag.map((lists) => lists.flatMap(splitList))
@@ -57,6 +57,7 @@ export const onConflict = optionalFlag(
   "What happens to a stored document with the same id. Default: fail"
 )
 
+/** A unit may be abbreviated to any prefix. The first match wins, so `m` means minutes. */
 const units = Object.entries({
   seconds: Duration.seconds,
   minutes: Duration.minutes,

@@ -66,8 +66,8 @@ export const main = <Name extends string, Input, E, R extends PlatformServices, 
   ) as Effect.Effect<void, unknown>
 
 /**
- * Stops the program when its output fails: silently after `| head -1`, and otherwise, as on a full disk, with
- * a message. Returns a function that tells whether the latter has happened.
+ * Stops the program when a write to stdout or stderr fails. A closed pipe (`| head -1`) stops it silently.
+ * Any other error, such as a full disk, is printed, and makes the returned function return true.
  */
 const stopOnOutputError = () => {
   let hasFailed = false
@@ -101,7 +101,7 @@ export const print = (line: string) =>
 export const warn = (line: string) =>
   Effect.map(StandardStreams, ({ stderr }) => void stderr.write(`${line}\n`))
 
-/** Looks at the arguments, because a usage error occurs before any flag is parsed. */
+/** Looks for `--json` in the raw arguments, because a usage error occurs before any flag is parsed. */
 const printError = (args: ReadonlyArray<string>, error: unknown) =>
   warn(
     args.includes("--json") && error instanceof Error
@@ -143,12 +143,12 @@ const usageErrorPresenter = (args: ReadonlyArray<string>) =>
   CliOutput.layerPresenter({
     present: (event) => {
       if (event._tag !== "InvalidInvocation") return CliOutput.defaultPresenter.present(event)
-      const all = event.errors.map(({ message }) => collapseWhitespace(message))
+      const messages = event.errors.map(({ message }) => collapseWhitespace(message))
       // `--sort -age` would also list -a, -g and -e as unknown flags.
       const issues =
-        all.length > 1 && all[0]!.startsWith("Missing value")
-          ? [all[0], "if the value begins with -, write --flag=-value"]
-          : all
+        messages.length > 1 && messages[0]!.startsWith("Missing value")
+          ? [messages[0], "if the value begins with -, write --flag=-value"]
+          : messages
       return printError(
         args,
         new Unusable({ issue: `${issues.join("; ")} (--help shows all flags)` })

@@ -53,7 +53,7 @@ export interface Home {
 }
 
 /**
- * Makes the keys of a peer in `folder`, and has the cloud certify them.
+ * Generates the keys of a peer in `folder`, and has the cloud certify them. `text` contains the invite.
  *
  * The keys are stored first, so the call can be retried after any failure. Set `again` to re-enrol an
  * existing peer that missed a rotation of the cloud key. The peer keeps its identity.

@@ -8,8 +8,9 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
 /**
  * Everything that can happen to a node.
  *
+ * - `Ticked`: advances the logical clock that drives heartbeats and election timeouts.
  * - `Proposed`: `entries` become one message for each follower. The caller chooses `token` to identify the
- *   proposal in `Output.proposed` or `Output.refused`.
+ *   proposal in `Output.proposed` or `Output.refused`. `timeMs` is the current wall clock time.
  * - `ReadRequested`: `token` must be unique across restarts of this node, or a late response could be
  *   mistaken for the new one. At each start, count from a random number or from the current time.
  * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,
@@ -47,6 +48,7 @@ export type Event =
       readonly peer: IncarnationId
       readonly index: LogIndex
     }
+  /** The transport could not deliver a message to the member `peer`. */
   | { readonly _tag: "PeerUnreachable"; readonly peer: IncarnationId }
   /** Asks the leader to transfer leadership to the voter `to`. */
   | { readonly _tag: "TransferRequested"; readonly to: IncarnationId }

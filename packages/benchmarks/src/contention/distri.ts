@@ -18,7 +18,7 @@ class Jobs extends Collection.make("jobs", {
   indexes: [{ name: "due", keys: ["due"] }]
 }) {}
 
-const takeOne = { inc: { stock: -1 } }
+const minusOne = { inc: { stock: -1 } }
 const inStock = { stock: { $gte: 1 } }
 
 export const serve = () => serveWithStorage("disk")
@@ -29,9 +29,9 @@ export const connect: Contender["connect"] = async (port) => {
   const setStock = (stock: number) =>
     Effect.runPromise(products.replace({ _id: "lamp", stock }, { upsert: true }))
   await Effect.runPromise(Effect.all([products.create, jobs.create]))
-  const decrement = products.update("lamp", takeOne, { if: inStock })
+  const decrement = products.update("lamp", minusOne, { if: inStock })
 
-  /** One run is one sale. `buy` returns the number of lamps that it got. */
+  /** In each run, `inFlight` buyers compete for 10 lamps. `buy` returns how many one buyer got: 0 or 1. */
   const sale =
     <E>(buy: Effect.Effect<number, E>) =>
     async ({ inFlight }: Load): Promise<Run> => {
@@ -49,21 +49,21 @@ export const connect: Contender["connect"] = async (port) => {
   switch (new URL(import.meta.url).searchParams.get("task")) {
     case "decrement":
       await setStock(initialStock)
-      return loopEffect(Effect.suspend(() => products.update("lamp", takeOne, { if: inStock })))
+      return loopEffect(Effect.suspend(() => products.update("lamp", minusOne, { if: inStock })))
     case "take": {
       await Effect.runPromise(
         jobs.addAll(Array.from({ length: jobCount }, () => ({ due: new Date(0) })))
       )
-      const take = () =>
+      const dequeue = () =>
         jobs.findOneAndUpdate({}, { currentDate: { due: "1 minute" } }, { sort: [["due", 1]] })
-      return loopEffect(Effect.flatMap(Effect.suspend(take), (job) => Effect.fromOption(job)))
+      return loopEffect(Effect.flatMap(Effect.suspend(dequeue), (job) => Effect.fromOption(job)))
     }
     case "guard":
       return sale(
         Effect.catchTag(Effect.as(decrement, 1), "ConditionFailed", () => Effect.succeed(0))
       )
     case "filter":
-      return sale(Effect.map(products.updateOne(inStock, takeOne), ({ modified }) => modified))
+      return sale(Effect.map(products.updateOne(inStock, minusOne), ({ modified }) => modified))
     default:
       return sale(
         transaction(function* (tx) {

@@ -2,7 +2,7 @@
 import * as Programs from "../programs.ts"
 import { connectRedis, serveRedis } from "../redis.ts"
 import { loopPromise } from "../closedLoop.ts"
-import { idOf, makePeople, makePerson, randomBelow, documentCount } from "./documents.ts"
+import { idOf, makePerson, randomBelow, documentCount } from "./documents.ts"
 import { selectTask, type Tasks } from "./task.ts"
 
 export { version } from "../redis.ts"
@@ -11,7 +11,7 @@ const connectAndFill = async (port: number) => {
   const client = await connectRedis(port)
   for (let index = 0; index < documentCount; index += 1000)
     await Promise.all(
-      makePeople(1000).map((_, offset) =>
+      Array.from({ length: 1000 }, (_, offset) =>
         client.set(idOf(index + offset), JSON.stringify(makePerson(index + offset)))
       )
     )

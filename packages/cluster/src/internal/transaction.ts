@@ -1,4 +1,4 @@
-/** Collects the writes of a handler that has `ClusterSchema.WithTransaction`, and commits them as one batch. */
+/** Buffers the writes of a handler with `ClusterSchema.WithTransaction`, and commits them as one batch. */
 import type { WriteError } from "@distri/core/database/DatabaseError"
 import type { Documents } from "@distri/core/database/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
@@ -10,12 +10,12 @@ const Current = Context.Reference<{ readonly operations: Array<SingleOperation>;
   { defaultValue: () => ({ operations: [], isOpen: false }) }
 )
 
-/** The writes so far, or `undefined` outside a transaction. A forked fiber may outlive its transaction. */
+/** The buffered writes. Undefined outside a transaction, and in a forked fiber that has outlived it. */
 export const collected = Effect.map(Current, ({ isOpen, operations }) =>
   isOpen ? operations : undefined
 )
 
-/** Drops the writes so far. */
+/** Drops the buffered writes. */
 export const discard = Effect.map(collected, (operations) => void operations?.splice(0))
 
 /** Adds the operations to the transaction. Outside a transaction, executes them as a batch. */
@@ -23,13 +23,14 @@ export const write = (
   documents: Documents,
   operations: ReadonlyArray<SingleOperation>
 ): Effect.Effect<void, WriteError> =>
-  Effect.flatMap(collected, (earlier) => {
-    earlier?.push(...operations)
-    return earlier !== undefined || operations.length === 0
+  Effect.flatMap(collected, (buffered) => {
+    buffered?.push(...operations)
+    return buffered !== undefined || operations.length === 0
       ? Effect.void
       : Effect.asVoid(documents.execute({ _tag: "Batch", operations }))
   })
 
+/** Runs `effect` in a transaction, and commits if it succeeds. A failed commit is a defect. */
 export const run = <A, E, R>(documents: Documents, effect: Effect.Effect<A, E, R>) =>
   Effect.suspend(() => {
     const transaction = { operations: [], isOpen: true }

@@ -11,8 +11,8 @@ import { requireCloudKey } from "./AccessServices.ts"
  * Streams the whole database at one version, which includes every write acknowledged before the call. With
  * `local`, streams what the node has applied, which needs no leader.
  *
- * A backup has the system collections and the stored results of all callers. So by default the service needs
- * the cloud key; the option `backup` of `CloudNode` changes that.
+ * A backup contains the system collections and all callers' stored write results. So by default the service
+ * needs the cloud key; the option `backup` of `CloudNode` changes that.
  *
  * @category protocols
  * @since 0.1.0

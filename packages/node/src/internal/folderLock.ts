@@ -7,8 +7,8 @@
  *    the process closes any descriptor of that file, for example to copy the folder, so it is retaken every
  *    second.
  * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until lock 1 is
- * retaken.    Node.js has no call for it: the program `flock` sets it on a descriptor that it inherits, and
- * ends.    Where that program is missing, only the first lock is taken.
+ *    retaken. Node.js has no call for it, so the program `flock` locks an inherited descriptor and exits.
+ *    Where that program is missing, only lock 1 is taken.
  */
 import { DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
@@ -17,12 +17,13 @@ import * as fs from "node:fs"
 
 const renewInterval = "1 second"
 
+/** Holds lock 1 until the scope closes. */
 export const lockFile = Effect.fnUntraced(function* (directory: string) {
   // Loaded lazily, because older Node.js releases warn that the module is experimental.
   const sqlite = process.getBuiltinModule("node:sqlite")
   if (sqlite === undefined)
     return yield* Effect.die(
-      new Error(`a node with data needs Node.js 22.19 or later, and this is ${process.version}`)
+      new Error(`a data folder needs Node.js 22.19 or later, and this is ${process.version}`)
     )
   const trySqlite = <A>(run: () => A) =>
     Effect.try({ try: run, catch: (cause) => toDiskFailed(directory, cause) })
@@ -47,7 +48,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
   yield* renew.pipe(Effect.delay(renewInterval), Effect.forever, Effect.forkScoped)
 })
 
-/** Locks the folder until `descriptor`, an open descriptor of that folder, is closed. */
+/** Holds lock 2 until `descriptor`, an open descriptor of the folder, is closed. */
 export const lockDescriptor = (directory: string, descriptor: number) =>
   Effect.try(() =>
     childProcess.spawnSync("flock", ["-n", "3"], {

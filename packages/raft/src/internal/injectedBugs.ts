@@ -21,9 +21,9 @@ export interface InjectedBugs {
   readonly acceptStaleAppend?: boolean
   /** RA9: counts learners as voters, for commits and in elections. */
   readonly countLearners?: boolean
-  /** RA10: proposes a change of membership while another is not applied. */
+  /** RA10: proposes a membership change before the previous one is applied. */
   readonly changeWhilePending?: boolean
-  /** RA16: campaigns with a committed change of membership that is not applied. */
+  /** RA16: campaigns before a committed membership change is applied. */
   readonly campaignUnapplied?: boolean
   /** RA16: persists the old commit index instead of the one that arrived with the entries. */
   readonly dropCommitFromBatch?: boolean
@@ -31,6 +31,6 @@ export interface InjectedBugs {
   readonly staleStorageAnswer?: boolean
   /** RA4: votes for candidates whose log is behind. */
   readonly voteForStaleLog?: boolean
-  /** RA7: truncates to a leader's entries even where they already match (reordered messages lose entries). */
+  /** RA7: truncates the log on every append, even without a conflict, so reordered messages lose entries. */
   readonly truncateOnEveryAppend?: boolean
 }

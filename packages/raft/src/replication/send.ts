@@ -61,7 +61,7 @@ export const broadcastAppend = (state: State): void => {
 
 /** Heartbeats carry no entries, and no commit index above what the follower is known to have. */
 export const broadcastHeartbeat = (state: State): void => {
-  const read = state.reads.lastSequence
+  const readSequence = state.reads.lastSequence
   for (const progress of state.tracker.progress) {
     if (progress.id === state.id) continue
     const commit = Math.min(progress.match, state.log.commit)
@@ -71,7 +71,7 @@ export const broadcastHeartbeat = (state: State): void => {
       to: progress.id,
       term: state.term,
       commit,
-      read
+      read: readSequence
     })
     progress.sentCommit = commit
   }

@@ -12,6 +12,7 @@ export interface Timer {
   readonly sequence: number
   readonly owner: SimProcess
   readonly fire: () => void
+  /** Set by `SimKernel`, so that it also skips a timer that has moved from the heap to its ready queue. */
   isCancelled: boolean
   /** The index in the heap, or -1 if the timer is not in the heap. */
   position: number
@@ -46,7 +47,7 @@ export class TimerHeap {
     return first
   }
 
-  /** Does nothing to a timer that has fired. */
+  /** Does nothing if the timer is not in the heap. */
   remove(timer: Timer): void {
     const { position } = timer
     if (position < 0) return

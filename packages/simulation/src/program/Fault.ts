@@ -1,6 +1,6 @@
 /**
- * The faults that `Sim.run` can inject. Faults are plain data, so a list can be printed, parsed and shortened
- * to the faults that a failure needs. Each fault holds all its parameters, so removing one leaves the others
+ * The faults that `Sim.run` can inject. Faults are plain data, so a list can be printed, parsed and shrunk to
+ * the faults that reproduce a failure. Each fault holds all its parameters, so removing one leaves the others
  * unchanged (SIM6).
  */
 import * as Schema from "effect/Schema"
@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
 const MachineName = Schema.String
 
-/** Simulated milliseconds since the start. */
+/** `at` is when the fault begins, in simulated milliseconds since the start of the run. */
 const startField = { at: Milliseconds }
 const periodFields = { ...startField, forMs: Milliseconds }
 
@@ -82,8 +82,8 @@ export const Reset = Schema.Struct({
 export type Reset = typeof Reset.Type
 
 /**
- * Kills the process once it has run `afterTasks` more tasks (scheduler, timer or network callbacks) after
- * time `at`, and restarts it `downMs` later.
+ * From time `at`, lets the process run `afterTasks` more tasks (scheduler, timer or network callbacks). Then
+ * kills it, and restarts it `downMs` later.
  *
  * - `isSilent`: the machine loses power too, so its connections hang instead of being closed.
  * - `losesDisk`: the node restarts with an empty disk.

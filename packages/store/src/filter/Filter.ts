@@ -6,9 +6,9 @@
  *
  * **Gotchas**
  *
- * The meaning of a filter must never change within a version of the language (`language` in
- * `command/Command.ts`). Filters decide which documents a command modifies, so all nodes must match the same
- * documents (ST9).
+ * The meaning of a filter must never change within a language. Filters decide which documents a command
+ * modifies, so all nodes must match the same documents (ST9). The error messages are stored in the results of
+ * commands, so they must not change either.
  */
 import { depthMax, filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
@@ -30,6 +30,7 @@ export type FilterRefused = typeof FilterError.Encoded
 /** @category models */
 export interface Filter {
   readonly _tag: "Filter"
+  /** The root of the syntax tree. */
   readonly node: Expression
   /** The canonical JSON of the filter, which does not depend on field order. */
   readonly text: string
@@ -42,7 +43,7 @@ export interface Filter {
  */
 export const parse = (filter: unknown): Filter | FilterRefused => parseIn(undefined, filter)
 
-/** Like `parse`, in a version of the language. Undefined means the latest. @category constructors */
+/** Like `parse`, in the given language. Undefined means the latest. @category constructors */
 export const parseIn = (language: number | undefined, filter: unknown): Filter | FilterRefused => {
   const canonical = Canonical.ofFilter(filter)
   if (canonical._tag === "Issue") return toFilterError(canonical)
@@ -55,7 +56,7 @@ export const parseIn = (language: number | undefined, filter: unknown): Filter |
 }
 
 /**
- * Whether an unparsed filter has `$contains` or `$startsWith`, which need version 2 of the language.
+ * Whether an unparsed filter has `$contains` or `$startsWith`, which need language 2.
  *
  * @category predicates
  */
@@ -87,10 +88,10 @@ const readFilter = (filter: unknown, depth: number, context: Context): Expressio
   const nodes: Array<Expression> = []
   for (const name of sortedNames(filter)) {
     const read = name.startsWith("$") ? readLogicalOperator : readField
-    const found = read(name, filter[name], depth, context)
-    if (found._tag === "Issue") return Issue.inField(found, name)
-    if (found._tag === "And") nodes.push(...found.nodes)
-    else nodes.push(found)
+    const parsed = read(name, filter[name], depth, context)
+    if (parsed._tag === "Issue") return Issue.inField(parsed, name)
+    if (parsed._tag === "And") nodes.push(...parsed.nodes)
+    else nodes.push(parsed)
   }
   return and(nodes)
 }

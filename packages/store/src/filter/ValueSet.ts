@@ -8,7 +8,7 @@ import type { Value } from "../value/Value.ts"
 
 /** @category models */
 export interface ValueSet {
-  /** How many different values there are. */
+  /** The number of distinct values. */
   readonly size: number
   /** Returns the zero-based index of the member that equals `value`. A missing value equals null. */
   readonly find: (value: Value | undefined) => number | undefined

@@ -6,7 +6,7 @@ import type { LogIndex } from "../value/LogIndex.ts"
 import type { Fields, Value } from "../value/Value.ts"
 
 /**
- * - `filter`: default all documents.
+ * - `filter`: by default, all documents match.
  * - `sort`: up to eight paths, each `1` (ascending) or `-1`. `_id` breaks ties, in the direction of the
  *   last path. The default is by `_id`.
  * - `projection`: paths to include or to exclude. `_id` is always included.
@@ -40,7 +40,7 @@ export interface Position {
 
 /** The contents of a cursor: a position, and the collection and query that it belongs to. @category models */
 export interface Resume {
-  /** The log index at which the collection was created. Tells it from a deleted one of the same name. */
+  /** The log index of the collection's creation, which distinguishes it from a dropped one of that name. */
   readonly uid: LogIndex
   /** A hash of the collection's name, the sort, filter and projection. */
   readonly query: number

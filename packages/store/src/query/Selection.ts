@@ -1,4 +1,4 @@
-/** The documents that a write by filter changes: those that match, in sort order, after its cursor. */
+/** Selects the documents for an update or delete by filter: the matches after its cursor, in sort order. */
 import type { UpdateDocuments } from "../command/Command.ts"
 import { matchesMax } from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -77,19 +77,24 @@ const andDue = (filter: Expression, path: Path, time: LogTime): Expression => ({
   ]
 })
 
-/** The cursor with which the next write continues after `last`. @category encoding */
+/**
+ * The cursor with which the next write continues after `last`. Commands and stored results contain it, so its
+ * format must not change.
+ *
+ * @category encoding
+ */
 export const cursorAfter = ({ sort }: Selection, last: Stored): Work.Work<string> =>
   Work.andThen(Sort.positionOf(sort, last), ({ id, values }) =>
-    Base64.encode(Packed.encode([nameOf(sort), id, ...values.map(sortFields)]))
+    Base64.encode(Packed.encode([signatureOf(sort), id, ...values.map(sortFields)]))
   )
 
 const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => {
   const decoded = Packed.decode(Base64.decode(cursor) ?? new Uint8Array())
   if (decoded._tag !== "Value" || !Array.isArray(decoded.value)) return undefined
-  const [name, id, ...values] = decoded.value
-  const isValid = name === nameOf(sort) && typeof id === "string"
+  const [signature, id, ...values] = decoded.value
+  const isValid = signature === signatureOf(sort) && typeof id === "string"
   return isValid && values.length === sort.keys.length ? { id, values } : undefined
 }
 
-const nameOf = ({ idSign, keys }: Sort.Sort) =>
+const signatureOf = ({ idSign, keys }: Sort.Sort) =>
   [...keys.flatMap(({ path, sign }) => [path.text, sign]), idSign].join()

@@ -36,7 +36,7 @@ export const normalizeValue = (value: Value): Value => {
   return normalize(value as Fields)
 }
 
-/** Sorts the field names of `value` recursively. In memory they keep the order that the command had. */
+/** Sorts the field names of `value` recursively. `normalize` leaves them in their original order. */
 export const sortFields = (value: Value): Value =>
   hasSortedFields(value) ? value : copySorted(value)
 

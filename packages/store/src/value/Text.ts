@@ -1,6 +1,6 @@
 /** Measures and validates strings. Avoids regular expressions, whose behaviour can vary between runtimes. */
 
-/** The bytes that `text`, which must have no lone surrogates, takes in UTF-8. @category getters */
+/** The UTF-8 size of `text`, which must have no lone surrogates. @category getters */
 export const utf8Bytes = (text: string): number => {
   let bytes = text.length
   for (let at = 0; at < text.length; at += 1) bytes += extraBytes(text.charCodeAt(at))
@@ -32,7 +32,7 @@ export const needsEscape = (text: string): boolean => {
   return false
 }
 
-/** @category predicates */
+/** Whether JSON escapes this code unit. @category predicates */
 export const isEscaped = (unit: number): boolean =>
   unit < 0x20 || unit === quote || unit === backslash
 
@@ -48,7 +48,7 @@ export const isId = (text: unknown): text is string => {
 
 /** Whether `text` is a valid collection or index name: `[A-Za-z][A-Za-z0-9_-]{0,63}`. @category predicates */
 export const isName = (text: unknown): text is string => {
-  if (typeof text !== "string" || text.length === 0 || text.length > nameMax) return false
+  if (typeof text !== "string" || text.length === 0 || text.length > nameMaxLength) return false
   if (!isLetter(text.charCodeAt(0))) return false
   for (let at = 1; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
@@ -64,7 +64,7 @@ export const isAscii = (text: string): boolean => {
 }
 
 const idMaxBytes = 128
-const nameMax = 64
+const nameMaxLength = 64
 const quote = 0x22
 const backslash = 0x5c
 const hyphen = 0x2d

@@ -41,15 +41,16 @@ export const startReporting = Effect.fnUntraced(function* (
       Effect.tap(connection.sendReport(info), () => Effect.sync(() => sentTo.add(connection)))
     )
 
-  const sendsToRecipients = (send: Send) =>
+  /** Returns one effect for each recipient, without running it. */
+  const prepareSends = (send: Send) =>
     Effect.flatMap(recipients, (includes) => {
-      if (includes === "all") return sendsToAll(send)
+      if (includes === "all") return prepareSendsToAll(send)
       const connected = Array.from(pool.connected().values())
       return Effect.succeed(connected.filter(({ node }) => includes(node)).map(send))
     })
 
-  /** Returns one send for each connected node, and one that dials first for every other known address. */
-  const sendsToAll = (send: Send) =>
+  /** Covers every connected node, and every other known address, which is dialled first. */
+  const prepareSendsToAll = (send: Send) =>
     Effect.map(pool.addresses, (addresses): ReadonlyArray<Effect.Effect<void>> => {
       const connected = pool.connected()
       const isUnconnected = (address: string) => {
@@ -67,7 +68,7 @@ export const startReporting = Effect.fnUntraced(function* (
     last = { info, atMs: nowMs() }
     sentTo = new WeakSet()
     yield* table.report(info)
-    yield* Effect.all(yield* sendsToRecipients((connection) => sendReport(connection, info)), {
+    yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, info)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -81,12 +82,12 @@ export const startReporting = Effect.fnUntraced(function* (
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* report.isCurrent(info))) return false
     yield* table.heard?.(info.node) ?? Effect.void
-    const sends = yield* sendsToRecipients((connection) =>
+    const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)
         ? Effect.ignore(connection.sendHeartbeat)
         : sendReport(connection, info)
     )
-    // A slow node does not delay the others.
+    // Forked, so that a slow node does not delay the others.
     for (const send of sends) yield* Effect.forkChild(send, { startImmediately: true })
     return true
   })

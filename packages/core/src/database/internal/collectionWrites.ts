@@ -34,11 +34,11 @@ export const make = <S extends DocumentSchema, E>(
           found,
           document: found[0]?.document
         }))
-  // TypeScript cannot resolve the conditional type `Write` for a generic `When`.
-  const decoded = <E2>(write: Effect.Effect<Written, E2>) =>
+  // TypeScript cannot resolve the result type, which depends on the option `returning`.
+  const decodeResult = <E2>(write: Effect.Effect<Written, E2>) =>
     Effect.flatMap(write, decodeFound) as never
-  const write = (...args: Parameters<typeof execute>) => decoded(execute(...args))
-  const findOne = (...args: Parameters<typeof execute>) =>
+  const write = (...args: Parameters<typeof execute>) => decodeResult(execute(...args))
+  const findAndModify = (...args: Parameters<typeof execute>) =>
     Effect.flatMap(execute(...args), ({ found }) =>
       found?.[0] === undefined ? Effect.succeedNone : codec.decodeSome(found[0])
     )
@@ -50,14 +50,14 @@ export const make = <S extends DocumentSchema, E>(
     updateAll: (filter, changes, options) =>
       write(operations.updateAll(filter, changes, options), options),
     findOneAndUpdate: (filter, changes, { returning = "before", ...options } = {}) =>
-      findOne(operations.updateOne(filter, changes, { ...options, returning }), options),
+      findAndModify(operations.updateOne(filter, changes, { ...options, returning }), options),
     replace: (document, options) =>
-      decoded(Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options))),
+      decodeResult(Effect.flatMap(codec.encode(document), (encoded) => replace(encoded, options))),
     delete: (id, options) => write(operations.delete(id, options), options),
     deleteOne: (filter, options) => write(operations.deleteOne(filter, options), options),
     deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
     findOneAndDelete: (filter, options) =>
-      findOne(operations.deleteOne(filter, { ...options, returning: "before" }), options),
+      findAndModify(operations.deleteOne(filter, { ...options, returning: "before" }), options),
     operations
   }
 }

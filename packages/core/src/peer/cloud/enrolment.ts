@@ -1,6 +1,5 @@
 /**
- * The node-side handlers that enrol peers, renew their credentials, and look up their cards
- * (`Grant.Card`).
+ * The node-side handlers that enrol peers, renew their credentials, and look up their cards.
  *
  * A peer enrols (joins) with an invite, a single-use token that carries its name. It receives a credential:
  * a certificate for its public key, `card.by`.
@@ -86,7 +85,8 @@ export const getPeer = Effect.fnUntraced(function* (peer: string) {
   return found[0] ?? (yield* new UnknownPeer({ peer }))
 })
 
+/** `edition` is the version of the peer's catalog. */
 export const findPeer = Effect.fnUntraced(function* (peer: string) {
-  const { card, edition: catalogVersion } = (yield* getPeer(peer)).document
-  return { card, edition: catalogVersion }
+  const { card, edition } = (yield* getPeer(peer)).document
+  return { card, edition }
 }, transaction)

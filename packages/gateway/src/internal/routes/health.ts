@@ -1,6 +1,6 @@
 /**
- * Serves the three health checks. They differ because a cloud without a majority stops writing, but goes on
- * serving calls and local reads: restarting its nodes or taking them out of a load balancer would not help.
+ * Serves the health checks `live`, `ready` and `writes`. A cloud without a majority fails only `writes`: it
+ * still serves calls and local reads, so its nodes should keep running and stay in the load balancer.
  */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
@@ -17,7 +17,7 @@ import type { ApiRoute } from "../http/route.ts"
 /** Fails with the reason. The routes need no login, so a reason names no address. */
 type Check = Effect.Effect<void, string>
 
-/** The checks of the node in this process, if there is one, and otherwise of the cloud. */
+/** Checks the node in this process. If there is none, checks the cloud through the client. */
 export const healthChecks = Effect.gen(function* () {
   const client = yield* Client
   const node = yield* Effect.serviceOption(CloudNode)
@@ -44,8 +44,8 @@ const someNodeIsReady = ({ nodes }: Client["Service"]): Check =>
   )
 
 /**
- * Commits a log entry that changes nothing. A read barrier would not do: voters whose disks hang still confirm
- * their leader.
+ * Commits a log entry that changes nothing. A read barrier is not enough: voters whose disks hang still
+ * confirm their leader.
  */
 const writeCommits = (documents: Documents<CloudError>): Check =>
   documents.execute({ _tag: "DeleteDocument", collection: "distri-health", id: "probe" }).pipe(
@@ -60,7 +60,7 @@ const writeCommits = (documents: Documents<CloudError>): Check =>
   )
 
 export const healthRoutes = Effect.map(healthChecks, ({ ready, writes }) => [
-  // A failed liveness probe would restart a gateway that is only busy.
+  // Exempt from `requestsMax`: a failed liveness probe would restart a gateway that is only busy.
   { ...route("live", "Whether the process runs", Effect.void), isUnlimited: true },
   route("ready", "Whether requests are served", ready),
   route("writes", "Whether writes are committed", writes)

@@ -39,14 +39,14 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   /** The user of each connection, by the client name in the connection's `Proof`. */
   const users = new Map<string, User>()
   const context = yield* startServer(settings, users, draining.await)
-  // A client closes its connection once it has its last reply. This ends the connections of those that do not.
+  // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
   const drained = Effect.all([draining.await, context.server.awaitIdle, Effect.sleep("1 second")])
-  let connections = 0
+  let nextConnectionId = 0
 
   const serve = Effect.fnUntraced(function* (exchange: Exchange, id: number) {
     const login = yield* Effect.result(exchange.recheck)
     const connection = yield* accept(exchange, String(id))
-    // A page cannot read the status of a failed upgrade, so the handshake carries the reason.
+    // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
     if (login._tag === "Failure")
       return yield* Handshake.reject(connection, { reason: login.failure.detail })
     yield* Effect.ignore(Effect.raceFirst(ServerConnection.serve(context, connection, id), drained))
@@ -55,7 +55,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   const handle: Route["handle"] = (exchange) => {
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
-    const id = connections++
+    const id = nextConnectionId++
     exchange.recheck = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
       users.set(String(id), user)
     )
@@ -75,7 +75,7 @@ const upgradeRequired = new Problem(
   }
 )
 
-/** Watches and streams of one connection. */
+/** The most long polls and streams in flight on one connection. */
 const connectionWaitsMax = 256
 /** A client suspects a node that is silent for 3 s. */
 const heartbeatInterval = "2 seconds"
@@ -102,6 +102,7 @@ const startServer = Effect.fnUntraced(function* (
   yield* server.open
   yield* Effect.forkScoped(Effect.andThen(draining, server.drain))
 
+  // Clients expect reports from a node, so the gateway reports itself as an idle replica.
   let seq = 0
   const report = Effect.fnUntraced(function* (connection: Connection, state: NodeState) {
     const info = new UpdateInfo({
@@ -166,16 +167,16 @@ const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, nam
 })
 
 const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
-  const standard = toByteSocket(webSocket)
+  const base = toByteSocket(webSocket)
   webSocket.pause()
   webSocket.on("ping", (data) => socket.writableNeedDrain || webSocket.pong(data))
   return {
-    ...standard,
+    ...base,
     start: (events) => {
-      standard.start(events)
+      base.start(events)
       socket.on("drain", events.onDrain)
     },
-    write: (buffers) => standard.write(buffers) && !socket.writableNeedDrain,
+    write: (buffers) => base.write(buffers) && !socket.writableNeedDrain,
     pause: () => webSocket.pause(),
     resume: () => webSocket.resume(),
     destroy: () => webSocket.terminate()
