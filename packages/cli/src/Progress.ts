@@ -1,4 +1,4 @@
-/** Shows the progress of long work on stderr: one line that is redrawn on a terminal, else a line every 5 s. */
+/** Shows progress on stderr. Redraws one line on a terminal, and otherwise prints a line every 5 s. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -7,7 +7,7 @@ import { StandardStreams } from "./Program.ts"
 
 const clearLine = "\r\u001B[K"
 
-/** Returns a function that shows a line. Closing the scope removes the line from the terminal. */
+/** Returns a throttled function that shows a line. Closing the scope removes the line from the terminal. */
 export const line = Effect.gen(function* () {
   const { stderr } = yield* StandardStreams
   const json = yield* JsonFlag
@@ -32,12 +32,12 @@ export const counter = (action: string, total: number | undefined, format = form
     return (amount: number) =>
       Effect.sync(() => {
         done += amount
-        const share = total ? ` of ${format(total)} (${Math.floor((100 * done) / total)} %)` : ""
-        show(`${action}: ${format(done)}${share}`)
+        const ofTotal = total ? ` of ${format(total)} (${Math.floor((100 * done) / total)} %)` : ""
+        show(`${action}: ${format(done)}${ofTotal}`)
       })
   })
 
-/** Shows how many bytes have passed. */
+/** Shows how many bytes the stream has emitted. */
 export const ofBytes = <E, R>(
   bytes: Stream.Stream<Uint8Array, E, R>,
   action: string,
@@ -49,7 +49,7 @@ export const ofBytes = <E, R>(
     )
   )
 
-/** Shows how many items have passed. */
+/** Shows how many items the stream has emitted. */
 export const ofItems = <A, E, R>(items: Stream.Stream<A, E, R>, action: string, total?: number) =>
   Stream.unwrap(
     Effect.map(counter(action, total), (add) =>

@@ -1,4 +1,4 @@
-/** Moves a database into and out of JetStream as a backup, without a node. `distri engine copy` uses this. */
+/** Backs up and restores a database on JetStream, without a node. `distri engine copy` uses this. */
 import * as Backup from "@distri/core/database/Backup"
 import { Database } from "@distri/core/database/Database"
 import { Halt } from "@distri/core/Halt"
@@ -17,6 +17,7 @@ import * as Snapshots from "./internal/snapshots.ts"
 import * as Streams from "./internal/streams.ts"
 import { JetStreamError, type JetStreamOptions } from "./JetStreamOptions.ts"
 
+/** Opens the streams. If they do not exist and `ifMissing` is given, creates them with that identity. */
 const open = Effect.fnUntraced(function* (options: JetStreamOptions, ifMissing?: Streams.Identity) {
   const settings = yield* resolve(options)
   const connection = yield* Connection.open(settings, "distri backup")
@@ -39,7 +40,7 @@ export const take = (
       Layer.fresh(Layer.provide(Database.layer(), [Layer.effect(ReplicatedLog, log), Halt.layer]))
     )
     const { backup, barrier } = Context.get(context, Database)
-    // Unlike `backup`, a barrier has no time limit for loading a large database.
+    // Wait on a barrier first, because `backup` could time out while a large database is loading.
     yield* Effect.retry(barrier, {
       while: ({ reason }) => reason === "NoLeader",
       schedule: Schedule.spaced("1 second"),

@@ -1,4 +1,4 @@
-/** Benchmarks Effect Cluster on Distri, beside Effect's own SQL storage and sockets. */
+/** Benchmarks Effect Cluster on Distri against Effect's own SQL storage and sockets. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { p50, perSecond } from "../metrics.ts"
 

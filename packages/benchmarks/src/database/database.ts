@@ -26,6 +26,7 @@ const makeComparison = (
   ...overrides
 })
 
+/** The document counts that `store-growth` measures. */
 export const sizes = [10, 100, 1000, 10_000, 100_000, 1_000_000]
 
 export const database: ReadonlyArray<Benchmark> = [

@@ -29,10 +29,10 @@ const columns = [
   "ready, s",
   "connections",
   "messages/s",
-  "a node",
+  "per node",
   "kB/s",
   "CPU ms/s",
-  "a node",
+  "per node",
   "found"
 ]
 
@@ -54,8 +54,8 @@ const instrumentConnection = (connection: Connection): Connection => ({
       connection.send(head, body),
       () => void countFrame(head.length + (body?.length ?? 0))
     ),
-  offer: (head, headBytes, body, leave) =>
-    connection.offer?.(head, headBytes, body, leave) === true && countFrame(headBytes + body.length)
+  offer: (head, headBytes, body, flush) =>
+    connection.offer?.(head, headBytes, body, flush) === true && countFrame(headBytes + body.length)
 })
 
 const countWhileOpen = Effect.acquireRelease(

@@ -8,7 +8,7 @@ import * as Cloud from "./Cloud.ts"
 import { makeWriteLoop } from "./distri.ts"
 import { storageOf } from "./storage.ts"
 
-const inFlight = 64
+const writers = 64
 
 export const connect: Contender["connect"] = async () => {
   let cached:
@@ -19,7 +19,7 @@ export const connect: Contender["connect"] = async () => {
       await Programs.stopAll()
       cached = { nodes, run: startCloudAndClient(nodes) }
     }
-    return (await cached.run)({ inFlight, durationMs })
+    return (await cached.run)({ inFlight: writers, durationMs })
   }
 }
 

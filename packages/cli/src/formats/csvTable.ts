@@ -14,22 +14,23 @@ export interface Row {
 const sampleRows = 50
 
 /**
- * `start` is the beginning of `text`. The rows leave out empty ones, and repetitions of the header. `title` is
- * the first row that the detection of the header has skipped.
+ * Detects the delimiter (from `prefix`, the beginning of `text`) and the header, unless `flags` sets them.
+ * In the result, `rows` omits empty rows and repeated headers, and `title` is the first row of text that was
+ * skipped above a detected header.
  */
 export const openTable = Effect.fnUntraced(function* (
   text: Text,
-  start: string,
-  given: {
+  prefix: string,
+  flags: {
     readonly delimiter: string | undefined
     readonly headerLine: number | undefined
     readonly lastLine: number | undefined
   }
 ) {
-  const delimiter = given.delimiter?.replace(/^(tab|\\t)$/, "\t") ?? detectDelimiter(start)
+  const delimiter = flags.delimiter?.replace(/^(tab|\\t)$/, "\t") ?? detectDelimiter(prefix)
   if (!/^[^"\r\n]$/.test(delimiter))
     return yield* unusable("--delimiter takes one character, or tab")
-  const { headerLine, lastLine = Infinity } = given
+  const { headerLine, lastLine = Infinity } = flags
   const all = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
   const sample = yield* all.pipe(
     Stream.filter(({ line }) => line >= (headerLine ?? 1)),
@@ -52,19 +53,19 @@ export const openTable = Effect.fnUntraced(function* (
 })
 
 /**
- * Follows Excel's line `sep=;`, or the header of an export, which begins with `_id`. Otherwise takes the
- * character that occurs equally often in the most lines.
+ * A Distri export, which begins with `_id`, uses commas. Excel may name the delimiter in a first line such as
+ * `sep=;`. Otherwise picks the candidate that splits the most lines into the same number of cells.
  */
-const detectDelimiter = (start: string): string => {
-  if (/^_id[,\r\n]/.test(start)) return ","
-  const lines = start.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
+const detectDelimiter = (prefix: string): string => {
+  if (/^_id[,\r\n]/.test(prefix)) return ","
+  const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
   const score = (delimiter: string) => {
     const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
     return Math.max(0, ...widths.map((width) => widths.filter((other) => other === width).length))
   }
   const best = ["\t", ";", ",", "|"].toSorted((a, b) => score(b) - score(a))[0]!
   const isOneColumn = score(best) * 2 < lines.filter(Boolean).length && !lines[0]!.includes(best)
-  return /^"?sep=(.)/.exec(start)?.[1] ?? (isOneColumn ? "," : best)
+  return /^"?sep=(.)/.exec(prefix)?.[1] ?? (isOneColumn ? "," : best)
 }
 
 const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> =>
@@ -85,13 +86,13 @@ const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> 
 
 export const filled = ({ cells }: Row) => cells.filter((cell) => cell.trim() !== "").length
 
-/** Skips a title: comments, single cells above a wider table, and narrower rows above an empty one. */
+/** Skips the preamble: comments, single cells above a wider table, and narrower rows above an empty row. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
   if (sample[0]?.cells.includes("_id")) return sample[0]
   const widths = sample.map(filled)
   const width = Math.max(...widths)
-  const gap = widths.slice(0, widths.indexOf(width)).lastIndexOf(0)
+  const lastEmptyRow = widths.slice(0, widths.indexOf(width)).lastIndexOf(0)
   const isTitle = (row: Row) =>
     filled(row) < width && (filled(row) <= 1 || row.cells[0]!.startsWith("# "))
-  return sample.slice(gap + 1).find((row) => !isTitle(row))
+  return sample.slice(lastEmptyRow + 1).find((row) => !isTitle(row))
 }

@@ -1,4 +1,4 @@
-/** The lookups of `MessageStorage`. */
+/** Implements the read operations of Effect Cluster's `MessageStorage`. */
 import { Database } from "@distri/core/database/Database"
 import type { Found } from "@distri/core/database/Documents"
 import { PersistenceError } from "effect/cluster/ClusterError"
@@ -27,7 +27,7 @@ export const make = Effect.gen(function* () {
   const { barrier, getAll: getPage } = yield* Database
   const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
 
-  // Untyped, because waiting callers repeat this often.
+  // Skips schema decoding, because callers that wait for a reply poll this often.
   const getAll = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
     const all: Array<Found | null> = []
     while (all.length < ids.length) {
@@ -49,6 +49,7 @@ export const make = Effect.gen(function* () {
       envelope: envelopeOf(request) as Envelope.Encoded,
       lastSentReply
     }))
+  /** `request.sent` is the sequence number of the last chunk. Without chunks there is at most one reply. */
   const repliesAfter = (request: Request, sequence = -1) => {
     if (request.sent === undefined) return Effect.map(lastReplyOf(request), Option.toArray)
     const filter = { request: request._id, sequence: { $gt: sequence } }
@@ -70,7 +71,7 @@ export const make = Effect.gen(function* () {
         Stream.runCollect,
         PersistenceError.refail
       ),
-    // Effect repeats this until there is a reply, so it need not ask the leader.
+    // Needs no barrier: Effect Cluster polls this until there is a reply, so a stale read is harmless.
     repliesFor: Effect.fnUntraced(function* (ids) {
       const all = (yield* getAll(ids)).filter(({ lastReply }) => lastReply !== undefined)
       return (yield* Effect.forEach(all, (each) => repliesAfter(each, each.ack?.sequence))).flat()

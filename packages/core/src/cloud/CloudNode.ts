@@ -107,13 +107,14 @@ export interface CloudNodeOptions<EngineError = never> {
    */
   readonly data?: string | undefined
   /**
-   * The path of a backup that a new cloud starts from. Give the same backup to every node. Such a node joins
-   * no other cloud, and refuses to start if its `data` folder holds one.
+   * The path of a backup that a new cloud starts from. Give the same backup to every node. The node then
+   * joins only a cloud restored from that backup, and refuses to start if `data` holds any other cloud.
    */
   readonly restore?: string | undefined
   /**
-   * Keeps the log on other servers: `JetStreamLog.layer({ servers })` of `@distri/jetstream`. The node then has
-   * no vote and needs no seeds. Excludes `data`, `restore` and `log`. Default: the nodes keep the log.
+   * Keeps the log on other servers: `JetStreamLog.layer({ servers })` of `@distri/jetstream`. The node then
+   * has no vote and needs no seeds. Cannot be combined with `data`, `restore` or `log`. Default: the nodes
+   * keep the log.
    */
   readonly engine?: EngineLayer<EngineError> | undefined
   /** The log's retention, timing and voters. Each field documents its default. */
@@ -151,7 +152,7 @@ export interface CloudNodeOptions<EngineError = never> {
     | undefined
   /**
    * The highest language of the log that this node lets the cloud enable. Default 2. With 1, the writes that
-   * need language 2 are refused, and the cloud can still return to a release that lacks it.
+   * need language 2 are refused, and the cloud can still be downgraded to a release that lacks it.
    */
   readonly language?: 1 | 2 | undefined
   /** Limits on the requests that the node accepts. Each field documents its unit and default. */
@@ -215,8 +216,8 @@ export class CloudNode extends Context.Service<
     | NamesNotKnown
     | NoInfer<EngineError>,
     Rpc.ToHandler<Rpcs> | Transport | Load | SecureRandom.SecureRandom
-    // `Layer.fresh`, so that two nodes in one program share nothing.
   > =>
+    // `Layer.fresh`, so that two nodes in one program share nothing.
     Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options as never)))) as never
 }
 
@@ -295,7 +296,10 @@ const assemble = Effect.fnUntraced(function* (
   )
 })
 
-/** The access rules that the options set, by service name. */
+/**
+ * The access rules that the options set, by service name. Without a cloud key, `database: "nodes"` is also
+ * the default for backups, because any client could otherwise read the database through one.
+ */
 const configuredCallers = (options: CloudNodeOptions, hasKey: boolean) => {
   const { database, backup = hasKey || database !== "nodes" ? undefined : database } = options
   const callers = new Map<string, Callers>()

@@ -63,7 +63,7 @@ export type OptionalPath<E> = {
 }[FieldPath<E>]
 
 /**
- * Values to set, by path; any may be left out.
+ * Values to set, by path. Every path is optional.
  *
  * @category models
  * @since 0.1.0

@@ -69,7 +69,7 @@ export interface Request {
    * retried on another node. If undefined, the request waits as long as the connection is open.
    */
   readonly canRetryElsewhere: (() => boolean) | undefined
-  /** Builds the head (the request's metadata) at the moment the request is sent. */
+  /** Builds the head at the moment the request is sent. */
   readonly head: () => Wire.RequestHead
   readonly onReply: (reply: Reply) => void
   readonly onLost: (lost: RequestLost) => void
@@ -135,8 +135,8 @@ export type OpenError =
 /**
  * Dials `address`, performs the handshake, and reads frames until the scope or the connection closes.
  *
- * Only nodes set `hello.node`. `onReport` receives the reports that the remote node sends about itself and other
- * nodes. `onHeartbeat` receives the remote node's heartbeats.
+ * Only nodes set `hello.node`. `onReport` receives the reports that the remote node sends about itself and
+ * other nodes. `onHeartbeat` receives the remote node's heartbeats.
  *
  * @category constructors
  * @since 0.1.0
@@ -156,18 +156,18 @@ export const open = Effect.fnUntraced(function* (
     ...(localVersion !== undefined && { seen: localVersion })
   })
   const { remote } = connection
-  const { node, seen } = negotiated.remoteHello
+  const { node, seen: remoteVersion } = negotiated.remoteHello
   if (node === undefined) {
     const issue = "expected a node, but reached a client"
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeName(node)
-  if (denyList.has(name, seen))
+  if (denyList.has(name, remoteVersion))
     return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
   // Only nodes have a deny list (`DenyList.ts`). Disconnect if the remote node is added to it.
   if (hello.node !== undefined)
     yield* Effect.forkScoped(
-      Effect.andThen(denyList.awaitDenied(name, seen), connection.cut ?? connection.close)
+      Effect.andThen(denyList.awaitDenied(name, remoteVersion), connection.cut ?? connection.close)
     )
   return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat })
 })
@@ -194,8 +194,11 @@ interface Options {
 }
 type OnReport = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
 type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
-/** Sends a frame without blocking. If the send buffer is full, a forked fiber sends the frame later. */
-type Push = (frame: Uint8Array, body?: Uint8Array, length?: number) => void
+/**
+ * Sends a frame, the first `length` bytes of `head` and then `body`, without blocking. If the send buffer is
+ * full, a forked fiber sends the frame later.
+ */
+type Push = (head: Uint8Array, body?: Uint8Array, length?: number) => void
 
 /** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
 const startConnection = Effect.fnUntraced(function* (
@@ -208,9 +211,9 @@ const startConnection = Effect.fnUntraced(function* (
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const headCodec = Wire.headCodecOf(protocol)
-  const push: Push = (frame, body = noBytes, length = frame.length) => {
-    if (connection.offer?.(frame, length, body) === true) return
-    fork(Effect.ignore(connection.send(frame.slice(0, length), body)))
+  const push: Push = (head, body = noBytes, length = head.length) => {
+    if (connection.offer?.(head, length, body) === true) return
+    fork(Effect.ignore(connection.send(head.slice(0, length), body)))
   }
   const pending: PendingRequests = new PendingRequests({
     headCodec,

@@ -1,13 +1,13 @@
 /** Formats quantities and lists, for the page and for the sentences that the server writes. */
 type Quantity = number | null | undefined
 
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
+const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
 
 const orDash = (format: (value: number) => string) => (value: Quantity) =>
   typeof value === "number" ? format(value) : "–"
 
 export const number = orDash((value) =>
-  value > 0 && value < 0.95 ? value.toFixed(1) : whole.format(value)
+  value > 0 && value < 0.95 ? value.toFixed(1) : integerFormat.format(value)
 )
 export const millis = orDash((ms) => `${ms < 10 ? ms.toFixed(1) : number(ms)} ms`)
 export const percent = orDash((ratio) => `${Math.round(100 * ratio)} %`)
@@ -22,6 +22,7 @@ export const duration = (ms: number) => {
   return ms < 7_200_000 ? `${number(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
 }
 
+/** The local time of day, as HH:MM:SS. */
 export const time = (atMs: number) => new Date(atMs).toTimeString().slice(0, 8)
 
 /** "a and b", or "a, b, and 5 more". */

@@ -14,34 +14,33 @@ import { errorMessage, form, preformatted } from "./widgets.ts"
 const timeoutMs = 6000
 
 let status: Status | undefined
-/** Of the last poll. */
-let failure: Error | undefined
+let pollError: Error | undefined
 
 /** Runs until the server asks for a login. */
 const poll = async () => {
-  failure = undefined
+  pollError = undefined
   while (true) {
     try {
       status = await requestJson<Status>("status", {}, { signal: AbortSignal.timeout(timeoutMs) })
-      failure = undefined
+      pollError = undefined
     } catch (error) {
-      failure = error as Error
+      pollError = error as Error
     }
     redraw()
-    if (failure instanceof Unauthorized) return
-    await sleep(failure ? 1000 : status!.nextInMs + 10)
+    if (pollError instanceof Unauthorized) return
+    await sleep(pollError ? 1000 : status!.nextInMs + 10)
   }
 }
 
 const currentVerdict = (): Verdict => {
-  if (failure === undefined)
+  if (pollError === undefined)
     return status?.verdict ?? { level: "unknown", summary: "Connecting…", detail: "" }
   return {
     level: "unknown",
     summary: "This page cannot reach its server.",
     detail: status
-      ? `The cloud may be healthy. All below is from ${time(status.atMs)}.`
-      : failure.message
+      ? `The cloud may be healthy. The data below is from ${time(status.atMs)}.`
+      : pollError.message
   }
 }
 
@@ -75,6 +74,7 @@ const loginView = () =>
       errorMessage("This token is wrong. Use the one that the dashboard was started with.")
   )
 
+/** `shown` is the same as `live`, unless the user has frozen the display (`freeze.ts`). */
 const cloudView = (live: Status, shown: Status) =>
   h(
     "main",
@@ -99,9 +99,9 @@ const cloudView = (live: Status, shown: Status) =>
 
 /** `distri dashboard` puts the token into the fragment of its link, which is never sent to a server. */
 const takeTokenFromLink = () => {
-  const given = new URLSearchParams(location.hash.slice(1)).get("token")
-  if (given === null) return
-  token.set(given)
+  const linkToken = new URLSearchParams(location.hash.slice(1)).get("token")
+  if (linkToken === null) return
+  token.set(linkToken)
   history.replaceState(null, "", location.pathname)
 }
 
@@ -109,7 +109,7 @@ takeTokenFromLink()
 addEventListener("hashchange", () => location.reload())
 mount(() => {
   const verdict = currentVerdict()
-  const needsLogin = failure instanceof Unauthorized
+  const needsLogin = pollError instanceof Unauthorized
   showInTab(needsLogin ? { ...verdict, summary: "Log in" } : verdict, status?.cluster)
   return needsLogin
     ? [loginView()]

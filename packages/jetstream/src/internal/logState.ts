@@ -11,8 +11,8 @@ export class LogState {
   /** Opens when the stream needs to be compacted. */
   readonly full = Latch.makeUnsafe()
 
-  observe(index: number): void {
-    this.commit = Math.max(this.commit, index)
+  observe(committedIndex: number): void {
+    this.commit = Math.max(this.commit, committedIndex)
   }
 
   /** Fails all further calls, because the stream has lost entries (JS5). */
@@ -20,12 +20,13 @@ export class LogState {
     this.regression ??= new LogRegressed({ index: LogIndex.make(this.commit), expected, found })
   }
 
-  /** The error for a call that the servers did not serve. */
+  /** The error for a failed call. While the log is open and intact, any failure counts as `NoLeader`. */
   readonly unavailable = (): Unavailable => {
     if (this.isClosed) return new Unavailable({ reason: "Stopping" })
     return new Unavailable({ reason: this.regression ? "LogRegressed" : "NoLeader" })
   }
 
+  /** Fails if the log is closed or has regressed. */
   readonly running = Effect.suspend(() =>
     this.isClosed || this.regression ? Effect.fail(this.unavailable()) : Effect.void
   )

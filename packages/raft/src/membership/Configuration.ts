@@ -2,8 +2,7 @@
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 
 /**
- * The voters and the learners (members that replicate the log without voting). Each list is sorted by UTF-16
- * code unit and has no duplicates.
+ * The voters and the learners. Each list is sorted by UTF-16 code unit and has no duplicates.
  *
  * While `votersOutgoing` (the voters before a change) is not empty the configuration is joint (Raft §6):
  * decisions need a majority of both lists of voters. `learnersNext` are outgoing voters that become learners
@@ -37,7 +36,7 @@ export const emptyConfiguration: Configuration = {
 }
 
 /**
- * A configuration of these voters, in any order, and no learners: the first one of a new cloud.
+ * The first configuration of a new cloud: only voters. `ids` need not be sorted.
  *
  * @category constructors
  * @since 0.1.0

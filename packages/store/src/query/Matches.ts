@@ -52,7 +52,7 @@ export class Matches {
     this.budget = budget
   }
 
-  /** Advances to the next match. Returns false at the end, without budget, or when a pause is due. */
+  /** Advances to the next match. Returns false if the candidates or the budget run out, or a pause is due. */
   next(): boolean {
     const { pending } = this
     if (pending !== undefined) {

@@ -1,15 +1,16 @@
 /**
- * The query planner: chooses an `AccessPath` (an index and the key ranges to scan) from the filter, the sort and
- * the index definitions. A lookup by id is best. Next is the index with the most leading field paths that
- * have points (equality conditions). Ties go to an index with a range on the next path, then to one that
- * provides the sort order, then to the first by name. The last resort is a full scan in id order.
+ * The query planner: chooses an `AccessPath` from the filter, the sort and the index definitions.
+ *
+ * A lookup by id is best. Next is the index with the most leading field paths that have points (equality
+ * conditions). Ties go to an index with a range on the next path, then to one that provides the sort order,
+ * then to the first by name. The last resort is a full scan in id order.
  *
  * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
  * and these all have the same direction. `_id` breaks ties in both.
  *
  * **Gotchas**
  *
- * In a `multi` index (one that has indexed an array), different array elements may satisfy different bounds:
+ * In a multikey index (`multi`: it has indexed an array), different elements may satisfy different bounds:
  * `[0, 3]` is both over 1 and under 2. So only one bound is used. Such an index also yields duplicates, and
  * never provides a sort order.
  */
@@ -29,14 +30,14 @@ export interface AccessPath {
   readonly bounds: ReadonlyArray<Clauses.Bound>
   /** Whether documents come in the order of the sort. */
   readonly ordered: boolean
-  /** From the last entry to the first; only if `ordered`. */
+  /** Whether the index is scanned backwards. Implies `ordered`. */
   readonly reverse: boolean
 }
 
 /** @category models */
 export interface AccessPlan {
   readonly access: AccessPath
-  /** An access in sort order, used if too many documents match to sort them in memory. */
+  /** An access path in sort order, used if too many documents match to sort them in memory. */
   readonly fallback: AccessPath | undefined
 }
 
@@ -145,10 +146,10 @@ const providesOrder = (
   const pathsBeforeId = varyingPaths.includes("_id")
     ? varyingPaths.slice(0, varyingPaths.indexOf("_id"))
     : varyingPaths
-  const sorted = keys.filter(({ path }) => points[paths.indexOf(path.text)]?.length !== 1)
+  const sortKeys = keys.filter(({ path }) => points[paths.indexOf(path.text)]?.length !== 1)
   return (
-    pathsBeforeId.length === sorted.length &&
-    sorted.every(({ path, sign }, at) => path.text === pathsBeforeId[at] && sign === idSign)
+    pathsBeforeId.length === sortKeys.length &&
+    sortKeys.every(({ path, sign }, at) => path.text === pathsBeforeId[at] && sign === idSign)
   )
 }
 

@@ -6,7 +6,7 @@
  */
 import { toWellFormed } from "./Text.ts"
 
-/** `path` is empty when the value itself is meant. @category models */
+/** `path` is empty for the root value. `issue` is the message. @category models */
 export interface Issue {
   readonly _tag: "Issue"
   readonly path: string
@@ -33,8 +33,8 @@ export const quoteName = (name: string): string => JSON.stringify(truncate(name,
 const nameMax = 64
 const pathMax = 256
 
-const join = (step: string, rest: string) =>
-  rest === "" || rest.startsWith("[") ? step + rest : `${step}.${rest}`
+const join = (segment: string, rest: string) =>
+  rest === "" || rest.startsWith("[") ? segment + rest : `${segment}.${rest}`
 
 const truncate = (text: string, max: number) =>
   toWellFormed(text.length > max ? `${text.slice(0, max)}…` : text)

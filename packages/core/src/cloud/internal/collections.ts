@@ -4,7 +4,7 @@ import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
 
-/** Creates missing collections and indexes, and retries until the log has a leader. Returns the fiber. */
+/** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
   const { documents } = yield* Database
   return yield* Effect.forEach(

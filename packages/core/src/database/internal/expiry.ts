@@ -29,7 +29,7 @@ const keyLifetimeMs = 24 * 60 * 60_000
 const keyLifetimeMinMs = 11 * 60_000
 const keysMax = 100_000
 const checkEveryMs = 1000
-/** Rounds of proposals per check: enough for 50,000 documents. */
+/** The most rounds of proposals in one check: enough for 50,000 documents. */
 const roundsMax = 50
 
 /** Runs until the scope closes. `sweep` is local cleanup, run before each check on every node. */

@@ -99,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
         return Stream.concat(
           resumedFrom === undefined ? Stream.succeed(ready) : Stream.empty,
           Stream.paginate(undefined, () =>
-            Effect.map(events, (seen) => [seen, Option.some(undefined)])
+            Effect.map(events, (chunk) => [chunk, Option.some(undefined)])
           )
         )
       })
@@ -186,13 +186,13 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
 /** Returns the next events of a watch and advances it. The result is empty only if `wait` is false. */
 const makeNext = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) => {
   /**
-   * Waits for possible events after the state at `index`. If newer changes are already buffered, waits
-   * until their state is published. Otherwise waits for a matching change.
+   * Waits until there may be events after `index`. If the buffer already has newer changes, waits until the
+   * replica publishes the state that includes them. Otherwise waits for a matching change.
    */
   const awaitChanges = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
-      const pushed = ring.end.index - 1
-      return pushed > index ? replica.applied(pushed) : awaitChange(watch)
+      const lastBuffered = ring.end.index - 1
+      return lastBuffered > index ? replica.applied(lastBuffered) : awaitChange(watch)
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
@@ -209,7 +209,7 @@ const makeNext = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) 
       if (scan._tag === "Seen") watch.position = scan.next
       else if (last !== undefined) watch.position = last.next
       else return yield* new CollectionDropped({ collection: watcher.collection })
-      if (last !== undefined) return scan.seen.map((seen) => toEvent(watch, seen))
+      if (last !== undefined) return scan.seen.map((event) => toEvent(watch, event))
       if (scan._tag === "Seen" && !scan.done) yield* Effect.yieldNow
       else if (wait) yield* awaitChanges(watch, state.index)
       else return []
@@ -228,12 +228,12 @@ const catchUpTimeout = "5 seconds"
 /** The most events in one chunk of a local watch. */
 const chunkMax = 100
 /** Time reserved for sending the reply before the caller's deadline. */
-const marginMs = 500
+const replyMarginMs = 500
 
 /** Limits the wait of a long poll, so that the reply arrives before the deadline. */
 export const capWaitMs = (waitMs: number) =>
   Effect.map(timeLeft, (remaining) =>
-    Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(remaining) - marginMs))
+    Math.min(waitMs, waitMaxMs, Math.max(0, Duration.toMillis(remaining) - replyMarginMs))
   )
 
 const parseFilter = (

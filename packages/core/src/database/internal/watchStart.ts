@@ -23,7 +23,7 @@ type Read<E> = (
 ) => Effect.Effect<SnapshotPage, ReadError | E>
 
 /** Where the changes after a snapshot begin. */
-type Version = Exclude<WatchPoll["after"], ResumeToken | undefined>
+type StartPosition = Exclude<WatchPoll["after"], ResumeToken | undefined>
 
 /**
  * Emits the current documents, then the events of `follow` from their version on.
@@ -34,7 +34,7 @@ type Version = Exclude<WatchPoll["after"], ResumeToken | undefined>
 export const fromStart = <E>(
   read: Read<E>,
   { collection, filter }: WatchSpec,
-  follow: (after: Version) => Stream.Stream<ChangeEvent, WatchError | E>
+  follow: (after: StartPosition) => Stream.Stream<ChangeEvent, WatchError | E>
 ): Stream.Stream<ChangeEvent, WatchError | E> => {
   const query = { collection, ...(filter !== undefined && { filter }) }
   const readPage = (cursor?: string) =>
@@ -53,13 +53,13 @@ export const fromStart = <E>(
     Effect.map(readPage(), (first) =>
       Stream.fromArray(initialEvents(first)).pipe(
         Stream.concat(first.next === undefined ? Stream.empty : remainingPages(first.next)),
-        Stream.concat(follow(versionOf(first)))
+        Stream.concat(follow(positionOf(first)))
       )
     )
   )
 }
 
-const versionOf = ({ log, version }: SnapshotPage): Version => ({
+const positionOf = ({ log, version }: SnapshotPage): StartPosition => ({
   version,
   ...(log !== undefined && { log })
 })

@@ -44,9 +44,9 @@ export const closeWhenSilent = (
         continue
       }
       yield* Effect.forkChild(ping)
-      const pingedMs = nowMs()
+      const pingSentMs = nowMs()
       yield* coarseSleepUntil(() =>
-        lastReceivedMs() > pingedMs ? pingedMs : lastReceivedMs() + silentMaxMs
+        lastReceivedMs() > pingSentMs ? pingSentMs : lastReceivedMs() + silentMaxMs
       )
     }
   })

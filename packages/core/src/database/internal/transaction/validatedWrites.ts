@@ -21,17 +21,24 @@ import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "./protocol.ts"
 import { findPendingUpgrades, validate } from "./validators.ts"
 
-/** Writes of one document share a lock, so that they do not conflict. This also bounds the writes in flight. */
+/** Lock striping: writes to one document take turns, to avoid conflicts. Also bounds writes in flight. */
 const lockCount = 128
 
 /**
- * No outcome has this hash, so a write that carries it cannot take effect. It gets the result that is stored
- * under its idempotency key, or the store's refusal, or else a conflict.
+ * No preview has this hash, so a write that carries it cannot take effect. The store returns the result that
+ * it has for the write's idempotency key, if any. Otherwise it returns the write's refusal, or a conflict.
  */
-const probeHash = 0
+const noMatchHash = 0
 
 const isRefusal = Schema.is(Refusal)
 
+/**
+ * Each attempt previews the write, validates the outcome, and commits with the preview's hash. Special cases:
+ *
+ * - A document has an earlier schema: the attempt migrates it, and fails with a conflict to be retried.
+ * - The cloud's language has no previews: the write is committed without validation.
+ * - The outcome is invalid, but the write has an idempotency key: a stored result takes precedence.
+ */
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const runAttempts = yield* Attempts.make(backend)
@@ -48,25 +55,25 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
         { idempotencyKey, timeout }
       )
 
-    const replacements = yield* findPendingUpgrades(write, (read) =>
+    const migrations = yield* findPendingUpgrades(write, (read) =>
       Effect.map(preview({ read }), ({ found }) => found)
     )
-    yield* Effect.forEach(replacements, (each) => tryReplace(backend.execute, each), {
+    yield* Effect.forEach(migrations, (each) => tryReplace(backend.execute, each), {
       concurrency: 100
     })
-    if (replacements.length > 0) return yield* refuse(conflict)
+    if (migrations.length > 0) return yield* refuse(conflict)
 
     const outcome = yield* Effect.result(preview({ write }))
     if (outcome._tag === "Failure") {
       if (isUpgradeNeeded(outcome.failure)) return commit()
       // The preview's refusal is not final: this may be a retry, or a document may have expired meanwhile.
-      return isRefusal(outcome.failure) ? commit(probeHash) : yield* Effect.fail(outcome.failure)
+      return isRefusal(outcome.failure) ? commit(noMatchHash) : yield* Effect.fail(outcome.failure)
     }
     const validation = yield* Effect.result(validate(write, outcome.success))
     if (validation._tag === "Success") return commit(outcome.success.hash)
     if (idempotencyKey === undefined) return yield* validation.failure
     return (timeout) =>
-      Effect.mapError(commit(probeHash)(timeout), (error) =>
+      Effect.mapError(commit(noMatchHash)(timeout), (error) =>
         isConflict(error) ? validation.failure : error
       )
   })
@@ -75,8 +82,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     Effect.flatMap(withIds(random, write), (withId) => {
       const refused = Validate.check(withId)
       if (refused !== undefined) return refuse(refused)
-      const slot = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
-      const lock = (locks[slot] ??= Semaphore.makeUnsafe(1))
+      const stripe = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
+      const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
       return Effect.mapError(
         runAttempts((preview) => prepare(withId, idempotencyKey, preview), timeout, lock),
         (error) =>

@@ -2,8 +2,8 @@
  * The event loop of `RaftNode`: runs an iteration when there is input, and coalesces calls of `schedule` into
  * one iteration.
  *
- * An iteration processes the queued Raft messages, proposals and reads in one synchronous call. Each asynchronous
- * step inside it would add an event loop tick to the latency of every write.
+ * An iteration processes the queued Raft messages, proposals and reads in one synchronous call. Each
+ * asynchronous step inside it would add an event loop tick to the latency of every write.
  */
 import * as Effect from "effect/Effect"
 
