@@ -58,7 +58,7 @@ export const backup = Command.make(
       Effect.catchTags({
         Unavailable: ({ reason }) =>
           unusable(
-            `the node cannot confirm that it has all writes (${reason}); try another --node, or without a majority "distri recover"`
+            `the node cannot confirm that it has all writes (${reason}); try another --node, or use "distri recover" if the majority is lost`
           ),
         ServiceNotFound: () =>
           unusable("the nodes run a release without remote backups; upgrade one of them")
@@ -94,7 +94,7 @@ export const restore = Command.make(
   Effect.fnUntraced(function* ({ all, check, data, file, names, rename, ...options }) {
     if ([check, data !== undefined, all, names.length > 0].filter(Boolean).length !== 1)
       return yield* unusable(
-        "give one of --data DIR (a new cloud), --all or --collection NAME (into the running cloud), and --check"
+        "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
       )
     if (rename !== undefined && names.length !== 1)
       return yield* unusable("--as needs exactly one --collection")
@@ -129,7 +129,7 @@ export const restore = Command.make(
     for (const name of names)
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
     const selected = collections.filter(({ name }) => all || names.includes(name))
-    yield* intoRunningCloud(
+    yield* restoreIntoRunningCloud(
       selected.map((one) => ({ ...one, name: rename ?? one.name })),
       options
     )
@@ -167,7 +167,7 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
   )
 })
 
-const intoRunningCloud = Effect.fnUntraced(function* (
+const restoreIntoRunningCloud = Effect.fnUntraced(function* (
   collections: ReadonlyArray<Backup.Collection>,
   options: Backup.RestoreOptions
 ) {

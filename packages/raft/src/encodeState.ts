@@ -2,7 +2,7 @@
  * Encodes the whole state of a node, so that two runs can be compared after every event (RA17). Equal
  * states give equal bytes regardless of their history, because maps are sorted by id.
  *
- * `RaftConfig` is omitted because it never changes. There is no decoder.
+ * `RaftConfig` is omitted because it never changes. Nothing decodes these bytes, so the format may change.
  */
 import type { HardState } from "./HardState.ts"
 import { compareIds, type IncarnationId } from "./IncarnationId.ts"
@@ -89,13 +89,13 @@ const writeHardState: Write<HardState> = (writer, { term, vote, commit }) => {
 
 const writeLog: Write<Log> = (writer, log) => {
   const firstIndex = log.firstIndex
-  const firstTerm = log.term(firstIndex - 1) ?? 0
+  const previousTerm = log.term(firstIndex - 1) ?? 0
   writer.varint(firstIndex)
-  writer.varint(firstTerm)
+  writer.varint(previousTerm)
   const entries = Array.from({ length: log.lastIndex - firstIndex + 1 }, (_, offset) =>
     log.entry(firstIndex + offset)!
   )
-  writeEntries(writer, entries, firstIndex, firstTerm)
+  writeEntries(writer, entries, firstIndex, previousTerm)
   writer.varint(log.handedOut)
   writer.varint(log.applied)
   writer.varint(log.installedSnapshotIndex)
@@ -156,9 +156,9 @@ const writeOutbox: Write<Outbox> = (writer, outbox) => {
   writeList(writer, outbox.messages.items, writeMessage)
   writeList(writer, outbox.afterPersist.items, writeMessage)
   writeList(writer, outbox.responsesToSelf.items, writeMessage)
-  writeList(writer, outbox.proposed.items, (writer, { token, first: firstIndex, last, term }) => {
+  writeList(writer, outbox.proposed.items, (writer, { token, first, last, term }) => {
     writer.varint(token)
-    writer.varint(firstIndex)
+    writer.varint(first)
     writer.varint(last)
     writer.varint(term)
   })

@@ -46,5 +46,5 @@ export const randomBelow = (() => {
   return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound
 })()
 
-/** The start of one person's street, in another case. No other of `count` streets contains it. */
+/** A prefix of a random person's street, in upper case. Ignoring case, it matches one of `count` people. */
 export const randomStreet = (count: number): string => `${count / 2 + randomBelow(count / 2)} LONG`

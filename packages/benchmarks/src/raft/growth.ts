@@ -1,6 +1,6 @@
 /**
- * Measures the cost of an entry by log length or by the number of silent followers, which receive no
- * messages. `load.inFlight` holds that number.
+ * Measures how the cost of an entry grows with the length of the log (`retained`), or with the number of
+ * unreachable followers (`silent`). `load.inFlight` carries that length or number, not a concurrency.
  */
 import type { Load, Run } from "../Benchmark.ts"
 import { Cluster } from "./Cluster.ts"
@@ -15,7 +15,7 @@ const makeClusterWithLog = (retainedEntries: number): Cluster => {
   return cluster
 }
 
-const clusterFactories: Readonly<Record<string, (load: number) => Cluster>> = {
+const clusterFactories: Readonly<Record<string, (size: number) => Cluster>> = {
   retained: makeClusterWithLog,
   silent: (unreachableFollowers) => new Cluster({ nodes: 5, unreachableFollowers })
 }

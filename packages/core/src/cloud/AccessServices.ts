@@ -42,6 +42,7 @@ const always = true
 const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
 
+/** A `callers` function: returns the reason for a denial, or undefined to allow the call. */
 export const requireCloudKey = ({ _tag }: Identity) =>
   _tag === "Cloud" ? undefined : "this service is for the holder of the cloud key"
 
@@ -58,7 +59,7 @@ export const RefusableName = Schema.String.check(
     const at = name.indexOf("/") + 1
     const [kind, rest] = [name.slice(0, at), name.slice(at)]
     const isName = kind === "client/" ? isClientName(rest) : kind === nodePrefix && isNodeId(rest)
-    return isName || "no client and no node can have this name; write it as in client/web or node/b"
+    return isName || "no client and no node can have this name; write it like client/web or node/b"
   })
 )
 

@@ -1,5 +1,5 @@
 /**
- * Lets service handlers be built inside a node, with its database and its log.
+ * Builds a layer of service handlers inside a node, where it can use the node's database and log.
  *
  * A layer provided to `CloudNode.layer` is built before the node, when the database and the log do not exist
  * yet. `buildInNode` passes the unbuilt layer to the node, which builds it later.
@@ -14,7 +14,7 @@ import type { NodeTable } from "../nodes/NodeTable.ts"
 type NodeDependencies = Database | LogMember | NodeTable
 
 /**
- * An extra layer that a node builds with its built-in handlers. A node has at most one.
+ * An extra layer that a node builds alongside its built-in handlers. A node has at most one.
  *
  * @category references
  */
@@ -24,7 +24,7 @@ export const Extension = Context.Reference<Layer.Layer<never, never, NodeDepende
 )
 
 /**
- * Defers building `layer` to the node. Provide the result to `CloudNode.layer` and nothing else: the outputs
+ * Defers building `layer` to the node. Provide the result only to `CloudNode.layer`, because the outputs
  * of `layer` exist only inside the node.
  *
  * @category layers

@@ -44,8 +44,8 @@ export class UpdateScheduler extends Context.Service<
   /**
    * - `current`: the report as of now, with a new sequence number (`seq`) and with all collections.
    * - `broadcast`: sends a report to all its recipients.
-   * - `tryHeartbeat`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new report is
-   *   needed. Without `tryHeartbeat`, a new report is always sent.
+   * - `tryHeartbeat`: sends a cheap heartbeat instead of an unchanged report. Returns `false` if a new
+   *   report is needed. Without `tryHeartbeat`, a new report is always sent.
    */
   static readonly layer = (options: {
     readonly current: Effect.Effect<UpdateInfo>
@@ -60,11 +60,11 @@ export class UpdateScheduler extends Context.Service<
         const urgent = yield* Latch.make()
         let state = Schedule.initial
 
-        const now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
+        const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
         const sendReport = Effect.gen(function* () {
           const needsReport = Schedule.needsReport(state)
-          state = Schedule.recordReportStart(state, yield* now)
+          state = Schedule.recordReportStart(state, yield* nowMs)
           if (!needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat))
             return
           const info = yield* options.current
@@ -86,7 +86,7 @@ export class UpdateScheduler extends Context.Service<
           // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
           yield* urgent.close
-          const waitMs = Schedule.dueAtMs(state) - (yield* now)
+          const waitMs = Schedule.dueAtMs(state) - (yield* nowMs)
           if (waitMs <= 0) return yield* sendReport
           yield* Effect.timeoutOption(wake.await, waitMs)
         }).pipe(Effect.forever({ disableYield: true }), halt.guard, Effect.forkScoped)

@@ -30,7 +30,7 @@ export interface LiveResult<D = Fields> {
   readonly version: LogIndex
 }
 
-/** Why a live query ended. It recovers by itself from a gap in the changes. @category models */
+/** Why a live query ended. Missed changes do not end it: it reads its result again. @category models */
 export type LiveError = Exclude<
   ReadError | WatchError,
   { readonly _tag: "ResumeExpired" | "ResumeInvalid" | "SlowConsumer" }
@@ -40,14 +40,14 @@ export type LiveError = Exclude<
 export interface Queries<E = never> {
   /**
    * Groups the matching documents and computes fields for each group, all at one version. A result that is
-   * too large fails with `InvalidQuery`, and is never cut short.
+   * too large fails with `InvalidQuery`, and is never truncated.
    */
   readonly aggregate: (
     aggregation: Aggregation,
     options?: ReadOptions
   ) => Effect.Effect<Aggregated, ReadError | E>
 
-  /** The different values at `path`, in ascending order. Each element of an array counts as a value. */
+  /** The distinct values at `path`, in ascending order. Each element of an array counts as a value. */
   readonly distinct: (
     collection: string,
     path: string,
@@ -56,8 +56,8 @@ export interface Queries<E = never> {
   ) => Effect.Effect<ReadonlyArray<Value>, ReadError | E>
 
   /**
-   * Emits the result of a query, and again whenever it has changed. A result never shows a part of a write.
-   * Writes in quick succession may share one result. Ends only by failing.
+   * Emits the result of a query, and again whenever it has changed. A result never shows a partly applied
+   * write. Writes in quick succession may share one result. Ends only by failing.
    *
    * `consistency` applies to the first result. Fails with `InvalidQuery` if the result, with the skipped
    * documents, exceeds 10,000 documents.

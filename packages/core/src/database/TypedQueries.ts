@@ -1,8 +1,8 @@
 /**
  * The aggregations, distinct values and live queries of a typed collection. `Queries.ts` describes them.
  *
- * Like filters, groups and distinct values refer to documents as they are stored: the encoded side of the
- * schema. They are not decoded or validated.
+ * Aggregations and `distinct` work on documents as they are stored (the encoded side of the schema), as
+ * filters do. Their results are not decoded or validated.
  */
 import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
@@ -32,7 +32,7 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
     options?: ReadOptions
   ) => Effect.Effect<Aggregated<GroupOf<S["Encoded"], By, Computed>>, ReadError | E>
 
-  /** The different values at `path`, in ascending order. Each element of an array counts as a value. */
+  /** The distinct values at `path`, in ascending order. Each element of an array counts as a value. */
   readonly distinct: <Path extends PathOf<S["Encoded"]>>(
     path: Path,
     filter?: FilterOf<S["Encoded"]>,
@@ -40,8 +40,8 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
   ) => Effect.Effect<ReadonlyArray<Unwound<ValueAt<S["Encoded"], Path>>>, ReadError | E>
 
   /**
-   * Emits the result of a query, and again whenever it has changed. A result never shows a part of a write,
-   * and has at most 10,000 documents. Ends only by failing.
+   * Emits the result of a query, and again whenever it has changed. A result never shows a partly applied
+   * write, and has at most 10,000 documents. Ends only by failing.
    */
   readonly live: (
     query?: QueryOf<S["Encoded"]>,

@@ -2,9 +2,9 @@
  * A log that other servers keep, in place of the embedded one. `@distri/jetstream` implements it, and the
  * option `engine` of `CloudNode` takes it.
  *
- * The nodes of such a cloud have no vote and store nothing. The engine names one of them the leader, for the
- * work that one node does for all: expiry, snapshots, the node list and the transaction queue. The leader does
- * not order entries, so no guarantee depends on there being exactly one.
+ * The nodes of such a cloud have no vote and store nothing. The engine elects one of them as leader, to run
+ * the singleton tasks: expiry, snapshots, the node list and the transaction queue. This leader does not order
+ * entries, so safety does not depend on there being exactly one.
  */
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"

@@ -1,6 +1,6 @@
 /**
- * Signs and verifies the two kinds of statement that a peer makes: its card (name and public key), and
- * its grants.
+ * Signs and verifies the two kinds of statement that a peer makes: its card and its grants. `Signed` and the
+ * JSON in its payload are wire and stored formats.
  *
  * Nodes store and serve these statements, so a node could substitute one. A `PeerId` is the hash of the
  * signing key, so a reader needs only the id to detect that. The signature covers the exact bytes sent,

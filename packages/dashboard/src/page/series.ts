@@ -1,9 +1,10 @@
 /** Helpers for the samples of a metric. */
 import type { Series } from "../internal/api.ts"
 
+/** The number of samples that a series keeps, one per poll. */
 export const historyLength = 100
 
-/** Rounds the value, to keep the JSON small. */
+/** Appends a sample, rounded to one decimal to keep the JSON small. `null` marks a missing sample. */
 export const append = (series: Series | undefined, value: number | undefined): Series =>
   [...(series ?? []), value === undefined ? null : Math.round(10 * value) / 10].slice(
     -historyLength
@@ -12,9 +13,9 @@ export const append = (series: Series | undefined, value: number | undefined): S
 type Samples = ReadonlyArray<number | null | undefined>
 
 /** Skips missing samples. The result is undefined if all are missing. */
-const combine = (pair: (a: number, b: number) => number) => (samples: Samples) => {
+const combine = (reducer: (a: number, b: number) => number) => (samples: Samples) => {
   const known = samples.filter((sample) => typeof sample === "number")
-  return known.length === 0 ? undefined : known.reduce((a, b) => pair(a, b))
+  return known.length === 0 ? undefined : known.reduce((a, b) => reducer(a, b))
 }
 
 export const sum = combine((a, b) => a + b)

@@ -53,11 +53,11 @@ const optionNames: ReadonlyArray<keyof GatewayOptions> = [
   "drainTimeout"
 ]
 
-/** A misspelled `authorize` would leave the gateway open. */
+/** Rejects unknown names: ignoring a misspelled `authorize` would leave the gateway open. */
 const checkNames = (kind: string, given: object, names: ReadonlyArray<string>) => {
   const unknown = Object.keys(given).find((name) => !names.includes(name))
   if (unknown !== undefined)
-    throw new TypeError(`no ${kind} is named ${unknown}; a gateway has ${names.join(", ")}`)
+    throw new TypeError(`no ${kind} is named ${unknown}; valid names: ${names.join(", ")}`)
 }
 
 const servicesOf = ({ services = [] }: GatewayOptions) => {

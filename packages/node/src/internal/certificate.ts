@@ -38,7 +38,7 @@ export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions):
     tlv(
       0xa3,
       sequence(
-        // Basic constraints, key usage, the identifiers of both keys, and the alternative name.
+        // basicConstraints, keyUsage (keyCertSign or digitalSignature), both key identifiers, subjectAltName.
         extension("551d13", isAuthority ? sequence(derTrue) : sequence(), "critical"),
         extension("551d0f", tlv(0x03, Buffer.from(isAuthority ? [2, 4] : [7, 0x80])), "critical"),
         extension("551d0e", octetString(keyId(subjectSpki))),
@@ -83,7 +83,10 @@ export const sha256 = (...parts: ReadonlyArray<Uint8Array>): Buffer =>
 
 const keyId = (bytes: Uint8Array) => sha256(bytes).subarray(0, 20)
 
-/** Encodes an ASN.1 DER value: tag, length, contents. */
+/**
+ * Encodes an ASN.1 DER value: tag, length, contents. Tags: 0x02 INTEGER, 0x03 BIT STRING, 0x0c UTF8String,
+ * 0x17 UTCTime, 0x18 GeneralizedTime, 0x31 SET. Tags from 0x80 are context-specific.
+ */
 const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
   const body = Buffer.concat(parts)
   const { length } = body

@@ -24,12 +24,12 @@ export interface BatchInFlight {
 }
 
 /**
- * Tracks which entries of the current log are on the local disk.
+ * Identifies a confirmed write by its batch number.
  *
- * Comparing index and term would not be enough. An index can hold leader A's entry, then C's, then A's
- * again. If the first write is confirmed while C's entry is being written, index and term match the log,
- * but the disk is about to be overwritten. So a truncation immediately lowers `durableIndex`, and `lastIndex` of
- * every batch in flight.
+ * Index and term would have an ABA problem. An index can hold leader A's entry, then B's, then A's
+ * again. If the first write is confirmed while B's entry is being written, index and term match the log,
+ * but the disk is about to be overwritten. So a truncation immediately lowers `durableIndex`, and
+ * `lastIndex` of every batch in flight.
  */
 export class Durability {
   /** The last entry that the disk is known to hold. Invariant: durableIndex <= submittedIndex. */

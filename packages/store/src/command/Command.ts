@@ -2,7 +2,8 @@
  * Defines the commands in the log: a write operation together with its sender.
  *
  * Ids and timestamps are generated before a command enters the log, because applying it must be
- * deterministic. The "language" is the version of the rules for filters and updates.
+ * deterministic. The schemas are stored and wire formats: a new operation or field needs a new language
+ * version (`Language.ts`).
  */
 import * as Schema from "effect/Schema"
 import { isObject } from "../value/Compare.ts"
@@ -60,7 +61,7 @@ export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
 
 const { _tag, ...definitionFields } = CreateCollection.fields
 
-/** Replaces the definition of a collection: an index or option that is left out is removed. @category models */
+/** Replaces the definition of a collection, and removes omitted indexes and options. @category models */
 export const AlterCollection = Schema.TaggedStruct("AlterCollection", definitionFields)
 
 /** @category models */
@@ -95,7 +96,11 @@ export const AddDocument = Schema.TaggedStruct("AddDocument", {
 /** Bounded, because the state keeps the error of a refused command. */
 const ErrorText = Schema.String.check(Schema.isMaxLength(256))
 
-/** A filter that an updated document must match. If not, the error has `path` and `issue`. @category models */
+/**
+ * A filter that an updated document must match. Otherwise the write is refused with `path` and `issue`.
+ *
+ * @category models
+ */
 export const Constraint = Schema.Struct({
   filter: FilterSchema,
   path: ErrorText,
@@ -137,7 +142,7 @@ const updateFields = {
   ...Operators.fields,
   /** Adds a document if none is found. */
   upsert: Schema.optionalKey(Schema.Boolean),
-  /** Puts the documents into the result, as they were or as they are now. */
+  /** Puts the documents into the result, as they were before or after the update. */
   returning: Schema.optionalKey(Schema.Literals(["before", "after"])),
   constraints: Schema.optionalKey(Schema.Array(Constraint)),
   previewed
@@ -315,7 +320,7 @@ export type Sender = typeof Sender.Type
 
 /** @category models @since 0.1.0 */
 export const Command = Schema.Struct({
-  /** The language version of its filters and updates. */
+  /** The language version that the operation needs. */
   language: Schema.Natural,
   sender: Sender,
   operation: Operation

@@ -17,7 +17,7 @@ export interface Stored {
   readonly rev: LogIndex
   /** Size of the document's JSON with sorted keys (`value/Canonical.ts`), in UTF-8. */
   readonly bytes: number
-  /** About how much heap it takes (see `Footprint`). */
+  /** Its estimated heap size in bytes (see `Footprint.ts`). */
   readonly footprint: number
   /** A hash of that JSON (`value/Fingerprint.ts`). */
   readonly fingerprint: number
@@ -45,11 +45,11 @@ export interface Index extends IndexDefinition {
   /** Whether any document has ever had an array under an indexed path (MongoDB's "multikey"). */
   readonly multi: boolean
   readonly entries: Tree.Tree<IndexKey, Stored>
-  /** Invariant: the sizes of its entries' keys, added up (ST20). */
+  /** Invariant: the total size of its entries' keys (ST20). */
   readonly bytes: number
 }
 
-/** What a collection was created with. @category models */
+/** Set by `CreateCollection`, and replaced by `AlterCollection`. @category models */
 export interface CollectionOptions {
   /** The path of the date field at which a document expires. */
   readonly expires?: string
@@ -102,7 +102,7 @@ export interface State {
   /** The last applied entry: the version of the database. */
   readonly index: LogIndex
   readonly time: LogTime
-  /** The highest version of the filter and update language that commands may use. */
+  /** The highest language version that commands may use. */
   readonly language: number
   readonly collections: Tree.Tree<string, Collection>
   /** Documents in all collections. */
@@ -119,11 +119,11 @@ export interface State {
    * `resultFingerprints.ts`).
    */
   readonly keys: Tree.Tree<string, StoredResult>
-  /** The names in `keys` by the index of their entry: the order in which they expire. */
+  /** The keys of `keys`, by the log index of their command: the order in which they expire. */
   readonly keyOrder: Tree.Tree<number, string>
   /** Invariant: the sum of the fingerprints of all results in `keys`. */
   readonly keysSum: number
-  /** Invariant: the estimated heap of the documents and cursors in the results in `keys`. */
+  /** Invariant: the estimated heap bytes of the documents and cursors that the results in `keys` hold. */
   readonly keysFootprint: number
 }
 

@@ -8,7 +8,7 @@
  *
  * **Gotchas**
  *
- * A document that has expired stays in this set until a log entry removes it, while reads hide it.
+ * An expired document stays in the watched set until a log entry removes it, although reads already hide it.
  */
 import { pageMax, pageMaxBytes } from "../command/Limits.ts"
 import * as Matcher from "../filter/Matcher.ts"

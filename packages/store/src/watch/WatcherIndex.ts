@@ -1,7 +1,7 @@
 /**
  * Indexes the idle watchers of one collection by their filters, to find those that a change may wake.
  *
- * If a filter requires one of a few primitive values at a path, as `{ to: "ada" }` does, its watcher is
+ * If a filter tests a path for equality with primitive values, as `{ to: "ada" }` does, its watcher is
  * looked up by the document's values at that path. So a change costs the same with 10 such watchers as with
  * 10,000. All other watchers are candidates for every change.
  */
@@ -17,7 +17,7 @@ export interface Key {
   readonly values: ReadonlyArray<Value>
 }
 
-/** Returns the conditions of a filter under which its watcher can be indexed. @category constructors */
+/** Returns the equality conditions of a filter that can serve as its index key. @category constructors */
 export const keysOf = (node: Expression): ReadonlyArray<Key> => {
   if (node._tag === "And") return node.nodes.flatMap(keysOf)
   if (node._tag !== "Field") return []

@@ -15,7 +15,7 @@ import type { NodeReport } from "../NodeReport.ts"
 export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report: NodeReport) {
   const instruments = yield* Instruments.make(node)
   const run = Effect.runSyncExitWith(yield* Effect.context<never>())
-  // Exporters read synchronously. A source that suspends, as a custom `Load` may, has no value.
+  // Exporters read synchronously. A source that suspends, as a custom `Load` may, reads as NaN.
   const from: From = (source, select) => () => {
     const exit = run(source)
     return Exit.isSuccess(exit) ? Number(select(exit.value)) : NaN
@@ -26,9 +26,10 @@ export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report
   registerDatabase(instruments, yield* Database)
 })
 
+/** Makes the callback of a gauge, which runs `source` and selects a value. A boolean becomes 0 or 1. */
 type From = <A>(source: Effect.Effect<A>, select: (value: A) => number | boolean) => () => number
 
-/** Each is exported from the start, so that an alert sees the step from 0 to 1. */
+/** Their counters are published even while they are 0, so that an alert sees the first increase. */
 const refusals: ReadonlyArray<RpcError["_tag"]> = [
   "Overloaded",
   "Draining",
@@ -106,7 +107,7 @@ const registerDatabase = ({ gauge }: Instruments.Instruments, { usage }: Databas
   gauge("distri.database.size", "Documents and index entries.", () => usage().bytes, { unit: "By" })
   gauge(
     "distri.database.utilization",
-    "The fraction in use of the nearest limit: documents, bytes or heap.",
+    "The highest utilization among the limits on documents, bytes and heap.",
     () => usage().utilization
   )
 }

@@ -80,7 +80,7 @@ export const make = <S extends DocumentSchema>(
         return ReplaceDocument.operation(collection, encoded, changes, options)
       }),
     delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
-    // A batch may contain several `DeleteDocuments` only in language 2, which `sort` selects even if empty.
+    // Even an empty `sort` selects language 2, which a batch with several `DeleteDocuments` needs.
     deleteOne: (filter, options) =>
       deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
     deleteAll
@@ -90,8 +90,8 @@ export const make = <S extends DocumentSchema>(
 const byIdOptions = ["returning"]
 const byFilterOptions = ["sort", "limit", "due", "returning"]
 /**
- * Conditions, and option names from other databases. Forwarding them makes validation reject an unsupported
- * one, which would otherwise be ignored.
+ * Preconditions, and option names from other databases. `build` forwards them, so that validation rejects
+ * an unsupported one instead of ignoring it.
  */
 const alwaysForwardedOptions = [
   "if",
@@ -103,6 +103,7 @@ const alwaysForwardedOptions = [
   "arrayFilters"
 ]
 
+/** Keeps MongoDB-style names such as `$set`, so that validation rejects them instead of ignoring them. */
 const operatorsOf = (changes: object): Operators => {
   const operators: Operators = pickDefined(changes, [
     ...operatorNames,
@@ -125,8 +126,9 @@ const toMillis = (offset: Value): Value => {
 }
 
 /**
- * Makes sure that the update leaves only documents that fit the schema (WR5). Its values are checked here.
- * What depends on the stored document is checked by constraints, or else by a validator.
+ * Ensures that the updated documents fit the schema (WR5). This function checks the operands. For what
+ * depends on the stored document, it attaches constraints: filters that the store tests. If filters cannot
+ * express the check, it attaches a validator, which checks a dry run (`transaction/validators.ts`).
  */
 const enforceSchema = Effect.fnUntraced(function* (
   update: Update,

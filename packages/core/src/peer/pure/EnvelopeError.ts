@@ -40,7 +40,7 @@ export class PayloadTooLarge extends Schema.TaggedError<PayloadTooLarge>()("Payl
  */
 export class NotDistri extends Schema.TaggedError<NotDistri>()("NotDistri", {}) {
   override get message() {
-    return "no envelope is in this file; was it recompressed by a chat or photo application?"
+    return "this file contains no envelope; was it recompressed by a chat or photo application?"
   }
 }
 
@@ -57,7 +57,7 @@ export class HeaderDamaged extends Schema.TaggedError<HeaderDamaged>()("HeaderDa
 }
 
 /**
- * The envelope is of a format that this release does not know. `found` names it.
+ * The envelope has a format that this release does not support. `found` names it.
  *
  * @category errors
  * @since 0.1.0
@@ -67,7 +67,7 @@ export class UnsupportedVersion extends Schema.TaggedError<UnsupportedVersion>()
   { found: Schema.String }
 ) {
   override get message() {
-    return `the envelope is of a format this release does not know (${this.found}); use a newer one`
+    return `the envelope has an unsupported format (${this.found}); use a newer release`
   }
 }
 

@@ -49,6 +49,7 @@ export interface AcceptedRequest {
   readonly head: RequestHead
   readonly respond: Respond
   readonly open: OpenStream | undefined
+  /** On the clock of `Options.nowMs`. `Infinity` for a stream. */
   readonly deadlineMs: number
 }
 
@@ -262,7 +263,7 @@ export class RequestTable {
     const reference = `interrupted-${id}`
     fork(
       Effect.logError(
-        `${service} failed (${reference}): its handler was interrupted from inside. It waited for a fiber that was interrupted, or ran Effect.interrupt itself; with Fiber.await it can see how the fiber ended`
+        `${service} failed (${reference}): its handler interrupted itself. It ran Effect.interrupt, or joined a fiber that was interrupted; use Fiber.await to see how a fiber ended`
       )
     )
     return errorResponse(new ServiceFailed({ service, node, reference }))
@@ -292,8 +293,8 @@ export interface Caller extends Principal {
 }
 
 /**
- * Submits a request's head, the metadata before its body. Returns the id of the accepted request, or the
- * error.
+ * Decides on a request from its head alone. Returns the id of the accepted request, or the refusal. After a
+ * schema mismatch, `body` may hold the node's encoded `Shape`.
  */
 export type Admit = (
   caller: Caller,
@@ -317,7 +318,7 @@ export const makeAdmit = (options: {
   readonly state: Admission.State
   readonly endpoints: ReadonlyMap<string, Endpoint>
   readonly callers: (endpoint: Endpoint) => Callers
-  /** Called if a custom authorization rule throws or returns an invalid value. */
+  /** Called if a service's `callers` function throws or returns an invalid value. */
   readonly onRuleDefect: (service: string, defect: unknown) => void
   readonly table: RequestTable
   readonly nowMs: () => number

@@ -19,7 +19,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Change } from "../api.ts"
 
-/** Works without a leader, which is when an operator needs the page. */
+/** Session reads need no leader, so the page works during an outage. */
 const consistency = "session"
 const pageSize = 10
 const changesMax = 8
@@ -54,7 +54,7 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
     Effect.fnUntraced(function* (exchange) {
       const { collection, filter } = yield* queryOf(exchange)
       const events = documents.watch({ collection, filter }).pipe(
-        // The page shows only the latest changes, so a busy collection skips the others.
+        // The page shows only the latest changes, so the buffer drops older ones.
         Stream.buffer({ capacity: changesMax, strategy: "sliding" }),
         Stream.throttle({ cost: () => 1, units: 1, duration: "250 millis" }),
         Stream.mapArrayEffect((batch) =>

@@ -1,6 +1,7 @@
 /**
- * The retry loop of optimistic writes: previews on one snapshot, a commit, and a new attempt after a
- * conflict.
+ * The retry loop of optimistic writes. An attempt previews (dry-runs) its reads and writes on one snapshot,
+ * and then commits. After a conflict, the loop reserves the keys that it used (`reservations.ts`), and
+ * retries.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -28,7 +29,7 @@ export type Preview<E> = (
   request: Pick<PreviewRequest, "write" | "read">
 ) => Effect.Effect<PreviewReply, WriteError | E>
 
-/** The last step of an attempt. It is not interrupted at the deadline, which would leave its outcome unknown. */
+/** The last step of an attempt. The deadline does not interrupt it, because its outcome would be unknown. */
 export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
 
 export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
@@ -94,14 +95,14 @@ const hold = (lock: Semaphore.Semaphore) =>
 const commitTimeoutMin = Duration.seconds(1)
 const leaseMinMs = 250
 
-/** If there are too many keys, reserves their collections instead. */
+/** Lock escalation: if there are too many keys, returns the keys of their collections instead. */
 const escalateKeys = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
   Array.from(keys.size <= keysMax ? keys : new Set(Array.from(keys, collectionKeyOf))).slice(
     0,
     keysMax
   )
 
-/** Adds the keys that the attempt depends on to `keys`. */
+/** Makes the `Preview` of one attempt. Each call adds the keys that its request depends on to `keys`. */
 const makePreview = <E>(
   host: TransactionHost<E>,
   keys: Set<string>,

@@ -22,9 +22,9 @@ interface Compaction {
   readonly done: Deferred.Deferred<boolean, StorageFailed>
 }
 
-/** The disk counts as slow after this many slow writes within `slowWithinMs`. */
-const slowWritesMax = 3
-const slowWithinMs = 60_000
+/** The disk counts as slow after this many slow writes within `slowWindowMs`. */
+const slowWritesMin = 3
+const slowWindowMs = 60_000
 /** A write counts as hung after this multiple of `slowAfterMs`. */
 const hungFactor = 3
 
@@ -92,7 +92,7 @@ export class GroupCommit {
     const now = this.#nowMs()
     const isHung = now - (this.#writingSinceMs ?? now) > hungFactor * this.#slowAfterMs
     return (
-      isHung || this.#slowWritesAtMs.filter((at) => at > now - slowWithinMs).length >= slowWritesMax
+      isHung || this.#slowWritesAtMs.filter((at) => at > now - slowWindowMs).length >= slowWritesMin
     )
   }
 
@@ -151,7 +151,7 @@ export class GroupCommit {
   #recordIfSlow(startedMs: number): void {
     const now = this.#nowMs()
     if (now - startedMs > this.#slowAfterMs)
-      this.#slowWritesAtMs = [...this.#slowWritesAtMs.slice(1 - slowWritesMax), now]
+      this.#slowWritesAtMs = [...this.#slowWritesAtMs.slice(1 - slowWritesMin), now]
   }
 
   #compact({ done, keepFrom, snapshot }: Compaction): Effect.Effect<unknown, StorageFailed> {

@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the header of a segment (one file of the write-ahead log). The header fills the file's
- * first page.
+ * first page. This is a stored format; `FormatMarker.ts` has its version.
  *
  * The header holds the file's length and a random salt for the checksums of its records. The salt is
  * unpredictable, so neither stale disk contents nor user data can pass as a valid record.
