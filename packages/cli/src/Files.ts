@@ -36,7 +36,7 @@ export const read = (file: string): Bytes =>
     )
   )
 
-/** Reads an argument that is the data itself, `@FILE` or `-`. */
+/** Reads an argument that is literal data, `@FILE` for a file, or `-` for standard input. */
 export const readArgument = (given: string): Bytes =>
   given === "-" || given.startsWith("@")
     ? read(given.replace(/^@/, ""))
@@ -62,8 +62,8 @@ export const spool = Effect.fnUntraced(function* <E, R>(
 type Write = (data: Uint8Array | string) => Effect.Effect<void, Unusable>
 
 /**
- * Waits until the data is written, so that a slow reader slows the command down. Text for a terminal loses its
- * control characters (CM7).
+ * Waits until the data is written, so that a slow reader applies backpressure. Removes control characters
+ * from text for a terminal (CM7).
  */
 export const toStdout: Write = (data) =>
   Effect.flatMap(StandardStreams, ({ stdout }) =>

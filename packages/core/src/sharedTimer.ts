@@ -51,8 +51,9 @@ const noSlot = new Set<Waiter>()
 const timers = new WeakMap<Clock.Clock, TimerWheel>()
 
 /**
- * Completes up to 500 ms after the monotonic time `dueAtMs()`. The due time may move later at any time. It
- * may move earlier only if at least 2.5 s remain, because the timer may not call `dueAtMs` again for that long.
+ * Completes up to 500 ms after the monotonic time `dueAtMs()`. The caller may always postpone the due time.
+ * An earlier due time must be at least 2.5 s ahead, because the timer may not call `dueAtMs` again for that
+ * long.
  */
 export const coarseSleepUntil = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>

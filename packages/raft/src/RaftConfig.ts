@@ -18,25 +18,25 @@ export interface RaftConfig {
    */
   readonly heartbeatTicks: number
   /**
-   * A follower without messages from a leader campaigns after a random number of ticks in [electionTicks, 2
-   * * electionTicks). Default 10. A lower value speeds up failover, but short pauses then cause elections.
+   * The minimum election timeout: a follower without messages from a leader campaigns after a random time
+   * between this and twice this. Default 10. A lower value speeds up failover, but short pauses then cause
+   * elections.
    */
   readonly electionTicks: number
   /** If no quorum responds for `electionTicks`, the leader steps down. Default true. */
   readonly checkQuorum: boolean
   /**
-   * Ask whether an election could be won before the term is raised (Ongaro's dissertation, §9.6). Default
-   * true.
+   * A node checks that it could win an election before it raises its term (Ongaro's dissertation, §9.6).
+   * Default true.
    */
   readonly preVote: boolean
   /** A leader steps down when it applies its own removal or demotion to learner. Default true. */
   readonly stepDownOnRemoval: boolean
   /**
-   * The most bytes of entries in one App (AppendEntries message). A larger entry is sent alone. Default 256
-   * KiB.
+   * The most bytes of entries in one AppendEntries message. A larger entry is sent alone. Default 256 KiB.
    */
   readonly messageMaxBytes: number
-  /** The most App messages in flight to one follower. Default 256. */
+  /** The most AppendEntries messages in flight to one follower. Default 256. */
   readonly inflightMax: number
   /** The most bytes of entries in flight to one follower. Default 4 MiB; at least `messageMaxBytes`. */
   readonly inflightMaxBytes: number

@@ -32,5 +32,5 @@ export const bulk = makeEchoBenchmark("bulk", 1)
 export const largestBulk = makeEchoBenchmark("bulk-16", 16)
 
 /** Reads the body size from the URL of a contender's module. Default: 1 MB. */
-export const bodyBytesOf = (module: string) =>
-  Number(new URL(module).searchParams.get("megabytes") ?? 1) * 1e6
+export const bodyBytesOf = (moduleUrl: string) =>
+  Number(new URL(moduleUrl).searchParams.get("megabytes") ?? 1) * 1e6

@@ -14,7 +14,7 @@ const compare = (task: string, title: string, rival: string, inFlight = sizes): 
 
 export const query: ReadonlyArray<Benchmark> = [
   compare("group", "Count, average and maximum in 13 groups", "mingo"),
-  compare("top", "The first 10 of the groups of 10 documents, by sum", "mingo"),
+  compare("top", "The top 10 groups by sum, with 10 documents per group", "mingo"),
   compare("distinct", "Up to 1,000 distinct names", "mingo"),
   compare("skip", "A page of 10 after half of the documents", "mingo"),
   compare("contains", "$contains without an index (mingo: $regex)", "mingo"),

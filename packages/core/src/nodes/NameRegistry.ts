@@ -74,7 +74,10 @@ export class NameRegistry extends Context.Service<
     ) => Effect.Effect<void, MalformedFrame | ConnectionLost>
     /** Forgets a closed connection. A name is released with the last connection of its process. */
     readonly release: (inbound: InboundConnection) => void
-    /** If this node must not communicate with the process of `report`, returns the reason. */
+    /**
+     * If this node must not communicate with the process of `report`, returns the reason. If that process
+     * does not support names, also fails `unsupported`.
+     */
     readonly rejectionReason: (report: UpdateInfo) => string | undefined
     /** Checks for a conflict after node `from` has sent a report that carries this node's name. */
     readonly checkOwnName: (report: UpdateInfo, from: NodeId) => Effect.Effect<void>
@@ -184,7 +187,7 @@ const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} alr
 
 /**
  * Detects another process with this node's name. A forwarded report may describe an earlier run of
- * this node, so it is verified by dialling the reported address.
+ * this node, so `verify` dials the reported address, and gives the process there 3 s to send its own report.
  */
 const makeConflictCheck = Effect.fnUntraced(function* (
   { cluster, self }: Options,

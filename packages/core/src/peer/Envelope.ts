@@ -10,7 +10,7 @@
  *         -> body = nonce (12 bytes) || ciphertext || tag (16 bytes)
  * ```
  *
- * **Gotchas.** The length of the content is visible. NIST SP 800-38D specifies GCM.
+ * **Gotchas.** The length of the content is visible. The layout above is a stored format, label included.
  */
 import { Aead, aes256Gcm, key as makeAeadKey, toBytes as keyToBytes } from "effect/crypto/Aead"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -45,7 +45,7 @@ export const contentMaxBytes = 16 * 1024 * 1024
 export const keyBytes = 32
 
 /**
- * The 32 bytes that open one sealed content. Prints as `<redacted:ContentKey>`; `Redacted.value`
+ * The 32-byte key of one envelope. Prints as `<redacted:ContentKey>`; `Redacted.value`
  * gives the bytes.
  *
  * @category schemas
@@ -126,7 +126,7 @@ export const unseal: (
   function* ({ body, sealId }, key) {
     if (!Redacted.isRedacted(key))
       return yield* Effect.die(
-        new TypeError("a key is made of its bytes with Envelope.contentKey(bytes)")
+        new TypeError("the key must be a ContentKey; make one with Envelope.contentKey(bytes)")
       )
     const aead = yield* Aead
     const secret = yield* makeAeadKey(aes256Gcm, Redacted.value(key))

@@ -31,7 +31,7 @@ export interface Request {
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */
   readonly seen: number
-  /** The id of the Raft log that `seen` refers to. `""` means this node's log. */
+  /** The id of the log that `seen` refers to. `""` means this node's log. */
   readonly log: string
   /** The caller's deadline, in ms on this process's monotonic clock. Nested calls inherit it (CL12). */
   readonly deadlineMs: number
@@ -105,9 +105,9 @@ export const UncaughtErrorHook = Context.Reference<
 >("@distri/core/service/HandlerOwner", { defaultValue: () => (start) => start() })
 
 /**
- * Scopes an idempotency key to its authenticated caller. A handler's writes share one key space, whichever
- * client called. The prefix prevents a caller from using up the key of another caller or of the application,
- * and from choosing a key that the database would read as part of a write session.
+ * Prefixes an idempotency key with its authenticated caller, because the writes of all handlers share one key
+ * space. Without the prefix, a caller could use up a key of another caller or of the application, or choose
+ * one that the database would read as part of a session.
  */
 export const scopeIdempotencyKey = (
   caller: Principal,

@@ -157,6 +157,7 @@ export type StreamError<S extends Any, P> =
 export type StreamServices<P> = Stream.Services<StreamOf<P>>
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>
+/** The stream types in `A`. `0 extends 1 & A` detects `any`, which does not count as a stream. */
 type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
 type StreamOf<P> = P extends AnyStream ? P : P extends object ? StreamAt<P, keyof P> : never
 type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Field]> : never
@@ -274,7 +275,7 @@ const defaultBytesCodec = (service: Any) => {
 }
 
 /**
- * The authorization rule that results from `callers` and `access`.
+ * Who may call a service: `callers`, or else the default for `access`.
  *
  * @category getters
  */

@@ -100,13 +100,13 @@ const makeConnect = (listeners: Listeners) => {
   })
 }
 
-const firstFreePort = 49152
+const firstEphemeralPort = 49152
 
 const makeListen = (
   listeners: Listeners,
   limits: TransportLimits.TransportLimits
 ): Transport["Service"]["listen"] => {
-  let nextPort = firstFreePort
+  let nextPort = firstEphemeralPort
   const withFreePort = (requested: Address.Address): Address.Address => {
     const address = Address.withPort(requested, nextPort++)
     return listeners.has(address) ? withFreePort(requested) : address

@@ -60,7 +60,7 @@ export interface Crash extends ScheduledFault {
   readonly point: CrashPoint
   /** The node starts again after this time. */
   readonly downMs: number
-  /** The share of unsynced batches that survives, in [0, 1]: always the first ones. */
+  /** The fraction of unsynced batches that survives, in [0, 1]: always the first ones. */
   readonly keepRatio: number
   /** Whether the first lost batch is partly written. */
   readonly isTorn: boolean
@@ -76,12 +76,14 @@ export interface Pause extends TemporaryFault {
 export interface SlowDisk extends TemporaryFault {
   readonly kind: "slowDisk"
   readonly node: string
+  /** Added to the duration of each sync. */
   readonly syncMs: number
 }
 
 export interface SlowApply extends TemporaryFault {
   readonly kind: "slowApply"
   readonly node: string
+  /** Added to the delay before committed entries are applied. */
   readonly applyMs: number
 }
 

@@ -1,5 +1,5 @@
 /**
- * Deliberate bugs for mutation testing: if no seed detects one, the simulator has a blind spot. The switches
+ * Deliberate bugs for mutation testing: if no seed detects one, the simulator has a blind spot. The flags
  * here affect the simulated I/O code. Those for the Raft algorithm itself are in `RaftConfig.injectedBugs`.
  */
 import type { RaftConfig } from "@distri/raft/RaftConfig"

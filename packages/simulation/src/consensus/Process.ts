@@ -43,7 +43,7 @@ export class Process implements SimNode {
   isProvisioned: boolean
   applier: Applier
   requests: Requests
-  /** The configuration at the last crash, for use while this node is down. */
+  /** The membership at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
   readonly timing: NodeTiming
 
@@ -190,7 +190,7 @@ export class Process implements SimNode {
     else task()
   }
 
-  /** Passes an event to the Raft core and processes the output. Returns whether the process is still up. */
+  /** Passes an event to the Raft core and schedules its output. Returns whether the process is still up. */
   step(event: Event): boolean {
     const { core, cloud, generation } = this
     if (core === undefined) return false

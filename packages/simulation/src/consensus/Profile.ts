@@ -12,11 +12,12 @@ export interface Profile {
   readonly tickMs: number
   /** Each tick comes up to this much later. */
   readonly tickJitterMs: number
+  /** The range of the network delay of a message. */
   readonly delayMinMs: number
   readonly delayMaxMs: number
   readonly lossRatio: number
   readonly duplicateRatio: number
-  /** The share of messages that take up to `stragglerMs`, and so may arrive several terms late. */
+  /** The fraction of messages that take up to `stragglerMs`, and so may arrive several terms late. */
   readonly stragglerRatio: number
   readonly stragglerMs: number
   readonly syncMinMs: number
@@ -36,7 +37,7 @@ export interface Profile {
   readonly trailingEntries: number
   /** How long storing a snapshot takes. */
   readonly snapshotMs: number
-  /** A transfer sends a snapshot to another node. */
+  /** The range of the time that sending a snapshot to another node takes. */
   readonly transferMinMs: number
   readonly transferMaxMs: number
   readonly transferFailRatio: number

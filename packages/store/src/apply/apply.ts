@@ -147,7 +147,7 @@ const recordRefusal = (
   edit: Tree.Edit
 ): Applied => {
   const draft = Draft.make(before, entry, edit)
-  // After a conflict the caller retries under the same idempotency key.
+  // A conflict is not stored under an idempotency key, because the caller retries with the same key.
   if (result !== conflict || sender._tag !== "Key") storeResult(draft, sender, result)
   return { state: draft.state, result, changes: [] }
 }
@@ -216,7 +216,6 @@ const resultTooLarge: Refused = {
   max: pageMaxBytes
 }
 
-/** @category combinators */
 const applySingle = (
   draft: Draft.Draft,
   op: SingleOperation,
@@ -246,7 +245,7 @@ const applySingle = (
   }
 }
 
-/** Applies a batch atomically. Each operation sees the writes of the earlier ones. @category combinators */
+/** Applies a batch atomically. Each operation sees the writes of the earlier ones. */
 const applyBatchOperation = Work.fn(function* (
   draft: Draft.Draft,
   { operations, reads = [] }: typeof Batch.Type

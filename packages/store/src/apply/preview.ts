@@ -1,6 +1,7 @@
 /**
- * A dry run: applies a write to a state and runs a read on the result, which is then discarded. This is how
- * a transaction reads its own writes, and how a typed collection sees the documents that an update would make.
+ * A dry run: applies a write to a draft of the state, runs a read on the draft, and discards it. This is how
+ * a transaction reads its own writes, and how a typed collection sees the documents that an update would
+ * make.
  */
 import * as Schema from "effect/Schema"
 import { FieldsSchema, type Read, type UserOperation } from "../command/Command.ts"
@@ -18,7 +19,8 @@ import * as Draft from "./Draft.ts"
 
 /**
  * With a read, `found` has its documents. Otherwise `written` has each document that the write would add or
- * update. `hash` identifies this outcome; see `conflicts.ts`.
+ * update. `hash` identifies this outcome; see `conflicts.ts`. For a read with `count`, `hash` is the count.
+ * This is a wire format.
  *
  * @category schemas
  */
@@ -62,7 +64,7 @@ export const preview = Work.fn(function* (
     : { _tag: "Preview", found: matches.map(toFound), written: [], hash }
 })
 
-/** One item per document, with its last version. */
+/** One item per document, as its last change leaves it. */
 const writtenBy = ({ changes }: Draft.Draft): Preview["written"] => {
   const written = new Map<string, Preview["written"][number]>()
   for (const change of changes) {

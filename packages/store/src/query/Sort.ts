@@ -102,7 +102,7 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
 }
 
 /**
- * Like `compare`, but charges `bytes` per path to the work budget, and can pause between paths (see `Work.ts`).
+ * Like `compare`, but charges `bytes` per path to the work budget, and can pause between paths (`Work.ts`).
  *
  * @category comparing
  */
@@ -121,26 +121,26 @@ export const compareInSteps = (
 }
 
 const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
-  let found: Value | undefined
+  let best: Value | undefined
   /**
-   * Objects and arrays are compared by their `KeyText` encoding, so that a large `found` is traversed only
+   * Objects and arrays are compared by their `KeyText` encoding, so that a large `best` is traversed only
    * once.
    */
-  let foundText: string | undefined
+  let bestText: string | undefined
   const consider = (value: Value = null) => {
-    const text = isNested(found) && isNested(value) ? KeyText.of(value) : undefined
+    const text = isNested(best) && isNested(value) ? KeyText.of(value) : undefined
     const order =
       text === undefined
-        ? compareValues(value, found)
-        : compareValues(text, (foundText ??= KeyText.of(found!)))
-    if (found !== undefined && order * sign >= 0) return
-    found = value
-    foundText = text
+        ? compareValues(value, best)
+        : compareValues(text, (bestText ??= KeyText.of(best!)))
+    if (best !== undefined && order * sign >= 0) return
+    best = value
+    bestText = text
   }
   for (const reached of values(document, path))
     if (Array.isArray(reached)) for (const item of reached) consider(item)
     else consider(reached)
-  return found ?? null
+  return best ?? null
 }
 
 const isNested = (value: Value | undefined) => Array.isArray(value) || isObject(value)

@@ -112,7 +112,9 @@ export const remove = <A>(items: Array<A>, at: number): void => {
   items.pop()
 }
 
-/** Splits the child at `at`: its contents from `cut` on move to a new right sibling. */
+/**
+ * Splits the child at `at`, which `edit` must own. Its contents from `cut` on move to a new right sibling.
+ */
 export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: Edit): void => {
   const child = parent.children[at]!
   const keys = child.keys.splice(cut)

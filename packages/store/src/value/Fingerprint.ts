@@ -3,6 +3,8 @@
  *
  * They detect accidents, such as replicas that differ or a cursor used with another query, but do not resist
  * deliberate collisions. With 52 bits, the sum of two hashes is still a safe integer.
+ *
+ * Commands and snapshots store these hashes, and nodes compare them: the algorithm must never change.
  */
 
 const modulus = 2 ** 52
@@ -14,8 +16,8 @@ const modulus = 2 ** 52
  * @category constructors
  */
 export const of = (text: string): number => {
-  let low = lowStart
-  let high = highStart
+  let low = lowSeed
+  let high = highSeed
   const even = text.length & ~1
   for (let at = 0; at < even; at += 2) {
     const word = text.charCodeAt(at) | (text.charCodeAt(at + 1) << 16)
@@ -28,8 +30,8 @@ export const of = (text: string): number => {
 
 /** Like `of`, for a string given as the first `length` code units of `units`. @category constructors */
 export const ofUnits = (units: Uint16Array, length: number): number => {
-  let low = lowStart
-  let high = highStart
+  let low = lowSeed
+  let high = highSeed
   const even = length & ~1
   for (let at = 0; at < even; at += 2) {
     const word = units[at]! | (units[at + 1]! << 16)
@@ -52,8 +54,8 @@ const wrap = (sum: number) => (sum < modulus ? sum : sum - modulus)
 /** 13 hexadecimal digits. @category getters */
 export const toHex = (fingerprint: number): string => fingerprint.toString(16).padStart(13, "0")
 
-const lowStart = 0x2545f491
-const highStart = 0x6c8e9cf5
+const lowSeed = 0x2545f491
+const highSeed = 0x6c8e9cf5
 const lowFactor = 0xcc9e2d51
 const highFactor = 0x1b873593
 

@@ -1,4 +1,4 @@
-/** The handlers of the RPC services that write. They redirect a write that another node may be able to finish. */
+/** The handlers of the services that write. They redirect a write that another node may be able to finish. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { UserOperation as Operation } from "@distri/store/command/Command"
@@ -7,7 +7,7 @@ import type { Database } from "../Database.ts"
 import { WriteError } from "../DatabaseError.ts"
 import { redirectAmbiguous, redirectUnavailable } from "./redirect.ts"
 
-/** A command (a write, as the log stores it) has at most 900 KiB, so a larger body is not decoded. */
+/** A command in the log has at most 900 KiB, so the node rejects a body over 1 MiB without decoding it. */
 const bodyBytesMax = 1024 * 1024
 
 export const writeOptions = {

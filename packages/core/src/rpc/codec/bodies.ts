@@ -34,6 +34,7 @@ export interface BodyCodecs {
  */
 export type TypedMode = "typed" | "compact" | "tolerant"
 
+/** `part` names the value in error messages. */
 type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
 
 const memoizeCodecs = (codec: CodecOf, items: (item: Schema.Top, part: string) => ItemCodec) =>

@@ -1,6 +1,6 @@
 /**
  * Derives a schema's `Layout`: its writer and reader for the binary encoding of `CompactCodec.ts`. Values
- * follow each other without names or types: caller and node both know the schema.
+ * follow each other without names or types: caller and node both know the schema. This is a wire format.
  *
  * Invariant: the layout depends only on the encoded side of the schema, without its checks and annotations.
  * That is what `Fingerprint.ts` hashes, so two processes with the same fingerprint have the same layout.
@@ -60,7 +60,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
       return ast.indexSignatures.length === 0 ? structOf(ast, options) : recordOf(ast, options)
     case "Union":
       return unionOf(ast, options)
-    // `Suspend` is among the unsupported kinds: a recursive schema would need a limit for the depth of values.
+    // Includes `Suspend`: a recursive schema would need a limit on the depth of values.
     default:
       return undefined
   }
@@ -119,9 +119,9 @@ const recordOf = (ast: SchemaAST.Objects, options: Options): Layout | undefined 
   const [signature, ...others] = ast.indexSignatures
   if (signature === undefined || others.length + ast.propertySignatures.length > 0) return undefined
   // Keys must be plain strings: a schema drops the keys that fail a check, and `Layouts.record` does not.
-  const isAnyKey = make(signature.parameter, options) === Layouts.text
+  const isPlainKey = make(signature.parameter, options) === Layouts.text
   const value = make(signature.type, options)
-  return isAnyKey && value !== undefined ? Layouts.record(value) : undefined
+  return isPlainKey && value !== undefined ? Layouts.record(value) : undefined
 }
 
 const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => {

@@ -22,6 +22,7 @@ export interface State {
   /** When a leader was last seen, and its term. */
   readonly lastLeader: { readonly atMs: number; readonly term?: number }
   readonly digests: ReadonlyArray<Digest>
+  /** Two digests that differ at the same version, or empty. */
   readonly divergent: ReadonlyArray<Digest>
 }
 
@@ -39,9 +40,9 @@ export const step = (before: State | undefined, { atMs, error, samples }: Poll):
   const byName = new Map(nodes.map((node) => [node.row.name, node]))
   const leader = workingLeader(nodes)
   const lastLeader = leader ? { atMs, term: leader.term } : (before?.lastLeader ?? { atMs })
-  const heard = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
-  const voters = (leader ?? newest ?? heard[0])?.voters ?? []
-  const absentVoters = voters.filter((name) => !heard.some(({ node }) => node === name))
+  const liveStats = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
+  const voters = (leader ?? newest ?? liveStats[0])?.voters ?? []
+  const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
   const { digests, divergent } = compareDigests(before, byName)
   const facts = {
     atMs,
@@ -75,7 +76,7 @@ export const step = (before: State | undefined, { atMs, error, samples }: Poll):
   return { overview, nodes: byName, lastLeader, digests, divergent }
 }
 
-/** A leader that missed one poll still counts while another node follows it. */
+/** The leader, if it can commit writes. One that missed a poll still counts while another node follows it. */
 const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
   const followed = new Set(nodes.map(({ reply }) => reply?.stats.leader))
   const leader = leaderOf(
@@ -87,8 +88,8 @@ const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
 }
 
 /**
- * Under load, nodes are seldom at one version in one poll, so digests are remembered. A digest, and so a
- * difference, counts until its node restarts.
+ * Detects replicas that have diverged. Under load, nodes seldom report the same version in one poll, so the
+ * state keeps the digests of earlier polls. When a node restarts, its digests and its divergence are dropped.
  */
 const compareDigests = (before: State | undefined, nodes: State["nodes"]) => {
   const isCurrent = ({ incarnation, node }: Digest) =>
@@ -114,8 +115,8 @@ const eventsOf = (
   const events: Array<CloudEvent> = [...nodeEvents(before.nodes, nodes)]
   if (leader && leader.term !== before.lastLeader.term)
     events.push({ atMs, level: "ok", text: `${leader.node} became leader, term ${leader.term}.` })
-  const hasStopped = level === "critical" && before.overview.verdict.level !== level
-  if (hasStopped || divergent.length > before.divergent.length)
+  const becameCritical = level === "critical" && before.overview.verdict.level !== level
+  if (becameCritical || divergent.length > before.divergent.length)
     events.push({ atMs, level, text: summary })
   return [...events.toReversed(), ...before.overview.events]
     .toSorted((a, b) => b.atMs - a.atMs)

@@ -19,7 +19,7 @@ interface Entry {
   readonly collections: ReadonlySet<string>
 }
 
-/** Further transactions retry without waiting. */
+/** When the queue is this long, further transactions retry without a reservation. */
 const entriesMax = 2000
 
 export const make = Effect.gen(function* () {

@@ -22,7 +22,7 @@ export class LeaderMonitor {
   readonly failureDetector = new LeaderFailureDetector()
   readonly change = new LeaderChange()
   readonly #options: Options
-  #isCommitRequested = false
+  #isCommitIndexRequested = false
 
   constructor(options: Options) {
     this.#options = options
@@ -62,14 +62,14 @@ export class LeaderMonitor {
    */
   requestCommitIndex(): boolean {
     const leader = this.#remoteLeader
-    if (this.#isCommitRequested || leader === undefined) return false
-    this.#isCommitRequested = true
+    if (this.#isCommitIndexRequested || leader === undefined) return false
+    this.#isCommitIndexRequested = true
     this.#options.senders.ping(leader)
     return true
   }
 
   onCommitAdvanced(): void {
-    this.#isCommitRequested = false
+    this.#isCommitIndexRequested = false
   }
 
   get #remoteLeader(): IncarnationId | undefined {
