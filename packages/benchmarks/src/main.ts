@@ -28,7 +28,7 @@ const help = `Compares Distri with similar systems and with raw baselines.
   --warm-up N     seconds that one contender may take to warm up for one load (20)
   --clients N     clients of the benchmark idle (2500)
   --window N      seconds over which idle and idle-cloud count the processor time (20)
-  --profile DIR   writes processor profiles of both processes of Distri to DIR
+  --profile DIR   writes CPU profiles of Distri's client and server to DIR
   --json          every median, minimum, maximum and ratio as JSON
   --help
 
@@ -36,10 +36,10 @@ Benchmarks:
 
 NAMES
 
-Client and server of each contender are separate processes. Under each load, each contender of
-request and checked first answers 100,000 requests, each of log-disk, log-memory and log-read 20,000, and more
-until its rate is steady. Then every round runs each contender once, in a changing order. On a busy
-machine, many short rounds give better ratios than a few long ones: --rounds 15 --ms 300.
+Client and server of each contender are separate processes. A benchmark may first warm up each
+contender under each load, until its rate is steady. Then every round runs each contender once, in a
+changing order. On a busy machine, many short rounds give more reliable ratios than a few long ones:
+--rounds 15 --ms 300.
 
 The tables show medians. A ratio says how many times better Distri is than the contender of that line:
 below 1, Distri is worse. "CPU us" is the processor time of one operation in all processes; client,
@@ -83,7 +83,7 @@ const integerOption = (
   const number = Number(values[name])
   return Number.isInteger(number) && number >= minimum
     ? number
-    : exitWithError(`--${name} takes a whole number from ${minimum}, not ${values[name]}`)
+    : exitWithError(`--${name} takes an integer of at least ${minimum}, not ${values[name]}`)
 }
 
 const options: Harness.Options = {

@@ -1,4 +1,4 @@
-/** The public API of `@distri/image`: hides encrypted content in pictures, locally or as services of a node. */
+/** The public API of `@distri/image`: hides encrypted content in pictures, locally or on a node. */
 export { Carrier, type CarrierOptions } from "./Carrier.ts"
 export { HideOptions } from "./HideOptions.ts"
 export * from "./ImageError.ts"

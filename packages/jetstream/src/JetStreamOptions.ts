@@ -1,4 +1,4 @@
-/** Where a log is on NATS, and the error for a log that cannot be opened. */
+/** The options for keeping the log in NATS JetStream, and the error for a log that cannot be opened. */
 import type { NodeConnectionOptions } from "@nats-io/transport-node"
 import type * as Duration from "effect/Duration"
 import * as Schema from "effect/Schema"
@@ -27,10 +27,11 @@ export interface JetStreamOptions {
   readonly maxBytes?: number | undefined
   /**
    * Set this if every server has `sync_interval: always`, which a client cannot check. Without that setting,
-   * a power loss can lose acknowledged writes. Default false: the node warns, and reports the storage `os`.
+   * a power loss can lose acknowledged writes. Default false: the node warns, and reports its durability as
+   * `os` (the page cache) instead of `disk`.
    */
   readonly syncAlways?: boolean | undefined
-  /** How long the start waits for servers that are down or hold an election. Default 30 s. */
+  /** How long a starting node waits for servers that are down or electing a leader. Default 30 s. */
   readonly startTimeout?: Duration.Input | undefined
   /** The contents of a NATS credentials file. */
   readonly credentials?: string | undefined

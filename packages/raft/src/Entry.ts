@@ -20,7 +20,7 @@ export interface Entry {
   readonly data: Uint8Array
 }
 
-/** The overhead of an entry in a message: term, index, kind, time and length. */
+/** An estimate of an entry's encoded size without its data. */
 export const entryHeaderBytes = 24
 
 /** The size of an entry for the byte limits of `RaftConfig`. */

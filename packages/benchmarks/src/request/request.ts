@@ -21,7 +21,7 @@ export const request: Benchmark = {
   ]
 }
 
-const observed = (mode: string) => contenderUrl(import.meta.url, "observed", { mode })
+const withTelemetry = (mode: string) => contenderUrl(import.meta.url, "observed", { mode })
 
 export const tracedRequest: Benchmark = {
   name: "traced",
@@ -31,9 +31,9 @@ export const tracedRequest: Benchmark = {
   metrics,
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri")],
-    ["in a span, no tracer", observed("span")],
-    ["timeCalls", observed("timeCalls")],
-    ["every call traced", observed("tracer")]
+    ["in a span, no tracer", withTelemetry("span")],
+    ["timeCalls", withTelemetry("timeCalls")],
+    ["every call traced", withTelemetry("tracer")]
   ]
 }
 

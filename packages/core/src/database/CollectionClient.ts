@@ -18,10 +18,10 @@ import type {
   ResumeToken,
   WriteOptions
 } from "./Documents.ts"
+import type { TypedQueries } from "./TypedQueries.ts"
 
 export type { DeleteAllOptions, IfRevision, Operations, UpdateOptions } from "./CollectionWrites.ts"
 export type { Changes } from "./TypedUpdate.ts"
-import type { TypedQueries } from "./TypedQueries.ts"
 
 /**
  * The input of the schema's constructor: fields with a default may be omitted. If `_id` is omitted, the
@@ -85,8 +85,11 @@ export interface WatchOptions<Encoded> extends DecodeOptions {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
   /**
-   * `start`: the documents as they are, then a `ready` event, then changes, without a gap. `now` (default):
-   * `ready`, then changes. The `token` of an event: the changes after that event.
+   * Where the watch begins.
+   *
+   * - `start`: the current documents, then a `ready` event, then changes, without a gap.
+   * - `now` (default): `ready`, then changes.
+   * - the `token` of an event: the changes after that event.
    */
   readonly from?: "start" | "now" | ResumeToken | undefined
 }
@@ -210,7 +213,7 @@ export interface Added<S extends DocumentSchema> extends Written {
   readonly id: S["Type"]["_id"]
 }
 
-/** Numbers of documents. @category models */
+/** The progress of `migrate`, counted in documents. @category models */
 export interface MigrationProgress {
   /** In the collection when the migration began. */
   readonly total: number

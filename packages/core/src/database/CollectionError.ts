@@ -48,7 +48,7 @@ export class AddAllFailed<E = never> extends Data.TaggedError("AddAllFailed")<{
   declare readonly reason: WriteError | E
 
   override get message() {
-    const which = this.position === undefined ? "" : `, document ${this.position}`
+    const which = this.position === undefined ? "" : ` at document ${this.position}`
     const why = this.reason instanceof Error ? this.reason.message : String(this.reason)
     return `${this.added} documents were added before this failed${which}: ${why}`
   }

@@ -1,9 +1,9 @@
 /**
- * The RPC services for language 2 of the log: guards, operators, writes by filter and transactions. They are part
- * of `DatabaseServices`.
+ * The RPC services for language 2 of the log: conditional writes, update operators, writes by filter and
+ * transactions. They are part of `DatabaseServices`.
  *
  * They have names of their own because a node of an earlier release would drop the fields that it does not
- * know, and run a guarded write without its guard. By offering them, a node also announces that it
+ * know, and run a conditional write unconditionally. By offering them, a node also announces that it
  * supports the language.
  */
 import * as Effect from "effect/Effect"
@@ -24,7 +24,7 @@ import { PreviewReply, PreviewRequest, Reservation } from "./internal/transactio
 import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
 import { packed } from "./Packed.ts"
 
-/** Like `Execute`. @category protocols */
+/** Like `Execute` (`DatabaseServices.ts`), but also accepts language 2. @category protocols */
 export class ExecuteV2 extends Service.make("distri/Execute", {
   ...writeOptions,
   payload: packed(Schema.Struct({ operation: UserOperation })),
@@ -32,7 +32,7 @@ export class ExecuteV2 extends Service.make("distri/Execute", {
   bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
 }) {}
 
-/** Like `ExecuteAll`, but for fewer commands, because each result may contain documents. @category protocols */
+/** Like `ExecuteAll`, but takes fewer commands, as each result may contain documents. @category protocols */
 export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
   ...writeOptions,
   payload: Schema.Struct({
@@ -44,7 +44,7 @@ export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
 /** These requests mostly wait for other transactions, which must not queue behind them. */
 const transactionOptions = { ...writeOptions, repeat: "read", concurrency: 10_000 } as const
 
-/** A read of a transaction, or the dry run of a write. @category protocols */
+/** Serves a read inside a transaction, or the dry run of one of its writes. @category protocols */
 export class Preview extends Service.make("distri/Preview", {
   ...transactionOptions,
   payload: packed(PreviewRequest),

@@ -45,7 +45,7 @@ export class LogMember extends Context.Service<
   LogMember,
   {
     readonly status: Effect.Effect<LogStatus>
-    /** The addresses of other nodes that do not respond. Empty once this node has joined or founded a cloud. */
+    /** The seed addresses that do not respond. Empty once this node has joined or founded a cloud. */
     readonly unreachableSeeds: () => ReadonlyArray<string>
 
     /** This node's own log. It never forwards a request, and rejects what it cannot serve locally. */
@@ -82,7 +82,7 @@ export class LogMember extends Context.Service<
      */
     readonly leave: Effect.Effect<void, Unavailable>
 
-    /** Like `leave`, for a node that stops regardless: after a failure, the leader may still remove it. */
+    /** Like `leave`, for a node that stops even if this fails. The leader may then still remove it later. */
     readonly leaveForShutdown: Effect.Effect<void, Unavailable>
 
     /** On the leader, removes `node` from the members as if it had left. */
@@ -90,6 +90,6 @@ export class LogMember extends Context.Service<
   }
 >()("@distri/core/log/LogMember") {}
 
-/** The error text for a node that has no database yet because the addresses `unreachableSeeds` do not respond. */
+/** The error text for a node that has no database yet because its seeds do not respond. */
 export const noCloudMessage = (unreachableSeeds: ReadonlyArray<string>): string =>
   `it has found no cloud yet, since ${unreachableSeeds.join(", ")} did not answer: start the missing nodes, or correct their addresses (seeds)`

@@ -114,7 +114,7 @@ export class Placement extends Context.Service<
     ) => Ticket | undefined
   }
 >()("@distri/core/cloud/Placement") {
-  /** Draws two random nodes and picks the better one by load, latency and capacity. */
+  /** Power of two choices: picks the better of two random nodes by load, latency and capacity. */
   static readonly layer = Layer.effect(
     Placement,
     Effect.gen(function* () {

@@ -5,7 +5,7 @@
  * allowlist.
  */
 
-/** @category models */
+/** Error messages quote these names. `nothing` is an empty file. @category models */
 export type Format =
   | "jpeg"
   | "png"
@@ -30,6 +30,7 @@ const hasBytesAt = (
  * AVIF and HEIC share the HEIF container. Its header lists "brands": four-letter codes of the formats inside.
  */
 const heifFormatOf = (bytes: Uint8Array): Format => {
+  // `bytes[3]` is the low byte of the header's size.
   const brands = String.fromCharCode(...bytes.subarray(8, bytes[3]))
   if (/avi[fs]/.test(brands)) return "avif"
   return /he[iv][cxms]/.test(brands) ? "heic" : "something else"

@@ -30,7 +30,8 @@ export const remove = Work.fn(function* (
 })
 
 /**
- * Updates the matches. In a batch it cannot stop early, because a batch returns no cursor.
+ * Updates the matches. At `selectionMaxBytes`, an update with a `limit` stops and returns a cursor. It is
+ * refused instead if it has no `limit`, or is part of a batch, which returns no cursor.
  *
  * @category combinators
  */
@@ -55,11 +56,11 @@ export const update = Work.fn(function* (
       if (op.limit === undefined || isInBatch) return tooManyBytes
       break
     }
-    const countedBytes = draft.updatedBytes
+    const bytesBefore = draft.updatedBytes
     const outcome = yield* Work.wait(updateStored(draft, op, changes, stored.document, stored))
     if (outcome._tag !== "Written") return inDocument(stored.document["_id"], outcome)
     // Each document costs at least as much as the operands, however small it is.
-    draft.updatedBytes = Math.max(draft.updatedBytes, countedBytes + operandBytes)
+    draft.updatedBytes = Math.max(draft.updatedBytes, bytesBefore + operandBytes)
     Work.spend(operandBytes)
     matched += 1
     modified += outcome.modified

@@ -28,7 +28,7 @@ export interface Matcher {
   readonly walks: number
   /** Returns the same result as `matches`, but can pause between clauses. */
   readonly inSteps: (stored: Sized) => Work.Work<boolean>
-  /** The filter's paths, if it consists of one `$eq` or `$in` for each. An index on them can decide it. */
+  /** The filter's paths, if it consists of one `$eq` or `$in` for each. An index on them covers it. */
   readonly equalityPaths?: ReadonlyArray<string> | undefined
 }
 

@@ -1,6 +1,6 @@
 /**
  * Encodes a document's position in a sort as strings, for use as the key of a tree. Comparing two keys never
- * traverses a nested value, so it needs no pause.
+ * traverses a nested value, so it never has to yield (`Work.ts`).
  */
 import * as KeyText from "../state/KeyText.ts"
 import { byText } from "../state/State.ts"

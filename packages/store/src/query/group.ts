@@ -74,7 +74,7 @@ export const group = Work.fn(function* (
 
 const memoryExceeded: MemoryExceeded = { _tag: "MemoryExceeded" }
 
-/** An id is encoded without a pause, so it has the same limit as the sort values in a cursor. */
+/** Encoding a group's id cannot yield, so its size is limited, like that of the sort values in a cursor. */
 const idTooLong = invalidQuery(
   "",
   `a group's _id or a distinct value exceeds ${positionMaxBytes / 1024} KiB; choose a path with shorter values`
@@ -124,14 +124,15 @@ function* accumulate(
       if (matches.ended) return table
       yield
     }
-    // A scan of an index over arrays keeps the ids that it has seen. To bound them, start again without it.
+    // A scan of a multikey index remembers every id, to skip duplicates. To bound that memory, start again
+    // without the index.
     if (matched > Limits.sortMax && access.index?.multi === true)
       return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
     const { bytes, document } = matches.value
-    const isLarge = bytes * groupPathsMax > positionMaxBytes
+    const mayBeTooLong = bytes * groupPathsMax > positionMaxBytes
     Work.spend(bytes)
     for (const id of idsOf(document)) {
-      if (isLarge && isTooLong(Array.isArray(id) ? id : [id])) return idTooLong
+      if (mayBeTooLong && isTooLong(Array.isArray(id) ? id : [id])) return idTooLong
       const { accumulators } = table.getOrAdd(id, fields)
       if (table.memoryBytes > memoryMaxBytes) return memoryExceeded
       Work.spend(Work.entryCost)

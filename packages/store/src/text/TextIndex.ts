@@ -1,7 +1,7 @@
 /**
  * Defines the index paths that serve text search. Each is a field's path with one more segment.
  *
- * - `name.$folded` holds the folded text (`fold.ts`). `$startsWith` is a range scan on it.
+ * - `name.$folded` holds the text without case and accents (`fold.ts`). `$startsWith` is a range scan on it.
  * - `name.$suffixes` holds the start of each suffix of the folded text, like a suffix array. Every substring
  *   is a prefix of some suffix, so `$contains` is a range scan on it.
  *
@@ -53,5 +53,8 @@ export const suffixAt = (folded: string, at: number): string => {
   return folded.slice(at, (folded.codePointAt(end - 1) ?? 0) > 0xffff ? end + 1 : end)
 }
 
-/** A longer operand is looked up by its start, and the filter checks the rest. */
+/**
+ * How many UTF-16 code units of a suffix are indexed. A longer search text is looked up by its start, and the
+ * filter checks the rest.
+ */
 const suffixLength = 16

@@ -19,7 +19,7 @@ export interface RingLimits {
   readonly changesMax: number
   /** The JSON size of the documents before and after each change, in total. Default 64 MiB. */
   readonly bytesMax: number
-  /** Heap of the changes and of their documents. Default: no limit. */
+  /** The estimated heap bytes of the changes and their documents. Default: no limit. */
   readonly footprintMax?: number | undefined
 }
 
@@ -125,8 +125,11 @@ const evictedSlotsMax = 1024
 const bytesOf = (change: Change | Dropped) =>
   change.kind === "dropped" ? 0 : (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
 
+/** The estimated heap bytes of a change without its documents. */
+const changeOverheadBytes = 100
+
 const footprintOf = (change: Change | Dropped) =>
-  100 +
+  changeOverheadBytes +
   (change.kind === "dropped"
     ? 0
     : Math.max(change.before?.footprint ?? 0, change.after?.footprint ?? 0))

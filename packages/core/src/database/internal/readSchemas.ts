@@ -1,4 +1,7 @@
-/** The options and schemas that the read services share. Earlier releases reject a changed schema. */
+/**
+ * The options and schemas that the read services share. The schemas are a wire format: earlier releases
+ * reject a changed one.
+ */
 import * as Schema from "effect/Schema"
 import { pageMax } from "@distri/store/command/Limits"
 import { Found } from "@distri/store/command/Result"
@@ -18,7 +21,7 @@ export const readOptions = {
 
 export const consistencyFields = {
   consistency: Schema.optionalKey(Consistency),
-  /** Milliseconds. */
+  /** With the consistency `bounded`: how stale the result may be, in milliseconds. */
   maxLag: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
 }
 
@@ -33,5 +36,6 @@ export const PageReply = Schema.Struct({
   found: Schema.Array(Found),
   next: Schema.optionalKey(Schema.String),
   version: LogIndex,
+  /** With the mode `snapshot`: the id of the log that `version` belongs to. */
   log: Schema.optionalKey(Schema.String)
 })

@@ -103,7 +103,10 @@ const validateResources = Effect.fnUntraced(function* (resources: ReadonlyArray<
   return byName
 })
 
-/** Encrypts the resource's key for `viewer`, and stores the signed grant. `views: 0` denies the request. */
+/**
+ * Encrypts the resource's key for `viewer`, stores the signed grant, and returns its id. With `views` 0,
+ * denies the viewer's request instead.
+ */
 export const grant = Effect.fnUntraced(function* (
   { files, id: owner }: Owner,
   viewer: PeerId,
@@ -203,10 +206,7 @@ const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
     )
   )
 
-/**
- * Rejects unknown options. In JavaScript, the typo `{ revoked: true }` would otherwise be silently
- * ignored.
- */
+/** Rejects unknown options. In JavaScript, the typo `{ revoked: true }` would otherwise be ignored. */
 const checkOptions = <A extends object>(
   operation: string,
   options: A,

@@ -1,10 +1,11 @@
 /**
- * Hand-written encoding of the fields of a head, the metadata of a request or reply (`Head.ts`). Each RPC
- * encodes two heads and decodes two, which would take half of the RPC's time with a schema codec.
+ * Hand-written encoding of the fields of a head (`Head.ts`). This is a wire format. Each RPC encodes two
+ * heads and decodes two, which would take half of the RPC's time with a schema codec.
  *
- * A number is an f64. A string is its byte length (u16be) followed by UTF-8. `write` functions write to
- * `buffer` and return the end offset. `read` functions read from the range passed to `setInput`. Both use
- * module-level state, so they are not re-entrant.
+ * A number is an f64 in the machine's byte order. A string is its byte length (u16be) followed by UTF-8.
+ *
+ * `write` functions write to `buffer` and return the end offset. `read` functions read from the range passed
+ * to `setInput`. Both use module-level state, so they are not re-entrant.
  */
 
 const floatScratch = new Float64Array(1)

@@ -4,16 +4,16 @@ import { duration, list } from "../../page/format.ts"
 import type { CloudEvent, Level } from "../api.ts"
 import type { TrackedNode } from "./nodes.ts"
 
-/** Refusals after a shorter pause belong to the same event. */
-const refusalPauseMs = 20_000
+/** Refusals that are at most this far apart belong to the same event. */
+const refusalGapMaxMs = 20_000
 
-/** What happened to several nodes at once is one event. */
+/** Merges the same change on several nodes into one event. */
 export const nodeEvents = (
   before: ReadonlyMap<string, TrackedNode>,
   nodes: ReadonlyArray<TrackedNode>
 ): ReadonlyArray<CloudEvent> => {
   const all = nodes.flatMap((node) =>
-    // A silence gets the time of the last reply, so that it stands before its effects.
+    // "stopped answering" is dated at the last reply, so that it sorts before the events that it causes.
     Array.from(changesOf(before.get(node.row.name), node), ([level, what]) => ({
       name: node.row.name,
       atMs: node.repliedAtMs,
@@ -36,6 +36,7 @@ function* changesOf(
     if (now !== undefined) yield ["ok", "joined"]
     return
   }
+  // One missed poll raises no alarm, and later ones must not repeat it.
   if (node.missed === 2)
     yield was.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped answering"]
   if (now === undefined) return
@@ -47,6 +48,6 @@ function* changesOf(
     if (now.state === "draining") yield ["unknown", "began to drain"]
     if (now.state === "failed") yield ["critical", "failed"]
   }
-  if (node.row.metrics.refused && node.refusedAtMs - before.refusedAtMs > refusalPauseMs)
+  if (node.row.metrics.refused && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs)
     yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]
 }

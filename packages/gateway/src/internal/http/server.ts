@@ -113,8 +113,8 @@ const bind = (server: http.Server, address: Address.Address) =>
   })
 
 /**
- * Lets an upgrade request pass the same checks as any other. Returns `undefined` if the connection still has
- * an earlier response.
+ * Creates a response for an upgrade request, so that the dispatcher can check it like any other request.
+ * Returns `undefined` if an earlier response still uses the connection.
  */
 const responseToUpgrade = (request: http.IncomingMessage) => {
   const response = new http.ServerResponse(request)
@@ -131,7 +131,7 @@ const unknownExpectation = new Problem(417, "the header Expect takes only 100-co
 
 const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
   if (code === "HPE_HEADER_OVERFLOW")
-    return new Problem(431, `the URL and the headers may have ${http.maxHeaderSize} bytes together`)
+    return new Problem(431, `the URL and the headers exceed ${http.maxHeaderSize} bytes together`)
   return code === "ERR_HTTP_REQUEST_TIMEOUT"
     ? new Problem(408, "the request did not arrive in time")
     : badRequest(`this is not a valid HTTP request (${message}); percent-encode the URL`)

@@ -15,7 +15,7 @@ import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
 import type { ScannedRecord } from "./Record.ts"
 
 export class Replay {
-  /** The sequence number and checksum of the last applied record. `sequence` is undefined before the first. */
+  /** The sequence number and checksum of the last applied record, if there is one. */
   sequence: number | undefined
   checksum = 0
   /** Undefined until the first record is applied. */
@@ -71,8 +71,8 @@ export class Replay {
         entries
       )
     }
-    const isSame = state.log === this.state.log && state.lastIndex === this.state.lastIndex
-    return isSame
+    const isConsistent = state.log === this.state.log && state.lastIndex === this.state.lastIndex
+    return isConsistent
       ? this.advance(state, entries)
       : "the head record contradicts the records before it"
   }
