@@ -61,10 +61,7 @@ export interface Benchmark {
   readonly metrics: ReadonlyArray<Metric>
   /** Operations in flight at once; each number is measured separately. */
   readonly inFlight: ReadonlyArray<number>
-  /**
-   * The label for the numbers in `inFlight`, if the benchmark uses them for another quantity, such as
-   * nodes.
-   */
+  /** The label for the numbers in `inFlight`, if they count something else, such as nodes. */
   readonly loadLabel?: string
   /** Length of one run. Default: `--ms`. */
   readonly durationMs?: number
@@ -72,7 +69,7 @@ export interface Benchmark {
   readonly rounds?: number
   /** Unmeasured rounds before the measured ones, for each load. Default 1. */
   readonly warmUpRounds?: number
-  /** Operations that each contender first does under each load, so that V8 has compiled its code. Default 0. */
+  /** The minimum number of operations that warm up V8's JIT, per contender and load. Default 0. */
   readonly warmUpOperations?: number
   /** Contenders by name, with the module that implements `Contender`. Distri first. */
   readonly contenders: ReadonlyArray<readonly [name: string, module: URL]>

@@ -31,9 +31,9 @@ export const loopSync =
     let operations = 0
     let batchSize = 1
     while (performance.now() - startMs < durationMs) {
-      const callStartMs = performance.now()
+      const batchStartMs = performance.now()
       for (let index = 0; index < batchSize; index += 1) operation()
-      const elapsedMs = performance.now() - callStartMs
+      const elapsedMs = performance.now() - batchStartMs
       operations += batchSize
       batchMeansMs.push(elapsedMs / batchSize)
       if (elapsedMs < 1) batchSize *= 2

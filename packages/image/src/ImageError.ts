@@ -26,12 +26,12 @@ export class UnsupportedCover extends Schema.TaggedError<UnsupportedCover>()("Un
   allowed: Schema.Array(Schema.String)
 }) {
   override get message() {
-    return `a cover is a ${this.allowed.join(", ")} file; this one is ${this.found}. Save the picture in one of those formats`
+    return `a cover must be one of ${this.allowed.join(", ")}; this one is ${this.found}. Save the picture in one of those formats`
   }
 }
 
 /**
- * The cover's file size or declared dimensions exceed the limit.
+ * The cover's file size or pixel count exceeds the limit.
  *
  * @category errors
  * @since 0.1.0

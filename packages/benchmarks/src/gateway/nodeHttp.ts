@@ -1,4 +1,4 @@
-/** The baseline: `node:http` parses the JSON and returns it, without a router, a check or a service. */
+/** The baseline: `node:http` parses the JSON and returns it, without routing, validation or an RPC. */
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"

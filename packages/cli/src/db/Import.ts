@@ -147,7 +147,7 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
       )
     counts.total += 1
     if (_id === undefined) counts.withoutId += 1
-    // A substring keeps the whole text that it was cut from in memory, so the id is copied.
+    // Copy the id: in V8, a substring keeps its whole parent string in memory.
     else if (needsUniqueIds) lineOfId.set(Buffer.from(String(_id)).toString(), line)
     return Effect.void
   })

@@ -1,4 +1,4 @@
-/** Reads the rows of a CSV file as documents. One pass infers the types of the columns, and the next converts. */
+/** Reads the rows of a CSV file as documents. One pass infers the columns' types, and the next converts. */
 import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type * as Command from "effect/cli/Command"
@@ -54,13 +54,14 @@ export const csvFlags = {
 
 type Options = Command.Command.Config.Infer<typeof csvFlags>
 
+/** `firstChunk` is the beginning of `text`. */
 export const fromCsv = Effect.fnUntraced(function* (
   text: Text,
-  start: string,
+  firstChunk: string,
   options: Options,
   idField = "_id"
 ) {
-  const { delimiter, header, rows: raw, title } = yield* openTable(text, start, options)
+  const { delimiter, header, rows: raw, title } = yield* openTable(text, firstChunk, options)
   const columns = yield* readHeader(header, options, idField)
   // Spaces belong to a cell, unless the header shows that the file pads its cells.
   const isPadded = header.cells.some((cell) => cell !== cell.trim())
@@ -90,14 +91,15 @@ export const fromCsv = Effect.fnUntraced(function* (
       `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
     )
 
-  const known = new Set(
+  // An unambiguous column implies a flag, such as `--decimal comma`, for the ambiguous ones.
+  const impliedFlags = new Set(
     columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
   )
   const typed = yield* Effect.forEach(columns, ({ profile, ...column }) => {
-    const parser = profile.resolve(known, delimiter)
+    const parser = profile.resolve(impliedFlags, delimiter)
     return typeof parser === "string" ? unusable(parser) : Effect.succeed({ ...column, parser })
   })
-  // A header differs from the rows below it only in a column that is not text.
+  // If every column is text, a header cannot be told from a row of data.
   if (title !== undefined && typed.every(({ parser }) => parser.type === "string"))
     return yield* unusable(
       `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
@@ -112,7 +114,10 @@ export const fromCsv = Effect.fnUntraced(function* (
 
 const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" "))
 
-/** A table with an `_id` column is an export, which has no totals or footnotes. */
+/**
+ * Returns a test for truncated rows, totals and footnotes. A table with an `_id` column is an export, which
+ * has no totals or footnotes.
+ */
 const footerTest = (header: Row) => {
   const width = filled(header)
   const isExport = header.cells.includes("_id")
@@ -161,7 +166,7 @@ const readHeader = Effect.fnUntraced(function* (
   }))
 })
 
-/** `address.city` is a nested field. The dot of an abbreviation is dropped, because a field name cannot have one. */
+/** `address.city` is a nested field. A dot as in `No.` is dropped, because field names cannot have dots. */
 const pathOf = (heading: string) => heading.replaceAll(/\.+(?=[\s)]|$)/g, "").split(".")
 
 interface Column {

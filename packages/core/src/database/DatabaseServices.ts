@@ -2,11 +2,13 @@
  * Defines the RPC services of the document database and their handlers.
  *
  * "By name" below describes an untyped call of a service by its name. Its data is JSON and its first
- * parameter is the collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. CreateCollection and
- * DeleteCollection take the name as their data. Replies are JSON; a date is `{"$date": ms}` and bytes are
- * `{"$bytes": base64}`.
+ * parameter is usually the collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. Replies are
+ * JSON; a date is `{"$date": ms}` and bytes are `{"$bytes": base64}`.
  *
  * Typed callers use `Client.collection` and `Client.documents`, which call these services.
+ *
+ * The names and schemas are a wire format. A new service gets the prefix `distri/`, so that it cannot collide
+ * with a user's service.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -64,7 +66,7 @@ const ChangedOne = Schema.Struct({ _id: Schema.String, version: LogIndex })
 const ChangedMany = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
 
 /**
- * By name: data is the name, as JSON text or bare, or JSON as in
+ * By name: data is the collection's name, bare or as JSON, or a definition such as
  * `{"name": "users", "indexes": [{"name": "age", "keys": ["age"]}], "expires": "until"}`.
  *
  * @category protocols
@@ -77,7 +79,7 @@ export class CreateCollection extends Service.make("CreateCollection", {
   bytes: { decode: JsonApi.decodeCreate }
 }) {}
 
-/** By name: data is the name, bare or as JSON. @category protocols @since 0.1.0 */
+/** By name: data is the collection's name, bare or as JSON. @category protocols @since 0.1.0 */
 export class DeleteCollection extends Service.make("DeleteCollection", {
   ...writeOptions,
   payload: Schema.Struct({ collection: Schema.String }),
@@ -211,7 +213,6 @@ export class GetDocument extends Service.make("GetDocument", {
  * @since 0.1.0
  */
 export class GetDocuments extends Service.make("distri/GetDocuments", {
-  // The prefix `distri/` keeps a newly added built-in service from colliding with a user's service.
   ...readOptions,
   payload: Schema.Struct({
     collection: Schema.String,
@@ -242,7 +243,7 @@ export class ExplainQuery extends Service.make("ExplainQuery", {
 }) {}
 
 /**
- * The indexes, expiry and limits of a collection. By name: data is the name, bare or as JSON.
+ * The indexes, expiry and limits of a collection. By name: data is the collection's name, bare or as JSON.
  *
  * @category protocols
  */

@@ -1,6 +1,6 @@
 /**
- * The types of a typed collection's update operators, conditions and results. In all of them, `Encoded` is the
- * stored form of a document.
+ * The types of a typed collection's update operators, conditions and results. In all of them, `Encoded` is
+ * the stored form of a document.
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
@@ -37,9 +37,9 @@ export interface Changes<Encoded> {
   readonly inc?: IncOf<Encoded>
   /** Multiplies a number. A missing number counts as 0. */
   readonly mul?: IncOf<Encoded>
-  /** Sets the field if it is missing or greater. */
+  /** Sets the field if it is missing or greater than the given value. */
   readonly min?: SetOf<Encoded>
-  /** Sets the field if it is missing or less. */
+  /** Sets the field if it is missing or less than the given value. */
   readonly max?: SetOf<Encoded>
   /** Moves a field to another path. The schema need not declare the old path. */
   readonly rename?: { readonly [from: string]: FieldPath<Encoded> }
@@ -85,7 +85,7 @@ type SortOf<Encoded> = ReadonlyArray<readonly [path: PathOf<Encoded>, direction:
 /** @category models */
 export interface Guard<Encoded> {
   /**
-   * The write fails with `ConditionFailed` unless the document matches this filter at the moment of the write.
+   * The write fails with `ConditionFailed` unless the document matches this filter when the write is applied.
    * Ignored if an upsert adds the document.
    */
   readonly if?: FilterOf<Encoded> | undefined
@@ -108,8 +108,8 @@ export interface SelectOptions<Encoded> {
 /** @category models */
 export interface UpdateAllOptions<Encoded> extends SelectOptions<Encoded>, Upsert {
   /**
-   * Stops after this many documents (at most 10,000) or 4 MiB, with `next` in the result. Without it, a larger
-   * update is refused as a whole.
+   * Stops after this many documents (at most 10,000) or 4 MiB, with `next` in the result. Without `limit`, an
+   * update that exceeds either maximum is refused as a whole.
    */
   readonly limit?: number | undefined
   /** The `next` of the previous result. */
@@ -133,7 +133,8 @@ export interface Returned<D> extends Omit<Written, "found"> {
 }
 
 /**
- * A write whose option `returning` is `When`. After a `DocumentDecodeError` the write has taken effect.
+ * The return type of a write, where `When` is the type of its option `returning`. A write that fails with
+ * `DocumentDecodeError` has still taken effect.
  *
  * @category models
  */

@@ -85,7 +85,10 @@ export interface Options {
   readonly tick?: Duration.Input | undefined
   /** Limits for choosing voters. Each field documents its default. */
   readonly membership?: Partial<VoterPolicy.Limits> | undefined
-  /** The node founds a log from this state, or joins one that was. Default: founds an empty one, joins any. */
+  /**
+   * The state to restore from a backup. The node founds a log from it, or joins a log that was founded from
+   * it. Default: the node founds an empty log, or joins any.
+   */
   readonly initial?: InitialState | undefined
   /** @internal Overrides of the Raft configuration, for tests. */
   readonly raft?: Partial<RaftConfig> | undefined
@@ -269,7 +272,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     yield* Deferred.succeed(state.started, undefined)
   })
 
-  /** Returns this node to its state before it joined. If it holds log data, does nothing and returns false. */
+  /** Resets this node to its state before it joined. Returns false instead if it holds log data. */
   const abandon = Effect.suspend(() => {
     const { raftNode } = state
     if (raftNode === undefined || !raftNode.isEmpty) return Effect.succeed(false)
@@ -322,7 +325,8 @@ const campaignAtStart = Effect.fnUntraced(function* (
   transport: RaftTransport["Service"],
   remote: LogClient.LogClient
 ) {
-  // A log that was restored from a backup starts at a later index. Its first election ends term 1.
+  // A log that was restored from a backup starts at a later index, so it counts as new while it is in term 1,
+  // which lasts until its first election.
   const isNewLog =
     initialStateOf(raftNode.log) === undefined
       ? index === 1 && entries.length === 0
@@ -340,8 +344,9 @@ const campaignAtStart = Effect.fnUntraced(function* (
 const folderCheckTimeout = "500 millis"
 
 /**
- * Stops this node if its data folder lists it as the sole voter while another leader has more of the same
- * log, or if the cloud was restored since. The folder is then outdated, and would split the cloud in two.
+ * Stops this node if its data folder is stale and would cause a split brain: either the cloud has since been
+ * restored from a backup, or the folder lists this node as the sole voter while another leader has more of
+ * the same log.
  */
 const checkFolderAgainstPeers = Effect.fnUntraced(function* (
   raftNode: RaftNode,

@@ -43,10 +43,13 @@ export class NodeTable extends Context.Service<
      */
     readonly heard?: (node: NodeId) => Effect.Effect<void> | undefined
 
-    /** The time of the last report or heartbeat of `node`. `nodes` may lag, as heartbeats are not published. */
+    /**
+     * The monotonic time of the last report or heartbeat of `node`. The time in `nodes` may be older, because
+     * a heartbeat alone does not update `nodes`.
+     */
     readonly heardAtMs?: (node: NodeId) => number
 
-    /** Records that the connection to `node` broke. The node is suspect until its next report or heartbeat. */
+    /** Records that the connection to `node` broke. `node` is suspect until its next report or heartbeat. */
     readonly broke: (node: NodeId) => Effect.Effect<void>
   }
 >()("@distri/core/cloud/NodeTable") {

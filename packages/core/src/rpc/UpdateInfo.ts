@@ -1,5 +1,5 @@
 /**
- * Defines `UpdateInfo`, the status report that each node publishes about itself.
+ * Defines `UpdateInfo`, the status report that each node publishes about itself. It is a wire format.
  *
  * Reports are used to route requests. They carry no documents, and never affect the database, its membership
  * or its votes (CL4). They come from the network, so every field is bounded, and the receiver drops a report
@@ -7,7 +7,7 @@
  *
  * **Gotchas**
  *
- * - The constructor validates too, and throws if the report is too large. `UpdateInfo.fitting` truncates the
+ * - The constructor validates too, and throws if the report is too large. `UpdateInfo.truncated` shortens the
  *   report instead.
  * - Do not add getters to the class: equality checks read them all.
  * - `clock` serves only to estimate the clock skew between machines. The receiver measures a report's age on
@@ -155,7 +155,6 @@ const fields = Schema.Struct({
   /** Orders the reports of one incarnation; counts from 0. */
   seq: Count,
   state: NodeState,
-  /** The node's role in the replicated log. */
   role: LogRole,
   /** Index of the last log entry this node applied. */
   version: Count,

@@ -1,4 +1,4 @@
-/** Joins the writer, the reader and the snapshots into a `ReplicatedLog`. */
+/** Combines the writer, the reader and the snapshots into a `ReplicatedLog`. */
 import { type LogIndex, ReplicatedLog, Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Arr from "effect/Array"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -25,7 +25,7 @@ export const make = Effect.fnUntraced(function* (
   const writer = yield* Writer.make(streams, state)
   yield* Effect.addFinalizer(() => Effect.sync(() => (state.isClosed = true)))
   const read = Reader.make(streams, snapshots, state)
-  let delivered: Snapshots.Position | undefined
+  let lastDelivered: Snapshots.Position | undefined
 
   const toUnavailable = (error: NatsError | Unavailable) =>
     error._tag === "NatsError" ? state.unavailable() : error
@@ -38,7 +38,7 @@ export const make = Effect.fnUntraced(function* (
   const write = Effect.fnUntraced(
     function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
       // A snapshot is usually taken at the last delivered entry, which then need not be read again.
-      const known = delivered?.index === at ? delivered : undefined
+      const known = lastDelivered?.index === at ? lastDelivered : undefined
       if (!(yield* leads)) return yield* new Unavailable({ reason: "NotWriter" })
       const existing = Option.getOrUndefined(yield* latest)
       if (existing !== undefined && existing.index >= at) return existing
@@ -60,7 +60,7 @@ export const make = Effect.fnUntraced(function* (
     identityNow: () => (state.isClosed ? undefined : id),
     entries: (from) =>
       Stream.mapArray(read(from), (entries) => {
-        delivered = entries.at(-1)
+        lastDelivered = entries.at(-1)
         return entries
       }),
     snapshots: {
@@ -75,7 +75,10 @@ export const make = Effect.fnUntraced(function* (
   })
 })
 
-/** A copy writes its manifest last (JS6). */
+/**
+ * Fails if `distri engine copy` into these streams is incomplete. The copy writes the snapshot manifest last
+ * (JS6), so only then does a snapshot cover the entries up to `offset`, which the stream never held.
+ */
 const requireInitialSnapshot = (
   { log, offset, settings, state }: Streams,
   { manifest }: Snapshots.Snapshots

@@ -125,7 +125,7 @@ export class Cloud implements World {
     const random = this.transferRandoms[from.nodeIndex]![nodeIndexOf(peer)]!
     const transferMs = random.between(transferMinMs, transferMaxMs)
     const fails = random.chance(transferFailRatio) && this.isFaultPhase
-    const isReported = random.chance(0.9) || !this.isFaultPhase
+    const isAcknowledged = random.chance(0.9) || !this.isFaultPhase
     const { index, reference } = message.snapshot
     from.schedule(transferMs, () => {
       const contents = from.disk.readSnapshot(reference)
@@ -142,7 +142,7 @@ export class Cloud implements World {
           to.step({ _tag: "Received", message })
         })
       }
-      const isSent = arrives && !fails && isReported
+      const isSent = arrives && !fails && isAcknowledged
       from.step({ _tag: isSent ? "SnapshotSent" : "SnapshotFailed", peer, index })
     })
   }

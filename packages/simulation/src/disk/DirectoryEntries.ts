@@ -14,20 +14,20 @@ interface Change {
 }
 
 export class DirectoryEntries {
-  private cached = new Map<string, SimFile>()
+  private visible = new Map<string, SimFile>()
   private durable = new Map<string, SimFile>()
   private unsyncedChanges: Array<Change> = []
 
   get(path: string): SimFile | undefined {
-    return this.cached.get(path)
+    return this.visible.get(path)
   }
 
   paths(): ReadonlyArray<string> {
-    return [...this.cached.keys()].toSorted()
+    return [...this.visible.keys()].toSorted()
   }
 
   files(): ReadonlyArray<SimFile> {
-    return [...this.cached.values()]
+    return [...this.visible.values()]
   }
 
   create(file: SimFile): void {
@@ -65,7 +65,7 @@ export class DirectoryEntries {
   crash(random: Random, keepRatio: number): void {
     // Include removed files: if the removal was not synced, the file may reappear.
     const changedFiles = this.unsyncedChanges.map(({ file }) => file)
-    const files = new Set([...this.cached.values(), ...this.durable.values(), ...changedFiles])
+    const files = new Set([...this.visible.values(), ...this.durable.values(), ...changedFiles])
     for (const file of files) file.crash(random, keepRatio)
     const lostPaths = new Set<string>()
     for (const change of this.unsyncedChanges) {
@@ -75,8 +75,8 @@ export class DirectoryEntries {
       } else for (const path of paths) lostPaths.add(path)
     }
     this.unsyncedChanges = []
-    this.cached = new Map(this.durable)
-    for (const [path, file] of this.cached) file.path = path
+    this.visible = new Map(this.durable)
+    for (const [path, file] of this.visible) file.path = path
   }
 
   /** Copies the durable entries and their files. */
@@ -87,12 +87,12 @@ export class DirectoryEntries {
       if (!files.has(file)) files.set(file, file.copy())
       copy.durable.set(path, files.get(file)!)
     }
-    copy.cached = new Map(copy.durable)
+    copy.visible = new Map(copy.durable)
     return copy
   }
 
   private recordChange(change: Change): void {
-    apply(this.cached, change)
+    apply(this.visible, change)
     this.unsyncedChanges.push(change)
   }
 }

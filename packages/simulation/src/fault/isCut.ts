@@ -7,7 +7,7 @@ export type PartitionShape =
   | "split"
   /** Messages from `nodes` to other machines are lost; messages in the opposite direction arrive. */
   | "oneWay"
-  /** Each of `nodes` talks only to the one before and the one after it in that list. */
+  /** `nodes` form a ring in list order: among them, only neighbours reach each other. */
   | "ring"
 
 export interface Partition {

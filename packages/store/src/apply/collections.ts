@@ -56,9 +56,9 @@ export const remove = Work.fn(function* (
 ): Work.Steps<Draft.Outcome> {
   const before = Draft.getCollection(draft, op.collection)
   if (before === undefined) return Draft.collectionNotFound(op.collection)
-  const unexpired = yield* Work.wait(countUnexpired(before, draft.state))
+  const unexpiredCount = yield* Work.wait(countUnexpired(before, draft.state))
   Draft.drop(draft, before)
-  return Draft.writtenResult(draft, unexpired, unexpired)
+  return Draft.writtenResult(draft, unexpiredCount, unexpiredCount)
 })
 
 /** @category combinators */

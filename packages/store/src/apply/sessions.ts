@@ -38,27 +38,27 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
   // Removals must not mutate the trees that are being scanned.
   Draft.savepoint(draft)
   const { edit, state } = draft
-  let { keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions } = state
+  let { keyOrder, keys, keysSum, resultBytes, sessions } = state
   let deletedCount = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
     if (deletedCount >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
     deletedCount += 1 + session.results.size
-    bytes -= session.resultBytes
+    resultBytes -= session.resultBytes
     sessions = Tree.remove(sessions, id, edit)
   }
-  const keysMin = keys.size - forgetMax
+  const remainingKeysMin = keys.size - forgetMax
   for (const [index, name] of Tree.entries(state.keyOrder)) {
-    if (keys.size <= keysMin) break
+    if (keys.size <= remainingKeysMin) break
     const storedResult = Tree.get(keys, name)!
     // Log time never decreases, so none of the remaining keys has expired.
     if (storedResult.time > op.keysBefore) break
-    sum = Fingerprint.subtract(sum, ofKey(name, storedResult))
+    keysSum = Fingerprint.subtract(keysSum, ofKey(name, storedResult))
     state.keysFootprint -= Footprint.ofReturned(storedResult.result)
     keys = Tree.remove(keys, name, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
   Work.spend(forgetMax * Work.entryCost)
-  draft.state = { ...state, keyOrder, keys, keysSum: sum, resultBytes: bytes, sessions }
+  draft.state = { ...state, keyOrder, keys, keysSum, resultBytes, sessions }
   return Draft.writtenResult(draft, 0, 0)
 }

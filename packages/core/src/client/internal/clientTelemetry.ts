@@ -34,7 +34,10 @@ const callDuration = Metric.histogram("rpc.client.call.duration", {
   boundaries
 })
 
-/** Records the duration of `call`. `service` is evaluated at the end, when the client knows the cloud. */
+/**
+ * Records the duration of `call`. `service` returns the label of the series. It runs after the call, when the
+ * client knows which services exist.
+ */
 export const timed = <A, E>(call: Effect.Effect<A, E>, service: () => string) =>
   Effect.clockWith((clock) => {
     const start = clock.monotonicTimeNanosUnsafe()

@@ -20,8 +20,11 @@ export const layer = (self: NodeId, isPinned: boolean) =>
       const { nodes } = yield* NodeTable
       const pool = yield* ConnectionPool
 
-      /** A member of the log counts even while it is down, because the cloud relies on its return. */
-      const withoutSupport = Effect.map(status, ({ learners, voters }) => {
+      /**
+       * The other nodes that are not known to support language 2. A member of the log counts even while it is
+       * down, because the cloud relies on its return.
+       */
+      const nodesWithoutV2 = Effect.map(status, ({ learners, voters }) => {
         const views = SubscriptionRef.getUnsafe(nodes)
         const running = Array.from(views.values())
           .filter(isRunning)
@@ -33,7 +36,7 @@ export const layer = (self: NodeId, isPinned: boolean) =>
           )
       })
 
-      const outdated = withoutSupport.pipe(
+      const outdated = nodesWithoutV2.pipe(
         Effect.repeat({
           schedule: Schedule.spaced("50 millis"),
           times: 20,
@@ -41,7 +44,7 @@ export const layer = (self: NodeId, isPinned: boolean) =>
           while: (all) =>
             all.length > 0 && all.every(({ view }) => view?.status === "up" && !hasReported(view))
         }),
-        Effect.andThen(withoutSupport),
+        Effect.andThen(nodesWithoutV2),
         Effect.map((all) =>
           all.map(({ node, view }) =>
             hasReported(view)

@@ -52,17 +52,17 @@ export const make = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */
-  let lastSync = { nowMs: -Infinity, wallMs: -Infinity }
+  let lastSync = { monotonicMs: -Infinity, wallMs: -Infinity }
   /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
   const ageMs = () =>
-    Math.max(nowMs() - lastSync.nowMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
+    Math.max(nowMs() - lastSync.monotonicMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
 
   const barrier = Effect.gen(function* () {
     yield* replica.running
-    const started = { nowMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
+    const started = { monotonicMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
     const index = yield* log.barrier
     yield* replica.applied(index)
-    if (started.nowMs > lastSync.nowMs) lastSync = started
+    if (started.monotonicMs > lastSync.monotonicMs) lastSync = started
     return index
   })
 
@@ -85,8 +85,7 @@ export const make = Effect.fnUntraced(function* (
    * Fails if the replica has stopped or has never caught up, because what the caller saw elsewhere may then
    * never arrive.
    *
-   * If the caller's log differs from this
-   * node's, either one may be outdated, and only the leader can decide.
+   * If the caller's log differs from this node's, either may be outdated, and only the leader can decide.
    */
   const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
     yield* replica.running

@@ -6,7 +6,7 @@
  * slow.
  *
  * Non-members poll the leader with `JoinLog` requests, which makes them candidates for membership (not for
- * an election). A member's id names an incarnation of a node: each start with empty storage is a new incarnation.
+ * an election). A member's id names an incarnation of a node: each start with empty storage is a new one.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -32,7 +32,7 @@ const stableEveryMs = 500
 /** How often a follower runs `#prune`. */
 const pruneEveryMs = 10_000
 /** A change that is not applied within this time is assumed lost, and the policy runs again. */
-const changeMaxMs = 5000
+const changeTimeoutMs = 5000
 /** A non-member that has not polled for this long no longer counts towards the size of the cloud. */
 const candidateExpiryMs = 600_000
 /** Within this time, every live non-member is expected to have polled a new leader. */
@@ -102,7 +102,7 @@ export class Autopilot {
     return this.#leaving.has(id)
   }
 
-  /** Whether `node` stops together with this one, which began to leave at `sinceMs`. */
+  /** Whether `node` is shutting down at the same time as this node, which began to leave at `sinceMs`. */
   isStoppingToo(node: string, sinceMs: number): boolean {
     const stops = ([id, atMs]: readonly [IncarnationId, number]) =>
       nodeOf(id) === node && atMs > sinceMs - stopTogetherWindowMs
@@ -171,7 +171,7 @@ export class Autopilot {
     }
     const { log, pendingConfIndex } = raftNode.view
     const isPending = pendingConfIndex > log.applied
-    if (isPending && now - (this.#pendingSinceMs ?? now) < changeMaxMs) {
+    if (isPending && now - (this.#pendingSinceMs ?? now) < changeTimeoutMs) {
       this.#pendingSinceMs ??= now
       return Effect.void
     }
@@ -186,7 +186,7 @@ export class Autopilot {
     const lastContactMs = raftNode.lastContactMs.get(step.node)
     if (step.kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(step.node))
       this.#keepAsCandidate(step.node, lastContactMs)
-    return Effect.logInfo(`the log's members change: ${describe(step)}`)
+    return Effect.logInfo(`membership change: ${describe(step)}`)
   }
 
   #clusterState(raftNode: RaftNode): ClusterState {

@@ -1,5 +1,6 @@
 /**
- * The collections that a cloud keeps for peers, and how handlers read and write them.
+ * The collections that a cloud keeps for peers, and how handlers read and write them. Their names and fields
+ * are a stored format.
  *
  * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
  * conditions (expected document revisions) and unique keys fail if the data has changed. `transaction` then
@@ -129,7 +130,7 @@ export const collections = {
     }),
     expires: "until"
   }),
-  /** The data keys of `Vault`, each encrypted once with each of `CloudKeys.sealing`. */
+  /** The data keys of `Vault`. `sealed` has one encrypted copy for each key in `CloudKeys.sealing`. */
   keys: Collection.make(`${systemPrefix}keys`, {
     document: Schema.Struct({ _id, sealed: Schema.Array(Schema.Uint8Array) })
   })

@@ -1,7 +1,4 @@
-/**
- * Accepts connection requests from other peers, and serves their RPCs with the same server that nodes
- * use.
- */
+/** Accepts connection requests from other peers, and serves their RPCs with the server that nodes use. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
@@ -31,10 +28,7 @@ import type { Rendezvous } from "./rendezvous.ts"
  * relaying node.
  */
 const connectionsMax = 32
-/**
- * Concurrent requests per remote peer. This also bounds the replies buffered for a peer that does not
- * read.
- */
+/** Concurrent requests per remote peer. Also bounds the replies buffered for a peer that does not read. */
 const requestsMax = 32
 /** How long the caller may dial this peer after its connection request was answered. */
 const acceptWindow = "15 seconds"
@@ -90,8 +84,8 @@ export const start = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Effect.all([server.drain, idle, server.stop]))
   yield* Lists.streamChanges((after) => call(FollowCalls, { after })).pipe(
     eachItem,
-    Stream.runForEach((call) =>
-      FiberMap.run(attempts, call.session, acceptRequest(call), { onlyIfMissing: true })
+    Stream.runForEach((request) =>
+      FiberMap.run(attempts, request.session, acceptRequest(request), { onlyIfMissing: true })
     ),
     Effect.tapError(({ message }) =>
       Effect.logWarning(`other peers cannot reach this one: ${message}`)

@@ -10,15 +10,18 @@ interface Named {
   readonly name: string
 }
 
-const indexOf = memoize(
+const indexByName = memoize(
   (items: ReadonlyArray<Named>) => new Map(items.map((item) => [item.name, item]))
 )
 
 /** Finds an item in constant time: a node may have a thousand services or collections. */
 const find = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string) =>
-  items && (indexOf(items).get(name) as A | undefined)
+  items && (indexByName(items).get(name) as A | undefined)
 
-/** The services of the application, then the built-in ones that were called. Times are of the slowest node. */
+/**
+ * Lists the application's services, then the built-in ones that were called. Each latency is the maximum over
+ * the nodes.
+ */
 export const serviceRows = (
   before: Overview | undefined,
   nodes: ReadonlyArray<TrackedNode>
@@ -48,7 +51,7 @@ export const serviceRows = (
   }).toSorted((a, b) => Number(a.isBuiltIn) - Number(b.isBuiltIn) || a.name.localeCompare(b.name))
 }
 
-/** `newest` is the node with the highest version. */
+/** `newest` comes from the node with the highest version. Without it, the previous rows are kept. */
 export const collectionRows = (
   before: Overview | undefined,
   newest: Stats | undefined,

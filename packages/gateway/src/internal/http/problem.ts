@@ -13,7 +13,7 @@ interface Extras {
   readonly headers?: Headers
 }
 
-/** A message may quote the whole request. */
+/** `detail` is truncated, because an error message may quote the whole request. */
 const detailMaxLength = 2000
 
 export class Problem {
@@ -81,8 +81,8 @@ const statusByTag = new Map(
   )
 )
 
-/** Replaces the messages that do not fit HTTP, or name the gateway's own keys or unexposed services. */
-const details: Readonly<Record<string, string>> = {
+/** Overrides the messages that make no sense over HTTP, or would reveal the gateway's internals. */
+const detailByTag: Readonly<Record<string, string>> = {
   Ambiguous:
     "the write may have taken effect; retry with the same Idempotency-Key, or read before you write again",
   IdempotencyKeyReused:
@@ -92,10 +92,10 @@ const details: Readonly<Record<string, string>> = {
   ServiceNotFound: "the gateway exposes this service, but no node offers it"
 }
 
-/** Every other error is the database's refusal of a write that conflicts with its state: status 409. */
+/** An error that `tagsByStatus` does not list is a write that conflicts with the database's state: 409. */
 export const toProblem = (failure: Failure): Problem => {
   if (failure instanceof Problem) return failure
   const { _tag: code, message, retryAfterMs } = failure
   const headers = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {}
-  return new Problem(statusByTag.get(code) ?? 409, details[code] ?? message, { code, headers })
+  return new Problem(statusByTag.get(code) ?? 409, detailByTag[code] ?? message, { code, headers })
 }
