@@ -1,5 +1,5 @@
 /**
- * Cuts long computations into steps, so that a node can send heartbeats and answer calls in between.
+ * Splits long computations into steps, so that a node can send heartbeats and answer calls in between.
  *
  * Expensive code reports its cost with `spend`. Once the budget of the current `step` is used up, the
  * combinators here return `Paused` instead of a result, and the caller resumes it in a later step. Work
@@ -12,7 +12,7 @@
 /** @category models */
 export type Work<A> = A | Paused<A>
 
-/** The rest of a computation. Resume it once. @category models */
+/** The rest of a computation. Call `resume` at most once. @category models */
 export class Paused<A> {
   readonly resume: () => Work<A>
 
@@ -100,13 +100,13 @@ export const orElse = <A>(run: () => Work<A>, recover: (thrown: unknown) => Work
 export const reduce = <A, B>(
   items: ReadonlyArray<A>,
   initial: B,
-  add: (accumulator: B, item: A, at: number) => Work<B>,
+  reducer: (accumulator: B, item: A, at: number) => Work<B>,
   from = 0
 ): Work<B> => {
   let accumulator = initial
   for (let at = from; at < items.length; at += 1) {
-    const next = add(accumulator, items[at] as A, at)
-    if (!isReady(next)) return pauseThen(next, reduceFrom(items, add, at + 1))
+    const next = reducer(accumulator, items[at] as A, at)
+    if (!isReady(next)) return pauseThen(next, reduceFrom(items, reducer, at + 1))
     accumulator = next
   }
   return accumulator
@@ -116,11 +116,11 @@ export const reduce = <A, B>(
 const reduceFrom =
   <A, B>(
     items: ReadonlyArray<A>,
-    add: (accumulator: B, item: A, at: number) => Work<B>,
+    reducer: (accumulator: B, item: A, at: number) => Work<B>,
     from: number
   ) =>
   (accumulator: B): Work<B> =>
-    reduce(items, accumulator, add, from)
+    reduce(items, accumulator, reducer, from)
 
 /** Like `Array.map`, with pauses between items. @category combinators */
 export const map = <A, B>(

@@ -2,12 +2,14 @@
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p50, p99, perSecond } from "../metrics.ts"
 
+const clientAndServerCpu = cpuByProcess.slice(0, 2)
+
 const benchmark = (service: "remote" | "local", title: string): Benchmark => ({
   name: `gateway-${service}`,
   title,
   inFlight: [1, 64],
   warmUpOperations: 50_000,
-  metrics: [perSecond("requests/s"), p50, p99, cpu, ...cpuByProcess.slice(0, 2)],
+  metrics: [perSecond("requests/s"), p50, p99, cpu, ...clientAndServerCpu],
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri", { service })],
     ["node:http alone", contenderUrl(import.meta.url, "nodeHttp")],

@@ -16,6 +16,9 @@ import { consistencyOf, queryFlags, queryOf, results, suggestCollection } from "
 
 const formats = ["jsonl", "json", "csv"] as const
 
+/** Matches `users.csv`, but neither a JSON filter nor `@filter.json`. */
+const fileNamePattern = /^[^@{].*\.\w+$/
+
 export const exportCommand = Command.make(
   "export",
   {
@@ -28,7 +31,7 @@ export const exportCommand = Command.make(
     force
   },
   Effect.fnUntraced(function* ({ force, limit = Infinity, local, out = "-", ...flags }) {
-    if (/^[^@{].*\.\w+$/.test(flags.filter ?? ""))
+    if (fileNamePattern.test(flags.filter ?? ""))
       return yield* unusable(
         `the second argument is a filter; to write a file, use --out ${flags.filter}`
       )
@@ -49,8 +52,8 @@ export const exportCommand = Command.make(
         return page
       })
     )
-    const isOnScreen = out === "-" && (yield* StandardStreams).stdout.isTTY
-    const documents = isOnScreen ? found : Progress.ofItems(found, "exporting", total)
+    const isTerminal = out === "-" && (yield* StandardStreams).stdout.isTTY
+    const documents = isTerminal ? found : Progress.ofItems(found, "exporting", total)
     const text =
       format === "csv"
         ? toCsv(documents, flags.fields)

@@ -1,5 +1,5 @@
 /**
- * The stored form of the cluster: five system collections, which clients can neither read nor write.
+ * The stored format of Effect Cluster: five system collections, which clients can neither read nor write.
  *
  * Payloads are stored as JSON text, because documents do not allow every field name. Names that users choose
  * are indexed by their hash, so they may have any length.
@@ -22,6 +22,7 @@ export class Leases extends Collection.make(`${prefix}leases`, {
   document: Schema.Struct({
     _id: Schema.String,
     address: Schema.String,
+    /** Effect Cluster's `Runner`, serialized. */
     runner: Schema.String,
     machineId: Schema.Number,
     isHealthy: Schema.Boolean,
@@ -41,18 +42,23 @@ export class Locks extends Collection.make(`${prefix}locks`, {
 export class Requests extends Collection.make(`${prefix}requests`, {
   document: Schema.Struct({
     _id: Schema.String,
+    /** Effect Cluster's `Envelope` of the request, as JSON. It is not encrypted. */
     envelope: Schema.String,
     shard: Schema.String,
     entityType: Schema.String,
+    /** The hash of the entity's type and id. */
     entity: Schema.String,
+    /** The hash of the key that deduplicates the request. */
     primaryKey: Schema.NullOr(Schema.String),
+    /** In ms since 1970, like `finishedAt`. 0: deliver at once. */
     deliverAt: Schema.Number,
-    /** The log index at which the request was added. Absent as long as that is its revision. */
+    /** The log index at which the request was added. Absent while it equals the document's revision. */
     position: Schema.optionalKey(Schema.Number),
     isPending: Schema.Boolean,
     finishedAt: Schema.optionalKey(Schema.Number),
+    /** The id of the latest reply. */
     lastReply: Schema.optionalKey(Schema.String),
-    /** The sequence number of the last chunk. */
+    /** The sequence number of the last chunk of a streamed reply. */
     sent: Schema.optionalKey(Schema.Number),
     /** The latest acknowledgement of a chunk. */
     ack: Schema.optionalKey(
@@ -84,7 +90,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
   document: Schema.Struct({
     _id: Schema.String,
     queue: Schema.String,
-    /** The element with its id. */
+    /** `{ id, element }` as JSON. */
     item: Schema.String,
     state: Schema.Literals(["pending", "completed", "failed"]),
     attempts: Schema.Number,
@@ -102,7 +108,7 @@ export type Job = Collection.Type<typeof Jobs>
 /** Reads this node's replica, which has all writes of this node. */
 export const local = { consistency: "local" } as const
 
-/** A document that does not decode must not be taken for a missing one. */
+/** Opens a collection whose reads fail on an undecodable document, which would otherwise seem missing. */
 export const open = <S extends Collection.DocumentSchema>(
   collection: Collection.Collection<string, S>
 ) =>
@@ -119,7 +125,7 @@ export const retryTransient = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.
     schedule: Schedule.spaced("200 millis")
   })
 
-/** Waits until the log has a leader. */
+/** Creates the five collections. Retries until the log has a leader. */
 export const createAll = Effect.forEach(
   [Leases, Locks, Requests, Replies, Jobs] as ReadonlyArray<Collection.Any>,
   (collection) => Effect.flatMap(open(collection), ({ create }) => retryTransient(create)),
@@ -140,19 +146,22 @@ export const ignoreObsolete = (write: Effect.Effect<unknown, WriteError>) =>
 
 export type CheckRoom = Effect.Effect<void, ClusterStorageFull>
 
-/** The collections have no limit of their own, because work that was accepted must be able to finish. */
+/**
+ * Returns a check that rejects new work once the collections hold `bytesMax` in total. They have no size
+ * limit in the database, because accepted work must be able to finish.
+ */
 export const makeCheckRoom = Effect.fnUntraced(function* (bytesMax: number) {
   const { collections } = yield* Database
-  let wasFull = false
+  let isFull = false
   return Effect.gen(function* () {
     const own = (yield* collections).filter(({ name }) => name.startsWith(prefix))
     const bytes = own.reduce((sum, each) => sum + each.bytes, 0)
-    const isReported = wasFull
-    wasFull = bytes >= bytesMax
-    if (!wasFull) return
+    const wasFull = isFull
+    isFull = bytes >= bytesMax
+    if (!isFull) return
     const error = new ClusterStorageFull({ bytes, bytesMax })
     // Workflows retry without logging the cause.
-    if (!isReported) yield* Effect.logError(error.message)
+    if (!wasFull) yield* Effect.logError(error.message)
     return yield* error
   })
 })

@@ -188,13 +188,13 @@ export class Peer extends Context.Service<
   // The key includes a hint, because Effect prints only the key when a service is missing.
 >()("@distri/core/peer/Peer, which NodePeer.layer({ folder }) provides") {
   /**
-   * Gives a service handler the peer that runs it. Unlike `yield* Peer` it adds no requirement to the
+   * The peer that runs the current service handler. Unlike `yield* Peer`, it adds no requirement to the
    * type, since handlers are built before the peer.
    */
   static readonly self = Effect.suspend(() => Peer) as Effect.Effect<Peer["Service"]>
 
   /**
-   * A peer on any platform. Programs use `NodePeer.layer`, and simulations `SimPeer.layer`.
+   * The platform-independent layer. Programs use `NodePeer.layer`, and simulations use `SimPeer.layer`.
    *
    * `services` are the services that other peers may call. Each needs a handler, which can read its
    * caller from `PeerIdentity`. Handlers on a peer have no `Database`.
@@ -253,7 +253,7 @@ const make = Effect.fnUntraced(function* (
     name,
     ...directoryOf({ call }),
     ...makeListOperations(call),
-    findPeer: (peer) => withServices(findPeer(String(peer).trim())),
+    findPeer: (nameOrId) => withServices(findPeer(String(nameOrId).trim())),
     publishInfo: (...args) => withServices(publishLock.withPermit(Owner.publish(owner, ...args))),
     requestResource: (owner, rawName, views, note) =>
       Effect.flatMap(parseResourceName(rawName), (name) =>

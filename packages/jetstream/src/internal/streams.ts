@@ -73,7 +73,8 @@ const layoutOf = ({ maxBytes, replicas, stream }: Settings, identity: Identity) 
 export const open = Effect.fnUntraced(function* (connection: Connection, ifMissing?: Identity) {
   const { settings } = connection
   const { stream } = settings
-  // The reverse of the order of creation, so that a log that another node is creating never seems deleted.
+  // Looks up the state stream first, since it is created last. Otherwise, while another node creates both,
+  // the log stream could seem deleted.
   const foundState = yield* find(connection, stateStreamOf(stream))
   let log = yield* find(connection, stream)
   if (log === undefined) {
@@ -123,7 +124,7 @@ const create = ({ api }: Connection, config: Config) =>
     )
   )
 
-/** A JSON value in the state stream, changed by compare-and-set. A read may be stale; `swap` then fails. */
+/** A compare-and-set register for JSON in the state stream. `get` may be stale; `swap` then fails. */
 export const register = <A>(
   { api, client, prefix, state }: Streams,
   key: string,

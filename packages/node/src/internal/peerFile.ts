@@ -50,7 +50,7 @@ export const damagedFileError = (folder: string) =>
   new PeerFolderRefused({
     folder,
     issue:
-      "has a peer.json that is damaged or of a later release; restore it, or enrol in another folder"
+      "has a peer.json that is damaged or from a newer release; restore it, or enrol in another folder"
   })
 
 /** Returns `undefined` if the file does not exist. */

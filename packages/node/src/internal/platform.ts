@@ -1,4 +1,7 @@
-/** Provides all Node.js platform services except the transport: disk, load, uptime and cryptography. */
+/**
+ * Provides all Node.js platform services except the transport: disk, load, uptime, cryptography, and the
+ * handling of unhandled promise rejections.
+ */
 import type { Load } from "@distri/core/rpc/Load"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { Cryptography } from "@distri/core/peer/PeerPlatform"

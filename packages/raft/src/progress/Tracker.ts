@@ -1,6 +1,6 @@
 /**
- * Tracks the active configuration (voters and learners), how far each member's log matches (its progress, at
- * a leader) and each member's vote (at a candidate), and computes quorums from them.
+ * Tracks the active configuration and computes its quorums: at a leader from each member's replication
+ * progress, and at a candidate from each member's vote.
  *
  * **Gotcha**: a member that one change removes and adds again keeps its progress. This is safe because an id
  * always refers to the same log. (etcd-io/raft resets the progress, but its test scripts pass either way.) A
@@ -23,7 +23,6 @@ export interface Tally {
 
 export class Tracker {
   readonly #limits: InflightLimits
-  /** Deliberate bugs, which only tests enable. */
   readonly #injectedBugs: InjectedBugs
   readonly #byId = new Map<IncarnationId, Progress>()
   readonly #votes = new Map<IncarnationId, boolean>()

@@ -1,5 +1,5 @@
 /**
- * Encodes numbers, strings and bytes into a buffer. Each value has exactly one encoding.
+ * Encodes the primitives of Raft's wire and log formats. Each value has exactly one encoding.
  *
  * - varint: seven bits per byte, lowest first. The high bit is set if more bytes follow.
  * - string: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
@@ -34,7 +34,7 @@ export class Writer {
   varint(value: number): void {
     invariant(
       Number.isSafeInteger(value) && value >= 0,
-      "RA7: a number is whole and from 0 to 2^53 - 1"
+      "RA7: a varint is an integer from 0 to 2^53 - 1"
     )
     if (this.length + 8 > this.bytes.length) this.grow(8)
     const bytes = this.bytes
@@ -85,7 +85,7 @@ export class Writer {
     this.length = length
   }
 
-  /** A view of what was written. The writer is not to be used after this. */
+  /** A view of what was written. Do not use the writer afterwards. */
   finish(): Uint8Array {
     return this.bytes.subarray(0, this.length)
   }

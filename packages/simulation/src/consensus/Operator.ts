@@ -23,6 +23,8 @@ interface Plan {
 
 const pollIntervalMs = 100
 const planTimeoutMs = 8_000
+/** A learner counts as caught up if it lags by at most this many entries. */
+const catchUpLagMax = 20
 
 export class Operator {
   private readonly cloud: Cloud
@@ -140,8 +142,8 @@ export class Operator {
   }
 
   /**
-   * A node that lost its disk has a new id. Removes the old id `lostId`. If that was a voter, plans to add the
-   * new id as a learner and promote it.
+   * A node that lost its disk has a new id. Removes the old id `lostId`. If that was a voter, plans to add
+   * the new id as a learner and promote it.
    */
   private replaceMember(
     leader: Process,
@@ -185,7 +187,7 @@ export class Operator {
       waitsForCatchUp &&
       steps.some(({ kind, node }) => {
         const match = progress.find(({ id }) => id === node)?.match ?? log.lastIndex
-        return kind === "AddVoter" && match + 20 < log.lastIndex
+        return kind === "AddVoter" && match + catchUpLagMax < log.lastIndex
       })
     )
   }

@@ -1,6 +1,7 @@
 /** The ways in which a simulated socket fails. */
 import * as Socket from "effect/socket/Socket"
 
+/** `code` is a WebSocket close code, as Effect's `Socket` uses: 1000 is normal, 1006 abnormal. */
 const closeError = (code: number) =>
   new Socket.SocketError({ reason: new Socket.SocketCloseError({ code }) })
 

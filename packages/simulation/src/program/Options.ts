@@ -25,7 +25,7 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly interleave?: number
   readonly nodes: number
   readonly clients: number
-  /** Simulated time with faults. Default 60 s. It ends sooner when all clients have ended. */
+  /** The simulated duration of the fault phase, which ends early if all clients finish. Default 60 s. */
   readonly duration?: Duration.Input
   /**
    * The simulated duration of the liveness phase, in which the programs recover without faults. Afterwards,
@@ -38,7 +38,7 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly faults?: FaultPlan | ReadonlyArray<Fault>
   /** The maximum number of repetitions of `SimClient.untilEnd` per client. Default: unlimited. */
   readonly rounds?: number
-  /** Default: `noStalls`. */
+  /** The checks that the run must pass. Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
   readonly budget?: Partial<Budget>
   /** Overrides the network's properties, which are otherwise drawn from the seed. */

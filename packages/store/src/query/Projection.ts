@@ -1,5 +1,5 @@
 /**
- * Applies a query's projection: keeps only the `include` paths, or removes the `exclude` paths.
+ * Applies a query's projection: keeps only `_id` and the `include` paths, or removes the `exclude` paths.
  *
  * Paths pass through arrays to the objects in them. `include` drops the array's non-object elements, and
  * `exclude` keeps them.
@@ -32,29 +32,29 @@ export const parse = (projection: NonNullable<Query["projection"]>): Projection 
   const paths = isInclude ? projection.include : projection.exclude
   if (paths.length > pathsMax)
     return invalidQuery(errorPath, `a projection has at most ${pathsMax} paths`)
-  const names: FieldTree = new Map()
+  const tree: FieldTree = new Map()
   for (const [position, text] of paths.entries()) {
     const path = parsePath(text)
-    const issue = path._tag === "Issue" ? path.issue : addPath(names, path, isInclude)
+    const issue = path._tag === "Issue" ? path.issue : addPath(tree, path, isInclude)
     if (issue !== undefined) return invalidQuery(`${errorPath}[${position}]`, issue)
   }
-  if (isInclude) names.set("_id", undefined)
+  if (isInclude) tree.set("_id", undefined)
   const walk = isInclude ? include : exclude
-  return { _tag: "Projection", project: (document) => walk(document, names) }
+  return { _tag: "Projection", project: (document) => walk(document, tree) }
 }
 
-/** Adds the path to `names`. Returns an error message if the path is not allowed. */
-const addPath = (names: FieldTree, { segments }: Path, isInclude: boolean): string | undefined => {
+/** Adds the path to `tree`. Returns an error message if the path is not allowed. */
+const addPath = (tree: FieldTree, { segments }: Path, isInclude: boolean): string | undefined => {
   if (segments[0]!.name === "_id" && !isInclude) return "_id cannot be excluded"
-  let level = names
+  let level = tree
   for (const { name } of segments.slice(0, -1)) {
-    let below = level.get(name)
-    if (below === undefined) {
+    let subtree = level.get(name)
+    if (subtree === undefined) {
       if (level.has(name)) return "an earlier path already covers this path"
-      below = new Map()
-      level.set(name, below)
+      subtree = new Map()
+      level.set(name, subtree)
     }
-    level = below
+    level = subtree
   }
   const last = segments.at(-1)!.name
   if (level.has(last)) return "this path covers an earlier path"
@@ -62,30 +62,30 @@ const addPath = (names: FieldTree, { segments }: Path, isInclude: boolean): stri
   return undefined
 }
 
-const include = (fields: Fields, names: FieldTree): Fields => {
+const include = (fields: Fields, tree: FieldTree): Fields => {
   const out: Record<string, Value> = {}
   for (const name of Object.keys(fields)) {
-    if (!names.has(name)) continue
-    const below = names.get(name)
+    if (!tree.has(name)) continue
+    const subtree = tree.get(name)
     const value = fields[name]!
-    if (below === undefined) out[name] = value
-    else if (isObject(value)) out[name] = include(value, below)
+    if (subtree === undefined) out[name] = value
+    else if (isObject(value)) out[name] = include(value, subtree)
     else if (Array.isArray(value))
-      out[name] = value.filter(isObject).map((item) => include(item, below))
+      out[name] = value.filter(isObject).map((item) => include(item, subtree))
   }
   return out
 }
 
-const exclude = (fields: Fields, names: FieldTree): Fields => {
+const exclude = (fields: Fields, tree: FieldTree): Fields => {
   const out: Record<string, Value> = {}
   for (const name of Object.keys(fields)) {
     const value = fields[name]!
-    const below = names.get(name)
-    if (below === undefined) {
-      if (!names.has(name)) out[name] = value
-    } else if (isObject(value)) out[name] = exclude(value, below)
+    const subtree = tree.get(name)
+    if (subtree === undefined) {
+      if (!tree.has(name)) out[name] = value
+    } else if (isObject(value)) out[name] = exclude(value, subtree)
     else if (Array.isArray(value))
-      out[name] = value.map((item: Value) => (isObject(item) ? exclude(item, below) : item))
+      out[name] = value.map((item: Value) => (isObject(item) ? exclude(item, subtree) : item))
     else out[name] = value
   }
   return out

@@ -31,17 +31,17 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { prepared, search } = located
   const { collection } = search
   if (prepared.clauses === undefined) {
-    let rest = () => countUnexpired(collection, state)
+    let resume = () => countUnexpired(collection, state)
     const next = (): More | Counted => {
-      const all = rest()
-      if (!Work.isPaused(all)) return { _tag: "Counted", count: all }
-      rest = all.resume
+      const counted = resume()
+      if (!Work.isPaused(counted)) return { _tag: "Counted", count: counted }
+      resume = counted.resume
       return more
     }
     return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  // An index over arrays (`multi`) can yield a document twice, so counting keeps a set of seen ids. To bound
+  // A multikey index (`multi`) can yield a document twice, so counting keeps a set of seen ids. To bound
   // that set, the count restarts after `sortMax` matches on `fallback`, which yields no duplicates.
   const accessPlan = { access, fallback: access.index?.multi === true ? fallback : undefined }
   return new CountingReader(search, accessPlan, Sort.byId, ({ matched }) => ({

@@ -2,8 +2,9 @@
  * Estimates the bytes of heap that the database takes.
  *
  * A document's JSON size is a poor estimate: a long string takes its length, but an array of empty objects
- * takes twenty times its JSON size. The figures here are for V8 with 64-bit pointers. They do not affect
- * the state's hash (`Digest.ts`), snapshots or the results of `apply`, so a release may change them.
+ * takes twenty times its JSON size. The constants are per-object overheads in bytes, for V8 with 64-bit
+ * pointers. They do not affect the state's hash (`Digest.ts`), snapshots or the results of `apply`, so a
+ * release may change them.
  */
 import type { Result } from "../command/Result.ts"
 import { isDate } from "../value/Compare.ts"
@@ -13,10 +14,10 @@ import type { Collection, State } from "./State.ts"
 
 const pointerBytes = 8
 
-/** The heap of a document, including its `Stored` record and its tree slot. @category getters */
+/** The heap size of a document, including its `Stored` record and its tree slot. @category getters */
 export const ofDocument = (document: Fields): number => 128 + ofFields(document)
 
-/** The heap of a collection, including its indexes. @category getters */
+/** The heap size of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint, indexes }: Collection): number =>
   indexes.reduce((sum, { bytes, entries }) => sum + bytes + 72 * entries.size, footprint)
 
@@ -24,7 +25,7 @@ export const ofCollection = ({ footprint, indexes }: Collection): number =>
 export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>
   400 * (keys.size + sessions.size) + keysFootprint + resultBytes
 
-/** The heap of the documents and the cursor in a result. @category getters */
+/** The heap size of the documents and the cursor in a result. @category getters */
 export const ofReturned = (result: Result): number => {
   if (result._tag !== "Written") return 0
   const documents = result.found?.reduce((sum, { document }) => sum + ofDocument(document), 0)
@@ -32,19 +33,19 @@ export const ofReturned = (result: Result): number => {
 }
 
 const ofValue = (value: Value): number => {
-  if (typeof value === "string") return ofText(value)
+  if (typeof value === "string") return ofString(value)
   if (typeof value === "number") return (value | 0) === value ? 0 : 16
   if (typeof value !== "object" || value === null) return 0
-  if (Array.isArray(value)) return ofList(value)
+  if (Array.isArray(value)) return ofArray(value)
   if (value instanceof Uint8Array) return 200 + value.length
   return isDate(value) ? 112 : ofFields(value as Fields)
 }
 
 /** If one character is outside Latin-1, all take two bytes. */
-const ofText = (text: string) => 20 + (isWide(text) ? 2 : 1) * text.length
+const ofString = (text: string) => 20 + (isWide(text) ? 2 : 1) * text.length
 
 /** V8 stores the elements of an all-number array unboxed. */
-const ofList = (items: ReadonlyArray<Value>) => {
+const ofArray = (items: ReadonlyArray<Value>) => {
   let sum = 48 + pointerBytes * items.length
   if (items.some((item) => typeof item !== "number")) for (const item of items) sum += ofValue(item)
   return sum
@@ -61,7 +62,7 @@ const ofFields = (fields: Fields) => {
   for (const name of names) {
     sum += ofValue(fields[name]!)
     if (names.length < 128 && !looksLikeIdOrDate(name)) continue
-    sum += 80 + ofText(name)
+    sum += 80 + ofString(name)
     // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
     const gap = Number(name) - lastIntegerKey
     if (!Number.isInteger(gap) || gap < 0 || gap >= 1024) continue

@@ -41,7 +41,7 @@ export interface NodeSelector {
   ) => Effect.Effect<Selection, CallError>
   /** Whether more than one node is up and ready. */
   readonly hasAlternativeNode: () => boolean
-  /** Whether `select` has ever found a connected node, or one that accepted a dial but was too busy to reply. */
+  /** Whether `select` ever found a connected node, or one that accepted a dial but failed the handshake. */
   readonly hasReachedCloud: () => boolean
 }
 
@@ -96,7 +96,7 @@ export const makeNodeSelector = Effect.gen(function* () {
           if (filteringNode !== undefined) return { connection: filteringNode, ticket: undefined }
           yield* Effect.mapError(restore(pool.connectToAnother(exclude)), (failedDials) => {
             hasReachedCloud ||= failedDials.some(({ error }) => !notANodeErrors.has(error._tag))
-            // A node that offers the service may accept it in the next round.
+            // Excluded nodes that offer the service stay, so that the failure is not `ServiceNotFound`.
             for (const node of exclude) if (!offers(table, node, service)) candidates.delete(node)
             return noNodeFailure(selection, candidates, failedDials, table)
           })

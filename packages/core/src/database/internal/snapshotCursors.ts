@@ -17,7 +17,7 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 
-/** The most open cursors on a node, even if they share states. */
+/** The maximum number of open cursors on a node, even if they share states. */
 const cursorsMax = 10_000
 /** How long a cursor may be idle between two pages. */
 const idleMs = 60_000
@@ -25,7 +25,7 @@ const idleMs = 60_000
 const lifetimeMs = 600_000
 
 const defaultEviction = {
-  /** The most states that a node pins. Each keeps old documents in memory. */
+  /** The maximum number of states that a node pins. Each keeps old documents in memory. */
   statesMax: 64,
   /** A state that was not read for this long may be evicted to make room for another. */
   evictAfterMs: 5000
@@ -182,8 +182,13 @@ export interface Cursor {
 }
 
 /**
- * `check`: see `checksumOf`. `query`: a hash of the query. `id` and `values`: the id and the sort values of
- * the document after which the next page begins.
+ * The wire format of a cursor.
+ *
+ * - `check`: see `checksumOf`.
+ * - `uid`: the log index at which the collection was created.
+ * - `query`: a hash of the query.
+ * - `id`, `values`: the id and the sort values of the document after which the next page begins.
+ * - `home`, `pin`: the `Pin` of a snapshot cursor.
  */
 const EncodedCursor = Schema.Struct({
   check: Schema.Number,

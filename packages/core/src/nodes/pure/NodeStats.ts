@@ -28,7 +28,7 @@ const pruneAfterMs = 600_000
  *
  * - `Answered`: a result or a typed error of the service.
  * - `Failed`: a defect, a timeout or a broken connection.
- * - `Overloaded`: the node had no room; placement skips it for `retryAfterMs`, at most 30 s.
+ * - `Overloaded`: the node shed the request; placement skips it for `retryAfterMs`, at most 30 s.
  * - `Refused`: rejected before it started, or cancelled by the caller. No latency is recorded.
  *
  * @category models
@@ -56,6 +56,7 @@ export interface NodeLoad {
   /** Requests running or queued at the node, as reported at `reportedAtMs`. */
   reportedRequests: number
   reportedAtMs: number
+  /** When this client last sent the node a request. */
   usedAtMs: number
 }
 
@@ -63,6 +64,7 @@ export interface NodeLoad {
 export interface ServiceStats {
   readonly outlier: Outlier.Outlier
   overloadedUntilMs: number
+  /** The mean handler time, as reported at `meanAtMs`. */
   meanMs: number
   meanAtMs: number
 }
@@ -224,7 +226,7 @@ export const latencyMs = (state: State, node: NodeId, service: string, nowMs: nu
 export const statsOf = (state: State, node: NodeId, service: string): ServiceStats | undefined =>
   state.services.get(service)?.nodes.get(node)
 
-/** The service of this name, if it is among `services`. Indexed once for each report. */
+/** Looks up a service by name, in a map that is cached for each `services` array. */
 export const findService = (
   services: ReadonlyArray<ServiceInfo>,
   name: string
@@ -269,12 +271,12 @@ const ensureLoad = (state: State, node: NodeId): NodeLoad => {
 }
 
 const ensureService = (state: State, service: string): ServiceEntry => {
-  let stats = state.services.get(service)
-  if (stats === undefined) {
-    stats = { latencies: Latency.make(), nodes: new Map() }
-    state.services.set(service, stats)
+  let entry = state.services.get(service)
+  if (entry === undefined) {
+    entry = { latencies: Latency.make(), nodes: new Map() }
+    state.services.set(service, entry)
   }
-  return stats
+  return entry
 }
 
 const ensureStats = ({ nodes }: ServiceEntry, node: NodeId): ServiceStats => {

@@ -69,6 +69,7 @@ const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
 
 const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
+  /** `started`: whether the handler is already running when these bytes are decoded. */
   const withRpcErrors =
     <A>(decode: (bytes: Uint8Array) => Effect.Effect<A, DecodeError>, started: boolean) =>
     (bytes: Uint8Array) => {

@@ -3,7 +3,7 @@
  *
  *            refused                drained, expired, cancelled
  *               ^                               ^
- *   admit ------+--> uploading --> queued ------+--> running --> finished
+ *   admit ------+--> uploading --> queued ------+--> running --> replying --> released
  *
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a bulkhead, its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
@@ -54,9 +54,8 @@ export const recordRefusal = (state: State, reason: RpcError["_tag"]): void => {
 }
 
 /**
- * Handles a request's head, the metadata before its body. If the request is accepted, reserves memory for the
- * body; the request can start after `completeUpload`. A rejected request reserves nothing and runs no handler
- * (CL9).
+ * Handles a request's head. If the request is accepted, reserves memory for the body; the request can start
+ * after `completeUpload`. A rejected request reserves nothing and runs no handler (CL9).
  */
 export const admit = (state: State, arrival: Arrival): Decision => {
   const bulkhead = state.bulkheads.get(arrival.service)
@@ -125,8 +124,8 @@ export const completeUpload = (state: State, id: number, nowMs: number): Readonl
 }
 
 /**
- * Records that a handler ended, and starts the next request in its bulkhead. `ok` is false if the handler crashed
- * or was interrupted.
+ * Records that a handler ended, and starts the next request in its bulkhead. `ok` is false if the handler
+ * crashed or was interrupted.
  */
 export const finish = (
   state: State,
@@ -148,9 +147,7 @@ export const finish = (
   bulkhead.runningBytes -= request.bytes
   if (ok && request.forcedOutcome === undefined) {
     bulkhead.completed++
-    if (!bulkhead.isLongLived)
-      bulkhead.meanMs =
-        bulkhead.meanMs === 0 ? elapsedMs : bulkhead.meanMs + (elapsedMs - bulkhead.meanMs) / 20
+    if (!bulkhead.isLongLived) bulkhead.meanMs = movingAverage(bulkhead.meanMs, elapsedMs)
   }
   if (bulkhead.isSheddable) {
     state.running--
@@ -270,6 +267,10 @@ export const stop = (state: State): ReadonlyArray<Command> => {
 
 const noCommands: ReadonlyArray<Command> = []
 
+/** An exponentially weighted moving average. A mean of 0 has no samples yet. */
+const movingAverage = (meanMs: number, sampleMs: number): number =>
+  meanMs === 0 ? sampleMs : meanMs + (sampleMs - meanMs) / 20
+
 const startNext = (
   state: State,
   bulkhead: Bulkhead,
@@ -296,6 +297,7 @@ const startNext = (
   }
 }
 
+/** `handedBack`: rejected by a drain, so that the caller tries another node. */
 type UnstartedOutcome = "failed" | "cancelled" | "handedBack"
 
 /** Ends a request that has not started. */
@@ -339,6 +341,7 @@ export interface Arrival {
   readonly service: string
   /** Length of the body. */
   readonly bytes: number
+  /** The time until the caller's deadline. */
   readonly remainingMs: number
   readonly nowMs: number
   readonly heapRatio: number
@@ -364,7 +367,7 @@ const retryMaxMs = 5000
 /** Not estimated from the queue, because the end of a long poll or stream is unpredictable. */
 const longPollRetryMs = 1000
 
-/** The per-connection limits of `always` services, for clients and for nodes. */
+/** The limits of `always` services, for clients and for nodes: bytes per body, requests per connection. */
 const clientLimits = { bytes: 4096, requests: 64 }
 const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
 

@@ -17,14 +17,14 @@ export const checkHost = ({ hosts }: Settings, { request }: Exchange): Problem |
     : new Problem(421, `"${host}" is not a name of this gateway; add it to the option hosts`)
 }
 
-/** Also sets the CORS headers for a listed origin. */
+/** Rejects a cross-origin request unless `origins` lists its origin, in which case it sets CORS headers. */
 export const checkOrigin = (
   { origins, tls }: Settings,
   { request, response }: Exchange
 ): Problem | undefined => {
   const { host, origin } = request.headers
   if (origins.size > 0) response.setHeader("vary", "origin")
-  // Behind a proxy that ends TLS, the gateway's own pages have an https origin too.
+  // Behind a proxy that terminates TLS, the gateway's own pages have an https origin too.
   if (origin === undefined || origin === `https://${host}`) return undefined
   if (tls === undefined && origin === `http://${host}`) return undefined
   if (!origins.has(origin))

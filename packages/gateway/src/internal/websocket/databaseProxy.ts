@@ -28,7 +28,7 @@ import type { User } from "../../GatewayOptions.ts"
 import { scopedKey } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { type CheckedWrites, make as makeCheckedWrites } from "./checkedWrites.ts"
-import { address } from "./wire.ts"
+import { address as gatewayAddress } from "./wire.ts"
 
 export interface Forwarder {
   readonly service: Service.Any
@@ -77,7 +77,7 @@ const readForwarder = (
     // A watch sends its next poll to the `node` of the reply.
     return Effect.map(client.call(service, payload, options), (reply) =>
       service._tag === Watch._tag || service._tag === WatchText._tag
-        ? { ...(reply as object), node: address }
+        ? { ...(reply as object), node: gatewayAddress }
         : reply
     )
   }
@@ -93,7 +93,7 @@ const transactionForwarders = (
       if (request.read !== undefined) yield* authorize(user, "read", request.read.collection)
       if (request.write !== undefined) yield* check(request.write, user)
       const reply = yield* call(Preview, request, options)
-      return { ...reply, snapshot: { ...reply.snapshot, home: address } }
+      return { ...reply, snapshot: { ...reply.snapshot, home: gatewayAddress } }
     })
   },
   {
@@ -101,8 +101,8 @@ const transactionForwarders = (
     // A reservation delays other writers, so it covers only what the user may update.
     forward: ({ keys, leaseMs, transaction }: Service.Payload<typeof Reserve>, user, options) => {
       const allowed = keys.filter((key) => {
-        const name = key.split("/")[0]!
-        return (denial(user, "write", name) ?? denial(user, "read", name)) === undefined
+        const collection = key.split("/")[0]!
+        return (denial(user, "write", collection) ?? denial(user, "read", collection)) === undefined
       })
       return call(
         Reserve,
@@ -119,12 +119,12 @@ const transactionForwarders = (
 
 const isWriteError: (error: unknown) => boolean = Schema.is(WriteError)
 
-/** The client then sends the request again, or reports the unknown outcome with its own key. */
+/** On this error the client retries, or reports the unknown outcome with its own idempotency key. */
 const unknownOutcome = () => Effect.fail(new UnknownOutcome({ service: "a write", node: "a node" }))
 
 /**
- * The session of a client exists only as a prefix of idempotency keys. So it needs no state, works through any
- * gateway, and cannot be used by another user.
+ * The session of a client exists only as a prefix of idempotency keys. So it needs no state, works through
+ * any gateway, and cannot be used by another user.
  */
 const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
   const write: CheckedWrites["write"] = (...args) =>
@@ -157,9 +157,10 @@ const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
       (data) => Effect.result(writeCommand(data, user, options)),
       { concurrency: 32 }
     )
-    const lost = results.filter(Result.isFailure).find(({ failure }) => !isWriteError(failure))
-    if (lost === undefined) return results.map(Result.merge)
-    return yield* commands.length === 1 ? Effect.fail(lost.failure) : unknownOutcome()
+    // A `WriteError` is the result of one command. Any other error fails the whole request.
+    const failed = results.filter(Result.isFailure).find(({ failure }) => !isWriteError(failure))
+    if (failed === undefined) return results.map(Result.merge)
+    return yield* commands.length === 1 ? Effect.fail(failed.failure) : unknownOutcome()
   })
   return [
     {

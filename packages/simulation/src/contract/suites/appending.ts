@@ -1,8 +1,7 @@
 /**
  * Contract tests for appends and read barriers: order, visibility and duplicates.
  *
- * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
- * acknowledged entry.
+ * `leader` and `other` are one log as seen from two nodes. The helper `append` gives every entry the same id.
  */
 import * as Effect from "effect/Effect"
 import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"

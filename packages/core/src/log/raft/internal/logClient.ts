@@ -1,8 +1,6 @@
 /**
  * The client of `LogServices`: forwards appends and barriers to other nodes, and downloads entries and
  * snapshots from them. It adds timeouts and maps connection failures to the errors of `ReplicatedLog`.
- *
- * A barrier returns the log index that a linearizable read must wait for.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -36,7 +34,7 @@ export interface Target {
 /** How long to wait for a reply, in addition to any long poll. */
 const replyTimeoutMs = 5000
 /** The duration of a long poll for entries. Shorter than the connection's keepalive timeout. */
-const waitMs = 3000
+const pollMs = 3000
 const chunkRetries = 20
 
 export interface LogClient {
@@ -47,7 +45,7 @@ export interface LogClient {
     options: { readonly id: string; readonly deadline: Duration.Input }
   ) => Effect.Effect<LogIndex, AppendError>
   readonly barrier: (target: Target) => Effect.Effect<LogIndex, Unavailable>
-  /** Like `barrier`, for a node that is known only by its address. `LogRegressed` names its log. */
+  /** Like `barrier`, but by address. If that node has a different log, `LogRegressed` has that log's id. */
   readonly barrierAt: (
     address: string,
     log: LogId
@@ -102,8 +100,8 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
 
   const entries: LogClient["entries"] = (target, from) =>
     withTimeout(
-      transport.call(target.node)(ReadEntries, { ...logIdentity(target), from, waitMs }),
-      waitMs + replyTimeoutMs
+      transport.call(target.node)(ReadEntries, { ...logIdentity(target), from, waitMs: pollMs }),
+      pollMs + replyTimeoutMs
     ).pipe(Effect.flatMap((reply) => checkContiguous(from, reply.log, reply.entries)))
 
   const latestSnapshot = (target: Target) =>

@@ -3,12 +3,12 @@
  *
  * These timestamps, called log time, decide when documents expire. Log time never goes back, so a clock that
  * was a day ahead for one second would permanently expire everything that is due by tomorrow. To prevent
- * that, log time advances by at most the elapsed time plus a small allowance. For the first entry after a
- * start, the elapsed time is unknown and the wall clock is trusted.
+ * that, log time advances by at most the elapsed time plus a small allowance. A node that has neither
+ * proposed nor received an entry since it started does not know the elapsed time, and trusts its wall clock.
  */
 import type { Message } from "@distri/raft/Message"
 
-/** Log time may catch up with the wall clock by this much at once, and after that at double speed. */
+/** The allowance for catching up with the wall clock: a token bucket that refills by 1 ms per ms. */
 const catchUpMaxMs = 5000
 /** If the wall clock is this far ahead of log time, `onJump` is called to warn the operator. */
 const jumpMinMs = 60_000

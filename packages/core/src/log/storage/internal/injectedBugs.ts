@@ -28,8 +28,8 @@ export const injectDiskBugs = (
     open: (path, mode) =>
       Effect.map(disk.open(path, mode), (file) => {
         // Omit `writeDurably`: retrying it would write the data again and hide the bug.
-        const { writeDurably: _, ...steps } = file
-        return { ...steps, sync: Effect.catchTag(file.sync, "DiskFailed", () => file.sync) }
+        const { writeDurably: _, ...rest } = file
+        return { ...rest, sync: Effect.catchTag(file.sync, "DiskFailed", () => file.sync) }
       })
   })
 })
