@@ -1,8 +1,8 @@
 /**
  * One node of `minimal.ts`: `node minimalNode.ts [--follower PORT ...] [--data FOLDER]`.
  *
- * A log entry is a line of JSON. The leader forwards it, and applies and answers it once two of the three
- * nodes have stored it. A follower replies with the number of entries that it has stored.
+ * A log entry is a line of JSON. The leader replicates it, then applies it and replies once two of the
+ * three nodes have stored it. A follower replies with the number of entries that it has stored.
  */
 import * as fs from "node:fs"
 import type { Socket } from "node:net"
@@ -44,6 +44,7 @@ const makeLog = (onStored: (count: number) => void) => {
     })
   }
   return (entries: ReadonlyArray<string>) => {
+    // Entries stay queued until they are stored, so a write is in progress unless the queue was empty.
     if (queued.push(...entries) === entries.length) writeQueued()
   }
 }

@@ -1,4 +1,4 @@
-/** Request and reply through one server of NATS, with JSON and default options. */
+/** Request and reply through one NATS server, with JSON and default options. */
 import { connect as connectNats } from "@nats-io/transport-node"
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"

@@ -25,7 +25,7 @@ export class CloudUnreachable extends Schema.TaggedError<CloudUnreachable>()("Cl
 }) {
   override get message() {
     const tried = this.tried.map(({ node, why }) => `${node}: ${why}`).join("; ")
-    return `no node can serve ${this.service} (${tried || "no address is known: give the client its seeds"}); check that the cloud runs and has room, and that the addresses are right`
+    return `no node can serve ${this.service} (${tried || "no address is known: give the client its seeds"}); check that the cloud runs and is not overloaded, and that the addresses are right`
   }
 }
 

@@ -65,7 +65,7 @@ export interface Backup {
   readonly digest: string
   /** All collections except the system collections. */
   readonly collections: ReadonlyArray<Collection>
-  /** The contents of its file. */
+  /** The backup, encoded as a file. */
   readonly bytes: Stream.Stream<Uint8Array>
   /** The database as a value of `@distri/store`. */
   readonly state: State
@@ -82,8 +82,8 @@ export const read = Effect.fnUntraced(function* <E, R>(
   source = "the input"
 ): Effect.fn.Return<Backup, BackupError | E, R> {
   const decoder = Snapshot.makeDecoder(Sha256.make)
-  yield* Stream.runForEachWhile(bytes, (piece) =>
-    Effect.as(Effect.yieldNow, decoder.push(piece) === undefined)
+  yield* Stream.runForEachWhile(bytes, (chunk) =>
+    Effect.as(Effect.yieldNow, decoder.push(chunk) === undefined)
   )
   const decoded = decoder.finish()
   if (decoded._tag === "State") return fromState(decoded.state, decoded.header.cluster)
@@ -135,9 +135,9 @@ export const expireAllSessions = ({
 /**
  * Opens the data folder of a stopped node, without changing its log, and locks it until the scope closes.
  *
- * `term` and `version` are those of the last entry: of two copies of one `log`, the one with the higher term
- * is newer, then the one with the higher version. `backup` replays all entries, also those after `committed`,
- * because the leader may have acknowledged them without this node learning of it.
+ * `term` and `version` are those of the last entry: to find the newest of several folders with the same
+ * `log` id, compare their terms, then their versions. `backup` replays all entries, including those after the
+ * commit index `committed`, because the leader may have acknowledged them without this node learning of it.
  *
  * @category constructors
  * @since 0.1.0

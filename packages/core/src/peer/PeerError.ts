@@ -15,7 +15,7 @@ import { sanitize } from "./pure/sanitize.ts"
  */
 export class InviteInvalid extends Schema.TaggedError<InviteInvalid>()("InviteInvalid", {}) {
   override get message() {
-    return "this is not a valid invite: it was changed or cut short; copy the whole line that `distri invite` printed"
+    return "this is not a valid invite: it was altered or truncated; copy the whole line that `distri invite` printed"
   }
 }
 
@@ -72,7 +72,7 @@ export class UnknownPeer extends Schema.TaggedError<UnknownPeer>()("UnknownPeer"
 }
 
 /**
- * A grant or a card (a peer's signed name and public key) lacks a valid signature of the expected peer.
+ * A grant or a card lacks a valid signature of the expected peer.
  *
  * @category errors
  * @since 0.1.0
@@ -81,7 +81,7 @@ export class BadSignature extends Schema.TaggedError<BadSignature>()("BadSignatu
   kind: Schema.String
 }) {
   override get message() {
-    return `this ${this.kind} is not what its peer has signed: it was changed or swapped on the way`
+    return `this ${this.kind} lacks a valid signature of the expected peer: it was altered or replaced in transit`
   }
 }
 
@@ -111,7 +111,7 @@ export class InvalidName extends Schema.TaggedError<InvalidName>()("InvalidName"
   issue: Schema.String
 }) {
   override get message() {
-    return `invalid name of a resource: ${this.issue}`
+    return `invalid resource name: ${this.issue}`
   }
 }
 
@@ -166,7 +166,7 @@ export class AlreadyGranted extends Schema.TaggedError<AlreadyGranted>()("Alread
   remaining: Schema.Natural
 }) {
   override get message() {
-    return `this resource is granted already (views left: ${this.remaining})`
+    return `this resource is already granted (views left: ${this.remaining})`
   }
 }
 
@@ -207,7 +207,7 @@ export class Expired extends Schema.TaggedError<Expired>()("Expired", {}) {
 }
 
 /**
- * The owner has published other bytes under the name since the grant was made. No view is spent.
+ * The owner has published different content under the name since the grant was made. No view is spent.
  *
  * @category errors
  * @since 0.1.0

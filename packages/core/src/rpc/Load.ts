@@ -15,7 +15,7 @@ import * as Layer from "effect/Layer"
  * @since 0.1.0
  */
 export interface Memory {
-  /** The heap limit. The node assumes that as much memory again is available outside the heap. */
+  /** The heap limit. The node assumes that the same amount is also available outside the heap. */
   readonly heapBytes: number
   /**
    * How many more bytes the process can safely retain, measured at the last full garbage collection. Returns

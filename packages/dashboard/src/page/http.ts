@@ -1,14 +1,16 @@
-/** Requests to the dashboard's server. The token stays in this tab: a cookie would go to all ports of the host. */
+/** Sends authenticated requests to the dashboard's server. */
+
 export class Unauthorized extends Error {}
 
+/** The bearer token. It is kept in `sessionStorage`, because a cookie would go to all ports of the host. */
 export const token = {
   get: () => sessionStorage.getItem("token"),
-  // Other characters are not allowed in a header, and are in no valid token.
+  // A valid token is printable ASCII. Other characters are replaced, because they could make `fetch` throw.
   set: (value: string) => sessionStorage.setItem("token", value.trim().replaceAll(/[^!-~]/g, "?")),
   clear: () => sessionStorage.removeItem("token")
 }
 
-/** Rejects with the server's explanation. */
+/** On an error status, rejects with the `detail` of the server's response. */
 export const request = async (route: string, query: Record<string, string>, init?: RequestInit) => {
   const response = await fetch(`api/${route}?${new URLSearchParams(query)}`, {
     ...init,

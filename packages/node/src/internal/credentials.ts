@@ -47,8 +47,8 @@ const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")
   const [signer, ...others] = signers
   const nodeOptions = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
-  // Cross-signs the new CA: a client key issued before a key rotation trusts only the old CA, now the
-  // second line.
+  // During a key rotation, the other CA cross-signs the active one, because a client key that was issued
+  // before the rotation trusts only the old CA.
   const crossSigned = others.map((other) =>
     Certificate.make({ subject: signer, signer: other, uri: "distri:cloud", isAuthority: true })
   )

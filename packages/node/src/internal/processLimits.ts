@@ -1,11 +1,12 @@
-/** Derives heap and CPU limits from Node.js flags and cgroups, where Node.js does not report them correctly. */
+/** Derives heap and CPU limits from Node.js flags and cgroups, where Node.js misreports them. */
 import * as path from "node:path"
 
 const mebibyte = 1024 * 1024
 
 /**
- * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which includes
- * the young generation: by default less than a tenth, but 192 of 320 MiB with `--max-old-space-size=128`.
+ * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which
+ * includes the young generation: by default less than a tenth, but 192 of 320 MiB with
+ * `--max-old-space-size=128`.
  */
 export const findOldSpaceLimitBytes = (
   totalBytes: number,

@@ -12,7 +12,7 @@ import { isLoopback } from "./loopbackOnly.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
 
 /**
- * An environment variable has a value that cannot be used. `issue` says why, and what to write.
+ * An environment variable has a value that cannot be used. `issue` says why, and how to fix it.
  *
  * @category errors
  * @since 0.1.0
@@ -120,7 +120,7 @@ const findSelf = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Addre
   if (self === undefined)
     return yield* settingError(
       "DISTRI_NODES",
-      `none of ${nodes.join(", ")} is this machine, ${hostname}; add it, or say with DISTRI_SELF where others reach this node`
+      `none of ${nodes.join(", ")} is this machine, ${hostname}; add it, or set DISTRI_SELF to the address at which others reach this node`
     )
   if (others.length > 0)
     return yield* settingError(

@@ -1,7 +1,6 @@
 /**
- * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate (a node that checks
- * whether it could win), resets follower progress, votes and pending reads, so that nothing carries over
- * from an earlier term.
+ * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate (PreVote), resets
+ * follower progress, votes and pending reads, so that nothing carries over from an earlier term.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { invariant } from "../invariant.ts"
@@ -72,8 +71,8 @@ export const becomeCandidate = (state: State): void => {
 }
 
 /**
- * A new leader cannot know which entries of earlier terms are committed, so it begins with an entry of its
- * own (Raft §8). Changes of membership wait until the leader has applied all entries that it had when it was
+ * A new leader cannot know which entries of earlier terms are committed, so it begins by appending a no-op
+ * (Raft §8). Changes of membership wait until the leader has applied all entries that it had when it was
  * elected (RA10).
  */
 export const becomeLeader = (state: State): void => {

@@ -7,6 +7,7 @@ import { Writer } from "../wire/Writer.ts"
 import type { ConfChange, ConfChangeStep } from "./ConfChange.ts"
 
 const version = 1
+// The positions in these two lists are stored in the log, so their order must not change.
 const transitions = ["Auto", "JointImplicit", "JointExplicit"] as const
 const kinds = ["AddVoter", "AddLearner", "Remove"] as const
 

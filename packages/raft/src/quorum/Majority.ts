@@ -40,7 +40,7 @@ export const committedIndex = <Voter>(
 }
 
 /**
- * Counts an election. `voteOf` returns undefined for a voter that has not responded. An empty list is "won".
+ * Tallies votes. `voteOf` returns undefined for a voter that has not responded. An empty list is "won".
  */
 export const voteResult = <Voter>(
   voters: ReadonlyArray<Voter>,

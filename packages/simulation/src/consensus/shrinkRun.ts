@@ -19,7 +19,10 @@ const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
   return failing
 }
 
-/** Returns the smallest run found that violates the same rule as `options`, with its report. */
+/**
+ * Returns the smallest run found that violates the same rule as `options`, with its report. `clients` is the
+ * number of clients in the failing run, from its report.
+ */
 export const shrinkRun = (
   options: RunOptions,
   clients: number,

@@ -25,7 +25,7 @@ const name: FieldValidator = (value, names) =>
 const nameList: FieldValidator = (value, names) =>
   Array.isArray(value) && value.every((item) => name(item, names) === undefined)
     ? undefined
-    : `has to be a list of some of ${names.join(", ")}`
+    : `has to be a list of names from ${names.join(", ")}`
 
 const oneOf =
   (...choices: ReadonlyArray<string>): FieldValidator =>

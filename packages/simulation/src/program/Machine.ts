@@ -33,7 +33,7 @@ interface Options {
   readonly onExit: (machine: Machine, exit: Exit.Exit<unknown, unknown>) => void
 }
 
-/** The parameters of a crash. */
+/** `isSilent`: the machine loses power; otherwise only the process is killed. */
 type CrashOptions = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDisk">
 
 /** An upper bound on the starts per machine, used to give each process a unique number. */
@@ -50,6 +50,7 @@ export class Machine {
   isTerminating = false
   private wallOffsetMs = 0
   private restartAfterMs: number | undefined = undefined
+  /** The faults that currently pause the process. */
   private readonly pauses = new Set<object>()
 
   constructor(options: Options) {
@@ -104,7 +105,7 @@ export class Machine {
     if (fault.afterTasks === 0 && process !== undefined) this.crashNow(process, fault)
   }
 
-  /** Asks the process to end by interrupting its program; its finalizers run. */
+  /** Interrupts the program, so that its finalizers run, and restarts it `downMs` after it has ended. */
   stop(downMs: number): void {
     const { process, fiber } = this
     if (process === undefined || fiber === undefined || this.restartAfterMs !== undefined) return

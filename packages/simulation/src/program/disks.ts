@@ -7,13 +7,14 @@ import * as SimDisk from "../disk/SimDisk.ts"
 import type { Random } from "../random/Random.ts"
 import type { Hardware } from "./Program.ts"
 
+/** 300 is listed twice, to make slow disks more likely. */
 const syncMaxMsChoices = [0, 5, 40, 300, 300]
 
 /**
  * The `hardware` option of `Sim.run` for programs that use `Disk`. The seed determines the sync latency. In
  * most runs all disks are equally fast, because one fast disk would preserve acknowledged writes and hide a
- * missing wait for the slower disks. `random` is specific to the machine; `sharedRandom` yields the same numbers on
- * every machine.
+ * missing wait for the slower disks. `random` is specific to the machine; `sharedRandom` yields the same
+ * numbers on every machine.
  *
  * @category constructors
  * @since 0.1.0

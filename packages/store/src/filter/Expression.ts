@@ -20,7 +20,9 @@ export interface Field {
 }
 
 /**
- * A condition on the values at a dotted path. The tags follow MongoDB's operators: `Eq` is `$eq`.
+ * A condition on the values at a dotted path. The tags follow the filter operators: `Eq` is `$eq`.
+ *
+ * `Prefix` is exact. `Contains` and `StartsWith` ignore case and accents; `folded` is their folded operand.
  *
  * `Not` is true unless all of `tests` are. `ElemMatch` has either a `node`, which applies to object
  * elements, or `tests`, which apply to each element as if it were a field's value.

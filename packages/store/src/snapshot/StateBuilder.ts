@@ -42,10 +42,10 @@ export interface StateBuilder {
 }
 
 /** @category constructors */
-export const makeStateBuilder = (start: HeaderFields): StateBuilder => {
-  const collections = makeCollections(start.index)
-  const sessions = makeSessions(start.index)
-  const keys = makeKeys(start.index)
+export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
+  const collections = makeCollections(header.index)
+  const sessions = makeSessions(header.index)
+  const keys = makeKeys(header.index)
   return {
     add: (record) => {
       if (!Array.isArray(record)) return unknownRecord
@@ -68,7 +68,7 @@ export const makeStateBuilder = (start: HeaderFields): StateBuilder => {
       const found = yield* collections.finish()
       if (typeof found === "string") return found
       return {
-        ...start,
+        ...header,
         collections: Tree.fromSorted(
           byText,
           found.map((collection) => [collection.name, collection] as const)
@@ -94,16 +94,11 @@ interface OpenCollection {
   readonly stored: Array<Stored>
 }
 
-/**
- * Builds the collections. No record may be newer than `index`, the snapshot's log index.
- *
- * @category constructors
- */
-const makeCollections = (index: LogIndex) => {
+const makeCollections = (snapshotIndex: LogIndex) => {
   const finished: Array<Collection> = []
   let open: OpenCollection | undefined
-  /** The id of the previous document. The empty string sorts before every valid id. */
-  let last = ""
+  /** The empty string sorts before every valid id. */
+  let previousId = ""
 
   /** Finishes the open collection: builds its indexes, which also validates their keys. */
   function* close(): Work.Steps<string | undefined> {
@@ -130,13 +125,13 @@ const makeCollections = (index: LogIndex) => {
         ...options
       })
       if (refused !== undefined) return describeRefusal("a collection", refused)
-      if (uid > version || version > index)
+      if (uid > version || version > snapshotIndex)
         return `the collection "${name}" refers to a later entry than the snapshot`
       const before = finished.at(-1)
       if (before !== undefined && before.name >= name) return "collections are out of order"
       const spec = { uid, name, options, indexes }
       open = { spec, version, empty: Collections.make(spec), stored: [] }
-      last = ""
+      previousId = ""
       return
     }),
     addDocument: (record: ReadonlyArray<Value>): string | undefined => {
@@ -146,11 +141,11 @@ const makeCollections = (index: LogIndex) => {
       if (record.length !== 3 || !isLogIndexUpTo(rev, open.version) || !isDocument(document))
         return `malformed document record in "${empty.name}"`
       const { _id: id } = document
-      if (id <= last) return `documents of "${empty.name}" are out of order`
+      if (id <= previousId) return `documents of "${empty.name}" are out of order`
       const checked = Collections.toStored(empty, document, rev)
       if (checked._tag !== "Stored") return describeRefusal(`"${id}" of "${empty.name}"`, checked)
       stored.push(checked.stored)
-      last = id
+      previousId = id
       return
     },
     *finish(): Work.Steps<ReadonlyArray<Collection> | string> {
@@ -170,12 +165,7 @@ const isDocument = (value: Value | undefined): value is Document =>
 const describeRefusal = (what: string, refused: Refused) =>
   `${what} is refused: ${JSON.stringify(refused)}`
 
-/**
- * Builds the sessions. No result may be newer than `last`, the snapshot's log index.
- *
- * @category constructors
- */
-const makeSessions = (last: LogIndex) => {
+const makeSessions = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = empty.sessions
   let resultBytes = 0
@@ -215,7 +205,7 @@ const makeSessions = (last: LogIndex) => {
       if (decoded._tag === "Failure") return decoded.failure.message
       const [, seq, index, time, result] = decoded.success
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
-      if (index > last)
+      if (index > snapshotIndex)
         return `a result of session "${open.id}" refers to a later entry than the snapshot`
       const storedResult = { index, time, fingerprint: 0, result }
       results.push([seq, storedResult])
@@ -228,13 +218,8 @@ const makeSessions = (last: LogIndex) => {
   }
 }
 
-/**
- * Builds the results of one-shot commands, which have an idempotency key instead of a session. None may be
- * newer than `last`, the snapshot's log index.
- *
- * @category constructors
- */
-const makeKeys = (last: LogIndex) => {
+/** Builds the results of one-shot commands, which have an idempotency key instead of a session. */
+const makeKeys = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let { keys, keysFootprint, keysSum } = empty
   const order: Array<readonly [number, string]> = []
@@ -244,7 +229,7 @@ const makeKeys = (last: LogIndex) => {
       if (decoded._tag === "Failure") return decoded.failure.message
       const [, name, index, time, fingerprint, result] = decoded.success
       if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
-      if (index > last)
+      if (index > snapshotIndex)
         return "a result of a one-shot command refers to a later entry than the snapshot"
       order.push([index, name])
       const storedResult = { index, time, fingerprint, result }

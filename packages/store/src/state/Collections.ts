@@ -1,5 +1,5 @@
 /**
- * Adds and removes the documents of a collection, and keeps its indexes, size and checksum up to date.
+ * Changes the documents, indexes and options of a collection, and keeps its size and checksum up to date.
  *
  * The caller must set the collection's `version` (`State.ts` explains the fields), and check unique keys with
  * `uniqueConflicts` before `put`.
@@ -176,8 +176,8 @@ export const deltaOf = (
     bytes: stored.bytes - (before === undefined ? 0 : before.bytes),
     indexChanges: [] as Array<Indexes.IndexChange>
   }
-  return Work.reduce<Index, Delta | OperationRefused>(collection.indexes, delta, (sum, index) => {
-    const indexChange = sum._tag === "Growth" ? Indexes.indexChange(index, before, stored) : sum
+  return Work.reduce<Index, Delta | OperationRefused>(collection.indexes, delta, (acc, index) => {
+    const indexChange = acc._tag === "Growth" ? Indexes.indexChange(index, before, stored) : acc
     if (indexChange._tag !== "IndexChange") return indexChange
     delta.indexChanges.push(indexChange)
     delta.bytes += indexChange.bytes
@@ -185,7 +185,7 @@ export const deltaOf = (
   })
 }
 
-/** Returns `CollectionFull` if the growth would exceed a limit of the collection. @category predicates */
+/** Returns `CollectionFull` if the delta would exceed a limit of the collection. @category predicates */
 export const checkDelta = (
   collection: Collection,
   { bytes, documents }: Delta

@@ -14,13 +14,12 @@ import * as KeyText from "./KeyText.ts"
 import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } from "./State.ts"
 
 /**
- * An index definition, with its `multi` flag (it has indexed an array) if that is already known, as in a
- * snapshot.
+ * An index definition, from a command or a snapshot.
  *
  * @category models
  */
 export interface IndexSpec extends IndexDefinition {
-  /** Default: false. */
+  /** Whether the index is multikey: it has indexed an array. Default: false. */
   readonly multi?: boolean
 }
 
@@ -32,7 +31,7 @@ export interface IndexChange {
   /** All keys of the new document. */
   readonly keys: ReadonlyArray<IndexKey>
   readonly multi: boolean
-  /** By how much the index grows. */
+  /** The change in the index's size; negative if it shrinks. */
   readonly bytes: number
 }
 
@@ -76,15 +75,15 @@ export const build = Work.fn(function* (
   let { multi } = index
   let count = 0
   let bytes = 0
-  const each = Tree.scan(documents)
-  while (each.next()) {
-    const found = computeKeys(index, each.value)
+  const scan = Tree.scan(documents)
+  while (scan.next()) {
+    const found = computeKeys(index, scan.value)
     if (found._tag !== "Keys") return found
     multi ||= found.multi
     count += found.keys.length
     for (const key of found.keys) {
       bytes += KeyText.size(key)
-      run.push([key, each.value])
+      run.push([key, scan.value])
     }
     // Check after each document, whose keys are bounded: the complete index might not fit into memory.
     if (count > max.entries) return buildLimitReached("entries", max.entries)
@@ -109,7 +108,7 @@ function* mergeRuns(runs: ReadonlyArray<ReadonlyArray<Entry>>): Work.Steps<Reado
   const left = yield* mergeRuns(runs.slice(0, runs.length >>> 1))
   const right = yield* mergeRuns(runs.slice(runs.length >>> 1))
   const all = left.concat(right)
-  // Once `left` is used up, the rest of `right` is in its place.
+  // Once `left` is used up, the rest of `right` is already in place.
   for (let l = 0, r = 0, at = 0; l < left.length; at += 1) {
     const entry = r < right.length && right[r]![0] < left[l]![0] ? right[r++]! : left[l++]!
     all[at] = entry
@@ -128,7 +127,7 @@ export const indexChange = (
   const found = computeKeys(index, after)
   if (found._tag !== "Keys") return found
   const { keys } = found
-  const old = before === undefined ? none : keysOfStored(index, before)
+  const old = before === undefined ? noKeys : keysOfStored(index, before)
   const removedKeys: Array<IndexKey> = []
   let bytes = 0
   let at = 0
@@ -197,7 +196,7 @@ const buildLimitReached = (what: string, max: number): OperationRefused => ({
   max
 })
 
-const none: ReadonlyArray<IndexKey> = []
+const noKeys: ReadonlyArray<IndexKey> = []
 
 const idOf = ({ _id }: Document) => _id
 

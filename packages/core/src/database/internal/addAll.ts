@@ -17,15 +17,14 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
 ): Effect.fn.Return<number, AddAllFailed<E>> {
   const { idempotencyKey: key } = options
   const batches = yield* toBatches(toOperation, documents)
-  // Check the longest idempotency key of a batch first, so that the call does not fail on it after adding
-  // some batches.
+  // The last batch has the longest idempotency key. Check it before anything is written.
   if (key !== undefined && batches.length > 0 && !Canonical.isId(batchKey(key, batches.length - 1)))
     return yield* new AddAllFailed<E>({ added: 0, reason: keyTooLongError(batches.length) })
   let added = 0
-  for (const [number, operations] of batches.entries()) {
+  for (const [index, operations] of batches.entries()) {
     // Batching is deterministic, so a retry sends the same batch under the same key.
     const batchOptions =
-      key === undefined ? options : { ...options, idempotencyKey: batchKey(key, number) }
+      key === undefined ? options : { ...options, idempotencyKey: batchKey(key, index) }
     yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (reason) =>
       reason instanceof BatchRefused
         ? documentError(added, added + reason.position, reason.reason)
@@ -36,7 +35,7 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
   return added
 })
 
-const batchKey = (key: string, number: number) => `${key}/${number}`
+const batchKey = (key: string, index: number) => `${key}/${index}`
 
 const keyTooLongError = (count: number) =>
   new InvalidCommand({

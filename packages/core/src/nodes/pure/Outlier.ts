@@ -1,6 +1,6 @@
 /**
- * Outlier detection, a circuit breaker per node: placement skips (ejects) a node that keeps failing. Later
- * the breaker is half-open, and lets one trial request through.
+ * Outlier detection, a circuit breaker per node and service: placement skips (ejects) a node that keeps
+ * failing. Later the breaker is half-open, and lets one trial request through.
  *
  * ```
  *   healthy ──5 failures in a row──> ejected (1 s, doubling to 30 s) ──time──> due ──request──> half-open
@@ -60,7 +60,7 @@ export const recordFailure = (outlier: Outlier, nowMs: number): void => {
   outlier.isHalfOpen = false
 }
 
-/** The request was rejected or cancelled. If it was a trial, the next request is a new one. */
+/** The request was rejected or cancelled. If it was a trial, the next request becomes the trial. */
 export const recordInconclusive = (outlier: Outlier, nowMs: number): void => {
   if (!outlier.isHalfOpen) return
   outlier.isHalfOpen = false

@@ -1,6 +1,6 @@
 /**
  * Describes the schemas of a service as plain data, which a node sends to a caller whose schemas differ.
- * `Compatibility.ts` compares two such descriptions.
+ * `Compatibility.ts` compares two such descriptions. The schemas in this file are a wire format.
  */
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
@@ -28,12 +28,12 @@ const Field = Schema.Struct({ name: Schema.String, type: Index, isOptional: Sche
 export type Field = typeof Field.Type
 
 /**
- * - `kind`: `string`, `object`, `array`, `union`, `unknown`, ..., or the name of a declaration, such as `Date`.
+ * - `kind`: `string`, `object`, `array`, `union`, `unknown`, ..., or a declaration's name, such as `Date`.
  * - `literal`: the only value of a literal type, as written in code.
  * - `fields`: the properties of an object, the elements of a tuple, the parameters of a declaration.
  * - `rest`: the values of a record, the items of an array. `keys`: the keys of a record.
  * - `members`: the members of a union.
- * - `decoded`: what a string is parsed to.
+ * - `decoded`: the decoded type, if the value is encoded as a string.
  */
 const Type = Schema.Struct({
   kind: Schema.String,
@@ -176,7 +176,7 @@ const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {
   const text = check.annotations?.expected ?? "checked"
   const { id = text, payload } = representationOf(check)
   const settings = Object.entries(payload ?? {})
-  const bounds = settings.filter(([name, to]) => /min|max/i.test(name) && typeof to === "number")
+  const bounds = settings.filter(([key, arg]) => /min|max/i.test(key) && typeof arg === "number")
   const others = settings.filter((setting) => !bounds.includes(setting))
   return [{ id: [id, ...others].join(), text, bounds: Object.fromEntries(bounds) }]
 }

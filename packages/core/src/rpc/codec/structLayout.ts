@@ -2,8 +2,8 @@
  * Writes and reads structs, either by code generated for each struct or by a loop over its properties.
  *
  * Generated code takes about two thirds of the loop's time, because each of its call sites always calls the
- * same function, which the engine optimizes. Where a web page's content security policy forbids `new
- * Function`, the loop runs. Both produce the same bytes.
+ * same function, which the JIT compiler optimizes. Where a web page's content security policy forbids
+ * `new Function`, the loop runs. Both produce the same bytes.
  */
 import { fail } from "./compactBytes.ts"
 import type { Layout } from "./layouts.ts"
@@ -13,7 +13,7 @@ export interface Property {
   readonly name: string
   /** If true, a leading byte records whether the property is present. */
   readonly isOptional: boolean
-  /** If true, reading `undefined` from the property does not show whether it exists. */
+  /** Whether `undefined` is a valid value, so that only the `in` operator detects a missing property. */
   readonly canBeUndefined: boolean
   readonly layout: Layout
 }

@@ -55,8 +55,8 @@ const updateState = (previous: PreviousState, { term, vote, log }: RaftView): vo
 const checkIndexOrder = ({ log }: RaftView): string | undefined => {
   const { firstIndex, applied, commit, lastIndex } = log
   // A received snapshot replaces entries at once, but `applied` advances only when it is persisted.
-  const isRetained = firstIndex - 1 <= Math.max(applied, log.snapshot.index)
-  return isRetained && applied <= commit && commit <= lastIndex
+  const hasNoGap = firstIndex - 1 <= Math.max(applied, log.snapshot.index)
+  return hasNoGap && applied <= commit && commit <= lastIndex
     ? undefined
     : `first ${firstIndex}, applied ${applied}, commit ${commit}, last ${lastIndex} are out of order`
 }

@@ -50,11 +50,11 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   let activeOffer: Snap | undefined
   let lastChunkMs = 0
 
-  const fetch = (offer: Snap) =>
+  const download = (offer: Snap) =>
     Effect.gen(function* () {
       const { bytes, digest, index, reference } = offer.snapshot
       yield* Effect.logInfo(
-        `this node is far behind; it fetches a snapshot of ${bytes} bytes at ${index} from ${offer.from}`
+        `this node is far behind; downloading a snapshot of ${bytes} bytes at index ${index} from ${offer.from}`
       )
       const chunks = Stream.tap(options.fetch(offer), () =>
         Effect.sync(() => (lastChunkMs = nowMs()))
@@ -86,7 +86,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
     if (activeOffer === undefined || (isStalled && activeOffer.term < offer.term)) {
       activeOffer = offer
       lastChunkMs = nowMs()
-      fork(fetch(offer))
+      fork(download(offer))
     }
     return false
   }
@@ -94,7 +94,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
 
 interface Transfer {
   readonly index: LogIndex
-  lastMs: number
+  lastChunkMs: number
 }
 
 /** A transfer fails if no chunk is fetched for this long. Raft then offers the snapshot again. */
@@ -105,7 +105,7 @@ export class OutgoingTransfers {
   readonly #byPeer = new Map<IncarnationId, Transfer>()
 
   begin(peer: IncarnationId, index: LogIndex, nowMs: number): void {
-    this.#byPeer.set(peer, { index, lastMs: nowMs })
+    this.#byPeer.set(peer, { index, lastChunkMs: nowMs })
   }
 
   /** The lowest snapshot index in transfer, or `Infinity`. The receiver will need the entries after it. */
@@ -115,7 +115,7 @@ export class OutgoingTransfers {
 
   recordProgress(peer: IncarnationId, nowMs: number): void {
     const transfer = this.#byPeer.get(peer)
-    if (transfer !== undefined) transfer.lastMs = nowMs
+    if (transfer !== undefined) transfer.lastChunkMs = nowMs
   }
 
   /** Removes and returns the idle transfers. Also discards those that Raft no longer waits for. */
@@ -128,11 +128,11 @@ export class OutgoingTransfers {
       const isAwaited = progress.some(({ id, state }) => id === peer && state === "snapshot")
       if (!isAwaited) this.#byPeer.delete(peer)
     }
-    const idle = Array.from(this.#byPeer, ([peer, { index, lastMs }]) => ({
+    const idle = Array.from(this.#byPeer, ([peer, { index, lastChunkMs }]) => ({
       peer,
       index,
-      lastMs
-    })).filter(({ lastMs }) => nowMs - lastMs >= idleMaxMs)
+      lastChunkMs
+    })).filter(({ lastChunkMs }) => nowMs - lastChunkMs >= idleMaxMs)
     for (const { peer } of idle) this.#byPeer.delete(peer)
     return idle
   }

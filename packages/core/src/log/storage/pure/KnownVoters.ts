@@ -34,7 +34,7 @@ export class KnownVoters {
 
   /**
    * Whether `node` is the only voter. Also true if the voters are unknown, which is the safe answer:
-   * refusing to start only needs an operator, while discarding the only copy loses data.
+   * the node then refuses to start, instead of discarding what may be the only copy of the data.
    */
   isSoleVoter(node: string): boolean {
     const configuration = this.latestConfiguration()
@@ -52,8 +52,9 @@ export class KnownVoters {
       (a, b) => a.index - b.index
     )) {
       const change = index > this.snapshot.index ? decodeChange(data) : undefined
-      const next = change === undefined ? configuration : applyChange(configuration, change)
-      if (typeof next !== "string") configuration = next
+      const result = change === undefined ? configuration : applyChange(configuration, change)
+      // A string is a `ConfChangeError`.
+      if (typeof result !== "string") configuration = result
     }
     return configuration
   }
