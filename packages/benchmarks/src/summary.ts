@@ -19,7 +19,7 @@ export interface Row {
   readonly median: number
   readonly min: number
   readonly max: number
-  /** How many times better Distri is. Absent if the metric has no `better`, or if Distri failed. */
+  /** Distri's advantage as a factor. Absent if Distri failed, or the metric has no direction (`better`). */
   readonly ratio?: number
 }
 
@@ -85,7 +85,7 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     )
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
-  /** The cells of metric `metricIndex`. Only the first metric shows its range, and only one with `better` a ratio. */
+  /** One metric's cells: its value, the range if it is the first metric, and the ratio if it has `better`. */
   const columns = (metricIndex: number, value: string, spread: string, ratio: string) => [
     value,
     ...(metricIndex === 0 ? [spread] : []),

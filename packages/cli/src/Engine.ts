@@ -1,4 +1,7 @@
-/** `distri engine copy`: moves a database between the embedded log and NATS JetStream, as a backup. */
+/**
+ * `distri engine copy`: migrates a database between the embedded log and NATS JetStream, by taking a backup
+ * and restoring it.
+ */
 import { Backup, Client, TakeBackup } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -17,11 +20,11 @@ const flags = {
   from: textFlag(
     "from",
     "URL|FILE",
-    "A stream, or a file from distri backup or recover. Default: the running cloud"
+    "A NATS stream, or a file from distri backup or recover. Default: the running cloud"
   ),
   to: Flag.String("to").pipe(
     Flag.withMetavar("URL|DIR"),
-    Flag.withDescription("A stream that does not exist yet, or an empty data folder")
+    Flag.withDescription("A NATS stream that does not exist yet, or an empty data folder")
   ),
   creds: textFlag("creds", "FILE", "A NATS credentials file"),
   replicas: optionalFlag(
@@ -32,7 +35,7 @@ const flags = {
 }
 type Flags = Command.Command.Config.Infer<typeof flags>
 
-const isUrl = (place: string) => place.includes("://")
+const isUrl = (location: string) => location.includes("://")
 
 /** The NATS client is an optional dependency. */
 const loadJetStream = Effect.tryPromise({
@@ -43,6 +46,7 @@ const loadJetStream = Effect.tryPromise({
     })
 })
 
+/** The connection and stream options. The credentials file is limited to 1 MiB. */
 const natsOptions = Effect.fnUntraced(function* (
   servers: string,
   { creds, maxBytes, replicas }: Flags
@@ -54,24 +58,25 @@ const natsOptions = Effect.fnUntraced(function* (
 const copyBytes = Effect.fnUntraced(function* <E, R>(
   source: Stream.Stream<Uint8Array, E, R>,
   name: string,
-  given: Flags
+  args: Flags
 ) {
   const bytes = Progress.ofBytes(source, "reading")
-  if (!isUrl(given.to)) return yield* prepareFolder(given.to, bytes, name)
+  if (!isUrl(args.to)) return yield* prepareFolder(args.to, bytes, name)
   const { restore } = yield* loadJetStream
-  const options = yield* natsOptions(given.to, given)
+  const options = yield* natsOptions(args.to, args)
   const backup = yield* Backup.read(bytes, Files.nameOf(name))
-  const add = yield* Progress.counter("writing", undefined, formatBytes)
+  const addProgress = yield* Progress.counter("writing", undefined, formatBytes)
   yield* restore(options, {
     ...backup,
-    bytes: Stream.tap(backup.bytes, ({ length }) => add(length))
+    bytes: Stream.tap(backup.bytes, ({ length }) => addProgress(length))
   })
   return backup
 }, Effect.scoped)
 
-const copyRunningCloud = Effect.fnUntraced(function* (given: Flags) {
+const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
+  // Discovers the nodes, and fails if none is reachable.
   yield* nodeViews
-  const backup = yield* copyBytes((yield* Client).stream(TakeBackup, {}), "the snapshot", given)
+  const backup = yield* copyBytes((yield* Client).stream(TakeBackup, {}), "the snapshot", args)
   const changed = (yield* nodeStats)
     .filter(hasReplied)
     .flatMap(({ collections }) => collections)
@@ -82,26 +87,26 @@ const copyRunningCloud = Effect.fnUntraced(function* (given: Flags) {
   )
 }, Effect.provide(CloudClient))
 
-const copyDatabase = Effect.fnUntraced(function* (given: Flags) {
-  const { from } = given
-  if (from === undefined) return yield* copyRunningCloud(given)
-  if (!isUrl(from)) return yield* copyBytes(Files.read(from), from, given)
+const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
+  const { from } = args
+  if (from === undefined) return yield* copyRunningCloud(args)
+  if (!isUrl(from)) return yield* copyBytes(Files.read(from), from, args)
   const { take } = yield* loadJetStream
-  return yield* copyBytes(take(yield* natsOptions(from, given)), "the snapshot", given)
+  return yield* copyBytes(take(yield* natsOptions(from, args)), "the snapshot", args)
 }, Effect.provide(SecureRandom.layerWebCrypto))
 
 const copy = Command.make(
   "copy",
   flags,
-  Effect.fnUntraced(function* (given) {
-    if (!isUrl(given.to) && /:\d+(\/|,|$)/.test(given.to))
+  Effect.fnUntraced(function* (args) {
+    if (!isUrl(args.to) && /:\d+(\/|,|$)/.test(args.to))
       return yield* unusable(
         "--to looks like an address; write a stream as nats://HOST:PORT/STREAM"
       )
-    const { json, text } = summarize("", yield* copyDatabase(given))
-    const next = isUrl(given.to)
+    const { json, text } = summarize("", yield* copyDatabase(args))
+    const next = isUrl(args.to)
       ? "start them with the option engine, and without a data folder"
-      : `give each node a copy of ${given.to} as its data folder (DISTRI_DATA), and start them without the option engine`
+      : `give each node a copy of ${args.to} as its data folder (DISTRI_DATA), and start them without the option engine`
     yield* report(
       { ...json, file: undefined },
       `copied and verified ${text}\nLater writes are not in the copy. Stop all nodes, then ${next}.`

@@ -40,7 +40,7 @@ export const invite = Command.make(
     yield* report({ name, invite: line }, line)
     if (nodes.filter(Address.is).every(Address.isLoopback))
       yield* note(
-        `this invite names ${nodes.join(", ")}, so it works on this machine only; DISTRI_NODES names other nodes`
+        `this invite names ${nodes.join(", ")}, so it works on this machine only; set DISTRI_NODES to addresses that the device can reach`
       )
   })
 ).pipe(
@@ -79,7 +79,7 @@ export const enrol = Command.make(
 ).pipe(
   Command.withAlias("enroll"),
   describe(
-    "Makes the keys of a peer on this device, and joins the cloud of the invite",
+    "Generates a peer's keys on this device, and joins the cloud that issued the invite",
     "distri enrol < invite.txt"
   )
 )

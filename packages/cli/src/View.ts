@@ -25,7 +25,7 @@ export const view = Command.make(
     out: Flag.String("out").pipe(
       Flag.withMetavar("FILE"),
       Flag.optional,
-      Flag.withDescription("A new file for the bytes. Default: standard output")
+      Flag.withDescription("The file to create. Default: standard output")
     ),
     ask: viewsFlag("ask").pipe(
       Flag.optional,
@@ -62,7 +62,7 @@ export const view = Command.make(
     )
     yield* write(bytes).pipe(
       Effect.catch(({ message }) =>
-        unusable(`the view is spent, but its bytes could not be written: ${message}`)
+        unusable(`a view was used up, but the download could not be written: ${message}`)
       )
     )
     yield* report(
@@ -107,8 +107,8 @@ const openStdout: OpenOutput = Effect.suspend(() =>
     ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
     : Effect.succeed((bytes) =>
         Effect.callback<void, Error>((resume) => {
-          // Removes the listener of `Program.run`, which would stop the program silently. The write callback
-          // reports the error.
+          // The error listener of `Program.run` would exit silently. Replace it, so that the write callback
+          // can report the error.
           process.stdout.removeAllListeners("error").on("error", () => {})
           process.stdout.write(bytes, (error) => resume(error ? Effect.fail(error) : Effect.void))
         })
@@ -120,7 +120,7 @@ const requestGrantAndWait = Effect.fnUntraced(
     const peer = yield* Peer
     const id = yield* peer.requestResource(owner.id, name, views, message)
     yield* note(
-      `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays if you stop this`
+      `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays open if you interrupt this command`
     )
     const state = yield* peer.pendingApprovalChanges.pipe(
       Stream.mapEffect(() => peer.pendingApproval),

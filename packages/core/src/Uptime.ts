@@ -2,8 +2,8 @@
 import * as Context from "effect/Context"
 
 /**
- * Milliseconds since the machine booted, including time spent suspended, which Linux's monotonic clock omits.
- * Undefined if the platform does not provide it.
+ * A function that returns the milliseconds since boot. Unlike Linux's monotonic clock, it includes time spent
+ * suspended. Undefined if the platform has no such clock.
  *
  * @category references
  * @since 0.1.0

@@ -10,10 +10,14 @@ export interface Options {
 
 type Side = "client" | "server"
 
+/** One percent of a core, in microseconds of CPU time per second. */
+const percentUs = 10_000
+
 const cpuPercent = (name: string, side: Side): Metric => ({
   name: `${name}, % of a core`,
-  compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / 10_000
+  compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / percentUs
 })
+/** The idle contender reports its number of clients as `operations`. */
 const cpuUsPerClientSecond = (name: string, side: Side): Metric => ({
   name: `${name}, us/s each`,
   compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / run.operations
@@ -36,7 +40,7 @@ export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   contenders: [["distri", contenderUrl(import.meta.url, "distri")]]
 })
 
-/** In the first minute V8 still compiles, and collects the garbage from startup. */
+/** During the first minute, V8 is still compiling code and collecting the garbage from startup. */
 const warmUpMs = 60_000
 
 export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark => ({
@@ -48,7 +52,7 @@ export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark =>
   warmUpRounds: Math.ceil(warmUpMs / windowMs),
   metrics: ["leader", "2nd node", "3rd node"].map((name, index) => ({
     name: `${name}, % of a core`,
-    compute: (run: MeasuredRun) => nodesCpuUs(run)[index]! / run.seconds / 10_000
+    compute: (run: MeasuredRun) => nodesCpuUs(run)[index]! / run.seconds / percentUs
   })),
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,

@@ -20,15 +20,17 @@ export const filter = optionalArgument(
 )
 export const local = booleanFlag(
   "local",
-  "Reads what one node has, which may be stale but needs no majority"
+  "Reads one node's copy of the data. Needs no majority, but may be stale"
 )
 
 export const consistencyOf = (local: boolean) =>
   ({ consistency: local ? "local" : "linearizable" }) as const
 
+const objectMaxMiB = 4
+
 /** Parses a JSON object that is given as the argument itself, `@FILE` or `-`. */
 export const readObject = Effect.fnUntraced(function* (name: string, given = "{}") {
-  const bytes = yield* Files.readAll(Files.readArgument(given), 4)
+  const bytes = yield* Files.readAll(Files.readArgument(given), objectMaxMiB)
   const { text } = yield* openText(Stream.make(bytes))
   return yield* parse(yield* Stream.mkString(text)).pipe(
     Effect.catch((issue) => unusable(`${name}: ${issue}`))
@@ -81,7 +83,7 @@ export const collections = Effect.map(
   (all) => all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections ?? []
 )
 
-/** Adds the nearest name to the error for a missing collection. */
+/** If a collection is not found, fails with a message that suggests the most similar name. */
 export const suggestCollection = <A, E, R>(command: Effect.Effect<A, E, R>) =>
   Effect.tapError(command, (error) =>
     error instanceof CollectionNotFound

@@ -14,8 +14,8 @@ import type { Documents } from "./Documents.ts"
 /** @category models @since 0.1.0 */
 export interface LoadOptions {
   /**
-   * What happens if the collection has a document with the same id: the load fails (default), keeps the stored
-   * document, or replaces it. A conflict in a unique index always fails.
+   * What to do if a document with the same id exists: fail (default), keep the stored document, or replace
+   * it. A conflict in a unique index always fails.
    */
   readonly onConflict?: "fail" | "keep" | "replace" | undefined
   /** Called after each batch, with the number of documents in it. */
@@ -23,8 +23,8 @@ export interface LoadOptions {
 }
 
 /**
- * Returns how many documents were added, replaced and kept. Holds one batch in memory. In `AddAllFailed`,
- * `added` counts all three: the documents at the start of the stream that need not be loaded again.
+ * Loads `documents`, and returns how many were added, replaced and kept. Holds one batch in memory. After a
+ * failure, `AddAllFailed.added` is the sum of the three counts: to resume, skip that many documents.
  *
  * @category combinators
  * @since 0.1.0
@@ -86,7 +86,7 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
   return counts
 })
 
-/** Long enough to outlast an election or a full log. */
+/** Long enough to outlast an election, or backpressure from the log. */
 const timeout = "1 minute"
 
 const isBatchRefused = Schema.is(BatchRefused)
@@ -97,7 +97,7 @@ const splitBySize = (documents: ReadonlyArray<Fields>) => {
   let freeBytes = -1
   for (const document of documents) {
     const measured = Canonical.measure(document)
-    // The write reports an invalid document.
+    // An invalid document has no size. The write of its batch will reject it.
     const bytes = measured._tag === "Issue" ? 0 : measured.bytes
     if (bytes > freeBytes) {
       batches.push([])

@@ -20,7 +20,7 @@ const ALPNProtocols = ["distri/1"]
 /** The timeout of an incoming handshake. Equals the default dial timeout. */
 const handshakeTimeout = "5 seconds"
 
-/** Handshakes started per event loop tick. Each takes 1 to 3 ms, so more would starve Raft. */
+/** Handshakes started per event loop tick. Each blocks for 1 to 3 ms, so more would starve Raft. */
 const handshakesPerTickMax = 16
 
 /**
@@ -29,7 +29,7 @@ const handshakesPerTickMax = 16
  */
 const excessConnectionsMax = 64
 
-/** The kind of process a dial expects. For a peer, the caller must check the identity in `Connection.proof`. */
+/** What a dial expects to reach. For a peer, the caller must check the identity in `Connection.proof`. */
 type RemoteKind = "node" | "peer"
 
 /**
@@ -171,7 +171,7 @@ const makeAccept = (
 const nextTick = Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
 /** The first byte of every TLS handshake record. */
-const handshakeType = 22
+const handshakeRecordType = 22
 /**
  * A fatal `protocol_version` alert, sent to a remote end that does not use TLS. OpenSSL would send nothing.
  */
@@ -187,7 +187,7 @@ const awaitClientHello = (rawSocket: net.Socket) =>
       if (firstChunk === null) return
       rawSocket.off("readable", onReadable)
       rawSocket.unshift(firstChunk)
-      if (firstChunk[0] === handshakeType) return resume(Effect.void)
+      if (firstChunk[0] === handshakeRecordType) return resume(Effect.void)
       rawSocket.write(alert)
       fail("it speaks no TLS: it has no key (DISTRI_KEY), or is another program")
     }
@@ -207,7 +207,7 @@ const serverHandshake = (rawSocket: Duplex, { context }: Credentials.Credentials
       requestCert: true,
       secureContext: context
     })
-    // Errors after the handshake come as this event only.
+    // Node.js reports errors after the handshake only through this undocumented event.
     socket.on("_tlsError" as "error", (error) => socket.destroy(error))
     return awaitSecure(socket, "secure")
   })

@@ -30,6 +30,7 @@ export class Outbox {
     else this.afterPersist.push(message)
   }
 
+  /** Reports that the proposal `token` was appended to the log as the entries `first` to `last`. */
   accept(token: number, first: LogIndex, last: LogIndex, term: Term): void {
     this.proposed.push({ token, first, last, term })
   }

@@ -10,7 +10,8 @@ import type { Endpoint, SimConnection } from "./SimConnection.ts"
 import type { SimNet } from "./SimNet.ts"
 import { simSocket } from "./simSocket.ts"
 
-const attemptsAtMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
+/** When each SYN is sent, measured from the start of the dial. */
+const synTimesMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
 
 /** Never completes if no reply arrives, so the caller must add a timeout. */
 export const dial = (
@@ -52,7 +53,7 @@ export const dial = (
       const { client } = connection
       sendReply(() => Effect.succeed(simSocket(connection!, client)))
     }
-    const attemptTimers = attemptsAtMs.map((afterMs) =>
+    const attemptTimers = synTimesMs.map((afterMs) =>
       kernel.setTimer(net.process, afterMs, () => {
         if (!forward.isCut)
           kernel.setTimer(net.process, forward.drawDelayMs(kernel.nowMs, 1), onSyn)

@@ -5,6 +5,8 @@ import { FieldsSchema } from "./Command.ts"
 import { Refusal, type Refused } from "./Refusal.ts"
 
 /**
+ * The result of a successful command. This is a wire format.
+ *
  * - `version`: the log index at which the command took effect.
  * - `matched`: the number of documents found. `modified`: the number added, changed or deleted.
  * - `id`: the id of the affected document. Absent for commands on several documents.
@@ -38,10 +40,10 @@ export const WrittenV2 = Schema.Struct({
   found: Schema.optionalKey(Schema.Array(Found)),
   next: Schema.optionalKey(Schema.String)
 })
-/** @category models */
+/** The type of both `Written` and `WrittenV2`, whose extra fields are optional. @category models */
 export type Written = typeof WrittenV2.Type
 
-/** A refused command is a result too. @category schemas */
+/** A command's success or refusal, without the fields of `WrittenV2`. @category schemas */
 export const Result = Schema.Union([Written, Refusal])
 
 /** The result as plain data, which is how the state stores it. @category models */

@@ -21,7 +21,7 @@ export type FilterOf<Doc> = {
     ValueAt<Doc, Path>
   >
 } & {
-  // An index signature cannot be optional: with a question mark it would accept undefined.
+  // Pattern paths become index signatures. They get no `?`, which would make them accept undefined.
   readonly [Path in PathOf<Doc> as IsPattern<Path> extends true ? Path : never]: ConditionOf<
     ValueAt<Doc, Path>
   >
@@ -57,7 +57,7 @@ export type OperatorsOf<V> = {
   readonly $prefix?: TextOperand<V>
   /** Like `$prefix`, but ignores case and accents. */
   readonly $startsWith?: TextOperand<V>
-  /** The text has the operand anywhere in it. Ignores case and accents. */
+  /** Matches a substring. Ignores case and accents. */
   readonly $contains?: TextOperand<V>
   readonly $all?: ReadonlyArray<Operand<V>>
   readonly $size?: [Extract<V, List>] extends [never] ? never : number

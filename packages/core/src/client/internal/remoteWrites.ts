@@ -1,4 +1,4 @@
-/** Writes and transactions for clients. */
+/** Implements a client's writes and transactions as calls of the database services. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const { nodes } = yield* NodeTable
   const execute = yield* makeExecute(call, callDetailed)
 
-  /** If no node offers the services of language 2, names the nodes to upgrade. */
+  /** Turns `ServiceNotFound` for a language 2 service into an error that names the nodes to upgrade. */
   const explainMissing = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
     Effect.catchTag(request, "ServiceNotFound", () => {
       const outdated = Array.from(SubscriptionRef.getUnsafe(nodes).values())
@@ -53,7 +53,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       return Effect.fail(upgradeNeeded(operation, outdated))
     })
 
-  /** Sends a preview to the leader. If the leader lacks the transaction's snapshot, asks the node that has it. */
+  /** Runs a preview (a dry run) on the leader, or else on the node that has the transaction's snapshot. */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
     Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
       request.snapshot === undefined || !isConflict(error)
@@ -73,6 +73,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   })
 })
 
+/** Stands for any transaction in the error of `explainMissing`. */
 const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
 
 /**
@@ -86,7 +87,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const writeWithoutSession = (operation: UserOperation, options: CallOptions) =>
     call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
 
-  /** The fast path: if the session has a ticket available, queues the write without waiting. */
+  /** Queues the write at once. Falls back to `slowPath` if no ticket is free or the session has expired. */
   const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
     Effect.withFiber<Written, WriteError | CallError>((fiber) => {
       const refused = Validate.check(prepared)
@@ -140,7 +141,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
     const { idempotencyKey, timeout = defaultTimeout } = options
-    if (idempotencyKey !== undefined || mayFallBack(operation)) return slowPath(operation, options)
+    if (idempotencyKey !== undefined || canDowngrade(operation)) return slowPath(operation, options)
     const prepared = withIds(random, operation)
     return Exit.isExit(prepared) && Exit.isSuccess(prepared)
       ? fastPath(prepared.value as UserOperation, timeout)
@@ -175,7 +176,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
       )
     ).pipe(
       Effect.catch((error) =>
-        isUnknownLanguage(error) && mayFallBack(operation)
+        isUnknownLanguage(error) && canDowngrade(operation)
           ? writeInSession(Language.withoutSchemaChecks(operation), ticket, timeout)
           : Effect.fail(error)
       )
@@ -183,8 +184,8 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
   return { batcherFor, remainingMs, nowMs, writeInSession }
 })
 
-/** Whether the operation is of language 2, but has a form that earlier releases accept. */
-const mayFallBack = (operation: UserOperation) =>
+/** Whether the operation can be downgraded from language 2 to 1, by dropping its schema checks. */
+const canDowngrade = (operation: UserOperation) =>
   Language.of(operation) > 1 && !requiresLatest(operation)
 
 /** How a node of an earlier release refuses a command of language 2. */

@@ -32,7 +32,7 @@ export const make = (
     })
     return (
       (yield* attempt(options, smallMaxBytes)) ??
-      // The first attempt has waited for a state that is recent enough.
+      // A local read is enough, because the first attempt has waited for the requested consistency.
       (yield* largeAggregationLock.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
       (yield* new InvalidQuery({
         path: "",

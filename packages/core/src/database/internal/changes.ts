@@ -160,10 +160,7 @@ function* wakeFor(
       yield* wakeBefore(next, yield* Work.wait(waiting.candidates(stored)), stored)
 }
 
-/**
- * Wakes the watches that have not reached `position`. If the document `stored` is given, wakes only those that
- * may match it.
- */
+/** Wakes the watches that are before `position` and, if the document `stored` is given, may match it. */
 function* wakeBefore(
   position: WatchPosition.WatchPosition,
   waiters: ReadonlyArray<Waiter>,
@@ -183,8 +180,9 @@ function* wakeBefore(
 }
 
 /**
- * A filter that costs more than one step of work (see `pacer.ts`) is evaluated by its own watch, so that it
- * delays no others. `walks`: how often the filter traverses a document.
+ * Tests the filter if that fits into one step of work (see `pacer.ts`). Otherwise returns true, so that the
+ * watch evaluates its expensive filter itself and delays no others. `walks` is the number of times that the
+ * filter traverses a document.
  */
 const mayMatch = ({ watcher }: Subscription, stored: Stored) =>
   watcher.walks * stored.bytes > Work.stepCost || Matcher.test(watcher, stored) === true

@@ -27,6 +27,7 @@ export const create = Effect.fnUntraced(function* <E>(
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
     failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
   )
+  // Undefined if the nodes run an earlier release, which cannot describe a collection.
   const stored = describe && (yield* describe(collection))
   if (stored === undefined && givenOptions.length > 0)
     yield* Effect.logWarning(
@@ -61,14 +62,14 @@ const optionDifferences = (stored: Description, defined: Description) =>
     .filter((name) => stored[name] !== defined[name])
     .map((name) => {
       const [actual, expected] = [stored, defined].map(
-        (of) => JSON.stringify(of[name]) ?? "not set"
+        (side) => JSON.stringify(side[name]) ?? "not set"
       )
       return `${name} is ${actual} in the database and ${expected} in the definition`
     })
 
 const indexDifference = (stored: Description | undefined, index: Index) => {
   const actual = stored?.indexes.find(({ name }) => name === index.name)
-  return `the index "${index.name}" is ${actual ? formatIndex(actual) : "another one"} in the database and ${formatIndex(index)} in the definition`
+  return `the index "${index.name}" is ${actual ? formatIndex(actual) : "defined differently"} in the database and ${formatIndex(index)} in the definition`
 }
 
 const formatIndex = ({ keys, unique }: Index) =>

@@ -25,7 +25,7 @@ export interface Limits {
 export interface Usage {
   readonly documents: number
   readonly bytes: number
-  /** The fraction in use of the nearest limit. From 1, writes that add data fail with `DatabaseFull`. */
+  /** The highest ratio of usage to limit. At 1 or more, writes that add data fail with `DatabaseFull`. */
   readonly utilization: number
 }
 
@@ -35,7 +35,7 @@ export const usageOf = (state: State, { heap, maxBytes, maxDocuments }: Limits):
   return { bytes, documents, utilization }
 }
 
-/** The most results kept for idempotency keys. Callers that write faster should open a session. */
+/** Limits the stored idempotency keys. A caller with a high write rate should use a session instead. */
 const keysMax = 1_000_000
 
 const sessionsMax = 100_000
@@ -120,12 +120,12 @@ export interface HeapLimit {
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
   const budgetBytes = memoryBudgets(heapBytes).database
   let measured: ReturnType<typeof spare> | undefined
-  let ceiling = Infinity
+  let ceilingBytes = Infinity
   const observe = (state: State) => {
     // `spare` returns the free memory, as a new object after each garbage collection.
     if (spare() === measured) return
     measured = spare()
-    ceiling = footprintOf(state) + Math.max(0, measured.bytes)
+    ceilingBytes = footprintOf(state) + Math.max(0, measured.bytes)
   }
   return {
     observe,
@@ -133,10 +133,10 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
       observe(state)
       const footprint = footprintOf(state)
       // The program may have released memory since the last measurement, so collect garbage.
-      if (footprint >= ceiling) collect()
-      return footprint >= Math.min(budgetBytes, ceiling)
+      if (footprint >= ceilingBytes) collect()
+      return footprint >= Math.min(budgetBytes, ceilingBytes)
     },
-    utilization: (state) => footprintOf(state) / Math.max(1, Math.min(budgetBytes, ceiling)),
+    utilization: (state) => footprintOf(state) / Math.max(1, Math.min(budgetBytes, ceilingBytes)),
     exceedsResultLimit: (state, addsData) =>
       Footprint.ofResults(state) >= budgetBytes * (addsData ? 0.75 : 1.25)
   }

@@ -162,7 +162,7 @@ const makeProposeAll = (
   const proposeAll = (
     proposals: ReadonlyArray<Proposal>,
     plan: RetryPlan,
-    withTimeout: (left: Effect.Effect<Results>) => Effect.Effect<Results>
+    withTimeout: (wait: Effect.Effect<Results>) => Effect.Effect<Results>
   ): Effect.Effect<Results> =>
     Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
       // Fast path: the leader has already applied the entries when the append returns.
@@ -199,8 +199,8 @@ const makeProposeAll = (
 }
 
 /**
- * The log enforces a deadline to within one tick of its timer. From this timeout upwards that is precise
- * enough, and the first attempt needs no timer of its own.
+ * The log enforces a timeout only to within one tick of its timer. For timeouts of at least this length that
+ * is precise enough, so the first attempt needs no timer of its own.
  */
 const logTimerTimeoutMinMs = 4000
 
@@ -233,7 +233,7 @@ const failOnStall = (replica: Replica, ms: number): Effect.Effect<never, Cause.T
 const encode = (command: Command, id: string): Work.Work<Result.Result<Proposal, WriteError>> => {
   const data = CommandCodec.encode(command)
   // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
-  return Work.andThen(decode(data), (read) => Result.map(read, () => ({ id, command, data })))
+  return Work.andThen(decode(data), (parsed) => Result.map(parsed, () => ({ id, command, data })))
 }
 
 /** Decodes a command. Fails if the bytes are malformed or too large for the log. */
@@ -286,11 +286,11 @@ interface Appender {
   readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
   /**
    * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
-   * most one tick of the log's timer after the deadline.
+   * most one tick of the log's timer after the timeout.
    */
   readonly tryAll: (
     proposals: ReadonlyArray<Proposal>,
-    deadlineMs: number
+    timeoutMs: number
   ) => Effect.Effect<ReadonlyArray<FirstAttempt>>
   /** Appends individually the proposals that `tryAll` did not settle. */
   readonly retryRest: (
@@ -321,10 +321,10 @@ const makeAppender = (
     return known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
   }
 
-  const tryAll: Appender["tryAll"] = (proposals, deadline) => {
+  const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
     const known = proposals.map(knownResult)
     const toAppend = proposals.filter((_, at) => known[at] === undefined)
-    const appended = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, deadline)
+    const appended = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
     if (appended === undefined) return Effect.succeed(known)
     return Effect.map(appended, (appendResults) => {
       let next = 0

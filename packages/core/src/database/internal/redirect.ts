@@ -57,6 +57,7 @@ export const redirectAmbiguous = Effect.gen(function* () {
     return yield* redirect("the outcome of a write is unknown on this node", { started: true })
 })
 
+/** With less time left than this, a retry on another node is not worthwhile. */
 const timeLeftMin = Duration.millis(redirectMinMs)
 
 const transientReasons: ReadonlyArray<Unavailable["reason"]> = [

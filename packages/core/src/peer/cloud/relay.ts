@@ -16,6 +16,7 @@ import { PeerLimits } from "../PeerLimits.ts"
 import { type ConnectRequest, pairedFrame, relayLimitReason } from "../Protocol.ts"
 import { Directory, orUndefined, monotonicMs } from "./Directory.ts"
 
+/** How long the first peer waits for the second. */
 const pairTimeout = "5 seconds"
 const idleMaxMs = 60_000
 
@@ -31,7 +32,7 @@ interface RelaySession {
 export const layer = Layer.effect(
   Relay,
   Effect.gen(function* () {
-    const { calls } = yield* Directory
+    const { calls: connectRequests } = yield* Directory
     const limits = yield* PeerLimits
     const sessions = new Map<string, RelaySession>()
 
@@ -53,7 +54,7 @@ export const layer = Layer.effect(
         sessions.delete(request.session)
         return Deferred.succeed(ended, undefined)
       })
-      // A peer sends nothing until the relay sends `pairedFrame`, so `receive` ends only if the peer disconnects.
+      // A peer sends nothing before it gets `pairedFrame`, so `receive` ends only if the peer disconnects.
       const leftOrTimedOut = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
       const other = yield* Effect.raceFirst(
         Deferred.await(second),
@@ -65,7 +66,7 @@ export const layer = Layer.effect(
     return Effect.fnUntraced(
       function* (connection: Connection, peer: PeerId, id: string) {
         const request = (yield* Effect.mapError(
-          orUndefined(calls.get(id)),
+          orUndefined(connectRequests.get(id)),
           ({ message }) => message
         ))?.document
         if (request?.from !== peer && request?.to !== peer)

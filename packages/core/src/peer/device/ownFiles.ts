@@ -1,8 +1,7 @@
 /**
  * Stores this peer's own resources on disk. `CONTENT_ID.dst` is the sealed (encrypted) file, and
  * `CONTENT_ID.json` holds its metadata: name, size and key. The content id is the SHA-256 of the sealed file.
- * The metadata is written last and deleted first, so a crash never leaves metadata without its
- * file.
+ * The metadata is written last and deleted first, so a crash never leaves metadata without its file.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -14,7 +13,7 @@ import * as Envelope from "../Envelope.ts"
 import { sha256Hex, textOf, utf8 } from "../internal/bytes.ts"
 import { Content } from "../Records.ts"
 
-/** `digest` is the SHA-256 of the plaintext. */
+/** A stored format. `digest` is the SHA-256 of the plaintext; `bytes` is the size of the sealed file. */
 const Metadata = Schema.fromJsonString(
   Schema.Struct({ ...Content.fields, digest: Schema.String, key: Schema.Uint8ArrayFromBase64 })
 )
@@ -76,7 +75,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         Effect.scoped
       ),
 
-    /** Lists the files of all other content ids. The reverse order puts each `.json` before its `.dst`. */
+    /** Lists the files whose content id is not in `used`, in deletion order: `.json` before `.dst`. */
     listUnused: (used: ReadonlySet<string>) =>
       Effect.map(disk.list(directory), (names) =>
         names

@@ -48,13 +48,13 @@ export interface ServiceCodec {
   /** Whether a call counts toward the node's per-connection limits. */
   readonly countsTowardLimits: boolean
   readonly streamKind: Parts.StreamKind | undefined
-  /** Encodes the payload as the node at `connection` accepts it. The default is the compact encoding. */
+  /** Encodes the payload for the node at `connection`. Without a connection, uses the compact encoding. */
   readonly encode: (
     payload: unknown,
     connection?: ClientConnection
   ) => Effect.Effect<EncodedRequest, CodecError>
   readonly acceptsCompact: (connection: ClientConnection) => boolean
-  /** Records the node's shape from a `VersionMismatch` reply. Returns true if the request must be re-encoded. */
+  /** Handles a `VersionMismatch` reply with a shape. Returns true if the request must be re-encoded. */
   readonly renegotiate: (
     connection: ClientConnection,
     rejectedRequest: EncodedRequest,
@@ -104,16 +104,16 @@ export const of = (service: Service.Any): ServiceCodec => {
   return codec
 }
 
-/** A received shape is untrusted. If it is too large or too deep to compare, only the values are validated. */
+/** A received shape is untrusted, so a larger one is not compared. Each value is still validated. */
 const shapeBytesMax = 128 * 1024
 
 const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
   (shape.length > shapeBytesMax ? Option.none() : Shape.decode(shape)).pipe(
     Option.flatMap((nodeShape) => Option.liftThrowable(compare)(Shape.of(service), nodeShape)),
-    Option.flatMapNullishOr((all) => all.find(({ severity }) => severity === "all"))
+    Option.flatMapNullishOr((diffs) => diffs.find(({ severity }) => severity === "all"))
   )
 
-/** A reply can fail to decode even with equal fingerprints (schema hashes), because they omit schema checks. */
+/** A reply can fail to decode even if the schema hashes are equal, because they omit refinements. */
 const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
   const { path, readerType: caller } =
     error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
@@ -124,6 +124,7 @@ const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeErr
 const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   const parts = Parts.of(service)
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
+  // In tolerant mode this field carries the stream kind instead (see `Target` in `Head.ts`).
   const fingerprint = mode === "tolerant" ? parts.streamKind : Fingerprint.of(service)
   const target: Target = { service: service._tag, mode, ...(fingerprint && { fingerprint }) }
   const toInvalidPayload = ({ message: issue }: DecodeError) =>

@@ -17,7 +17,7 @@ import { type Codec, schemaBinary } from "./CompactCodec.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 
-/** Every value that the encoding can represent. */
+/** Every value that the encoding can represent. The `SchemaBinary` of this schema is a wire format. */
 const Value: Schema.Codec<unknown> = Schema.Union([
   Schema.Undefined,
   Schema.Null,
@@ -88,6 +88,7 @@ const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   return (SchemaAST.isOptional(ast) ? Schema.optionalKey(wrapper) : wrapper).ast
 }
 
+/** Reduces a value that has no schema type to what JSON preserves, so that it is a `Value`. */
 const throughJson = {
   decode: SchemaGetter.passthrough<unknown>(),
   encode: SchemaGetter.transform(

@@ -15,21 +15,24 @@ export interface Sample {
 
 export interface TrackedNode extends Sample {
   readonly row: NodeRow
-  /** The latest reply, which may be of an earlier poll. */
+  /** The latest reply, which may be from an earlier poll. */
   readonly lastReply: Reply | undefined
   readonly repliedAtMs: number
   /** Polls in a row without a reply. */
   readonly missed: number
+  /** When the node's level was last other than `ok`, or -Infinity. */
   readonly unhealthyAtMs: number
+  /** When the node was last seen refusing requests, or -Infinity. */
   readonly refusedAtMs: number
   /** The growth of a counter per second, since the reply before this one. */
   readonly rate: (counter: (stats: Stats.Stats) => number) => number | undefined
 }
 
-/** One missed poll raises no alarm. */
+/** Whether the node has never replied, or has missed at least two polls in a row. */
 export const isSilent = ({ lastReply, missed }: TrackedNode) =>
   missed > 1 || lastReply === undefined
 
+/** The warning thresholds. `Metric` in `api.ts` gives the units. */
 export const limits: ReadonlyArray<{
   readonly metric: Metric
   readonly max: number
@@ -41,9 +44,12 @@ export const limits: ReadonlyArray<{
   { metric: "heap", max: 0.85, symptom: "its heap is nearly full" }
 ]
 
+/** How long a replica stays `isNotable` after it has recovered. */
 const notableForMs = 30_000
 
-/** `version` is the highest of this poll. */
+/**
+ * Updates a node with its sample from the poll at `atMs`. `version` is the highest that any node reported.
+ */
 export const track = (
   before: TrackedNode | undefined,
   { info, reply }: Sample,
@@ -124,8 +130,8 @@ const increased = (before: Counters = {}, now: Counters = {}) =>
   Object.keys(now).filter((name) => now[name]! > (before[name] ?? 0))
 
 const refusalReasons = (before: Reply, now: Reply) => {
-  const reached = increased(before.overloaded, now.overloaded).join(", ")
+  const limitsHit = increased(before.overloaded, now.overloaded).join(", ")
   return increased(before.stats.refused, now.stats.refused).map((reason) =>
-    reason === "Overloaded" && reached ? `${reason} (${reached})` : reason
+    reason === "Overloaded" && limitsHit ? `${reason} (${limitsHit})` : reason
   )
 }

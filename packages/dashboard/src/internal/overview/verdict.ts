@@ -1,4 +1,4 @@
-/** Says in one sentence whether writes work, with the cause and what helps. The first rule that holds decides. */
+/** Derives the dashboard's health summary: whether writes work, and the cause and remedy of any problem. */
 import { hasEngine, type Stats } from "@distri/core/cloud/Stats"
 import { duration, list, number } from "../../page/format.ts"
 import type { Level, Verdict } from "../api.ts"
@@ -18,9 +18,9 @@ export interface Facts {
   readonly error: string | undefined
 }
 
-/** An election that is shorter raises no alarm. */
+/** Without a leader for this long, the level rises from warning to critical. */
 const electionMaxMs = 8000
-const unaffected = "Services that need no database go on."
+const unaffected = "Services that need no database are unaffected."
 
 const verdict = (level: Level, summary: string, detail: string): Verdict => ({
   level,
@@ -36,16 +36,18 @@ export const verdictOf = (facts: Facts): Verdict => {
       "No node answers.",
       `Start the nodes, or check the network: ${error}`
     )
-  const onEngine = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
-  if (leader === undefined) return onEngine ? withoutEngine(facts) : withoutLeader(facts)
+  // Whether other servers, such as NATS JetStream, keep the log.
+  const isLogExternal = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
+  if (leader === undefined) return isLogExternal ? engineDown(facts) : withoutLeader(facts)
   if (divergent.length > 0)
     return verdict(
       "warning",
       "Two nodes hold different data.",
-      `${list(divergent.map(({ node }) => node))} differ at version ${number(divergent[0]!.version)}. Stop neither, and report it as a bug.`
+      `${list(divergent.map(({ node }) => node))} differ at version ${number(divergent[0]!.version)}. Keep both running, and report this as a bug.`
     )
+  // The number of further voter failures that the cloud tolerates.
   const { survives } = leader
-  const voter = onEngine ? "engine server" : "node"
+  const voter = isLogExternal ? "engine server" : "node"
   if (survives > 0)
     return verdict(
       "ok",
@@ -62,7 +64,7 @@ export const verdictOf = (facts: Facts): Verdict => {
   )
 }
 
-const withoutEngine = ({ leaderlessForMs }: Facts): Verdict => {
+const engineDown = ({ leaderlessForMs }: Facts): Verdict => {
   const detail = `If this lasts, check the servers of the engine. ${unaffected}`
   return verdict(
     leaderlessForMs < electionMaxMs ? "warning" : "critical",
@@ -80,7 +82,7 @@ const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdic
     )
   const present = voters.length - absentVoters.length
   const needed = Math.floor(voters.length / 2) + 1
-  const answer = `${present} of ${voters.length} voters ${present === 1 ? "answers" : "answer"}`
+  const tally = `${present} of ${voters.length} voters ${present === 1 ? "answers" : "answer"}`
   if (present < needed) {
     const which =
       needed - present === 1
@@ -88,26 +90,26 @@ const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdic
         : `${needed - present} of ${list(absentVoters)}`
     return verdict(
       "critical",
-      `Writes have stopped: ${answer}, ${needed} are needed.`,
+      `Writes have stopped: ${tally}, ${needed} are needed.`,
       `Start ${which} again. ${unaffected}`
     )
   }
   return leaderlessForMs < electionMaxMs
     ? verdict(
         "warning",
-        "Writes wait: the voters elect a leader.",
+        "Writes wait: the voters are electing a leader.",
         `This takes a few seconds. ${unaffected}`
       )
     : verdict(
         "critical",
         "Writes have stopped: the voters elect no leader.",
-        `${answer} the dashboard. Check the network between them.`
+        `${tally} the dashboard. Check the network between them.`
       )
 }
 
 const names = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }) => row.name))
 
-/** The most urgent problem of single nodes. */
+/** Describes the most urgent problem of an individual node, if there is one. */
 const concern = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
   const missing = nodes.filter(({ reply }) => reply === undefined)
   if (missing.length > 1) return `${names(missing)} do not answer.`

@@ -1,4 +1,7 @@
-/** The routes for the status of the cloud, calls and faults. A route with `permissions` needs the login. */
+/**
+ * The routes that report the cloud's status, call a service, and inject a fault. `permissions: []` requires a
+ * login, but no particular permission.
+ */
 import type { Client } from "@distri/core/client/Client"
 import { isBuiltIn } from "@distri/core/cloud/PublicServices"
 import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"

@@ -48,22 +48,25 @@ export const make = (definition: Collection.Any) => {
   const decodeNew = strictDecoder<{ readonly _id: string }>(NewDocument)
   const checkFields = fieldChecker(definition)
   const encode = Schema.encodeEffect(definition.document)
-  /** A misspelled date in a filter would otherwise match nothing. */
+  /**
+   * Converts JSON values to the schema's stored types, such as dates. Fails on a malformed value, which in a
+   * filter would silently match nothing.
+   */
   const reviveAll = (json: Fields) => {
     let issue: string | undefined
     const fields = revive(json, types, (found) => (issue ??= found)) as Fields
     return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
   }
-  /** A misspelled field would match no document, or with `$ne` all of them. */
+  /** Rejects fields that the schema lacks: a typo would match no document, or with `$ne` all of them. */
   const decodeFilter = (json: Fields) => {
     const [path] = undeclaredPaths(json, types)
     return path === undefined ? reviveAll(json) : Effect.fail(`the schema has no field "${path}"`)
   }
   return {
     NewDocument,
-    /** Returns the stored form, for `toJson`. */
+    /** Returns the document's stored form, which the caller serializes as JSON. */
     encode: (document: { readonly _id: string }) => Effect.orDie(encode(document)),
-    /** `id` is the one in the URL, if any. */
+    /** Decodes a whole document. `id` is the id in the URL, if there is one. */
     document: Effect.fnUntraced(function* (body: Uint8Array, id?: string) {
       const fields = yield* Effect.mapError(reviveAll(yield* parseBody(body)), badRequest)
       if (id === undefined) return yield* decodeNew(fields)

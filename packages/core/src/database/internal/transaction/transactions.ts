@@ -37,9 +37,9 @@ type Random = SecureRandom.SecureRandom["Service"]
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const runAttempts = yield* Attempts.make(backend)
-
   const executeValidated = yield* ValidatedWrites.make(backend)
 
+  /** Runs the transaction's body once, and returns a function that commits its writes. */
   const prepare = Effect.fnUntraced(function* (
     body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
@@ -50,7 +50,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       Effect.sync(end)
     )
     let write = end()
-    // All reads saw one version, so there is nothing to validate.
+    // A read-only transaction needs no commit, because all its reads saw one snapshot.
     if (write.operations.length === 0) return () => Effect.succeed(value)
     if (hasValidator(write)) {
       const outcome = yield* unwrapBatchError(preview({ write }))
@@ -95,7 +95,11 @@ const checkRead = (query: Read) =>
       new InvalidCommand({ path: "", issue: `find takes { filter, sort, limit }: ${message}` })
   )
 
-/** Begins one attempt. `end` returns the batch that commits it. */
+/**
+ * Begins one attempt. `end` returns the batch that commits it: the writes, and the reads to validate. Each
+ * read records how many writes preceded it (`position`) and the `hash` of its result. The hash of a count is
+ * the count itself.
+ */
 const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   const operations: Array<TransactionWrite> = []
   const reads: Array<Read & { readonly position: number; readonly hash: number }> = []
@@ -107,7 +111,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   )
 
   const failure = Deferred.makeUnsafe<never, WriteError | E>()
-  /** The function must not catch a failed read and go on, since the commit could not validate that read. */
+  /** Aborts the attempt on failure. The body must not catch a failed read: the commit cannot validate it. */
   const orAbort = <A>(step: Effect.Effect<A, WriteError | E>): Effect.Effect<A> =>
     step.pipe(Effect.catch((error) => Effect.andThen(Deferred.fail(failure, error), Effect.never)))
 
@@ -133,7 +137,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       const refused =
         write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notByIdError
       if (refused !== undefined) return yield* refuse(refused)
-      // The commit validates the read, so the upgrades need no `ifRev`.
+      // Upgrade documents of an older schema first. The commit validates `find`, so `ifRev` is not needed.
       for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, find))
         operations.push(replacement)
       operations.push(write)

@@ -12,7 +12,7 @@ import type { InjectedBugs } from "../InjectedBugs.ts"
 export type Outcome = LogIndex | Unavailable
 
 interface PendingRead {
-  readonly sinceMs: number
+  readonly addedMs: number
   /** The first round that starts after the read arrived. That round or any later one can serve the read. */
   readonly token: number
   readonly reply: (result: Outcome) => void
@@ -31,9 +31,12 @@ export class ReadIndex {
   #token: number
   readonly #injectedBugs: InjectedBugs
 
-  /** `firstToken` must be above, or far from, the tokens that this node used before a restart. */
-  constructor(firstToken: number, injectedBugs: InjectedBugs) {
-    this.#token = firstToken
+  /**
+   * Rounds are numbered from `baseToken + 1`. These tokens must not collide with those used before a restart,
+   * or a late reply could complete a new round.
+   */
+  constructor(baseToken: number, injectedBugs: InjectedBugs) {
+    this.#token = baseToken
     this.#injectedBugs = injectedBugs
   }
 
@@ -41,7 +44,7 @@ export class ReadIndex {
   add(nowMs: number, reply: (result: Outcome) => void): () => void {
     // A deliberate bug, which only tests enable.
     const joins = this.#injectedBugs.joinRunningRound === true && this.#running.size > 0
-    const read: PendingRead = { sinceMs: nowMs, token: this.#token + (joins ? 0 : 1), reply }
+    const read: PendingRead = { addedMs: nowMs, token: this.#token + (joins ? 0 : 1), reply }
     ;(joins ? this.#running : this.#next).add(read)
     return () => {
       this.#running.delete(read)
@@ -64,7 +67,7 @@ export class ReadIndex {
 
   /** Completes a round. Late replies count too, or reads would starve when every round is slow. */
   completeRound(token: number, index: LogIndex): void {
-    // The token is from before a restart.
+    // A token that this process has not issued yet is from before a restart.
     if (token > this.#token) return
     this.#resolve(({ token: first }) => first <= token, index)
   }
@@ -72,7 +75,7 @@ export class ReadIndex {
   /** Fails the reads that have timed out. */
   expire(nowMs: number, reason: Unavailable["reason"]): void {
     if (this.#running.size + this.#next.size === 0) return
-    this.#resolve(({ sinceMs }) => nowMs - sinceMs >= waitMaxMs, new Unavailable({ reason }))
+    this.#resolve(({ addedMs }) => nowMs - addedMs >= waitMaxMs, new Unavailable({ reason }))
   }
 
   close(reason: Unavailable["reason"]): void {
