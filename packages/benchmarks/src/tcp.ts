@@ -11,14 +11,14 @@ import {
 } from "node:net"
 import * as tls from "node:tls"
 
-/** Creates a key and a certificate, and returns them with the certificate authority. */
+/** Issues TLS credentials under the cloud key. One PEM holds both the private key and its certificate. */
 const makeCredentials = async (key: string) => {
   const cloudKey = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
   const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloudKey))
   return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloudKey.signers[0]) }
 }
 
-/** Resolves with the port. */
+/** Listens on a free port, and resolves with its number. */
 export const listen = async (accept: (socket: Socket) => void): Promise<number> => {
   const { DISTRI_KEY } = process.env
   const onSocket = (socket: Socket) => {

@@ -35,7 +35,7 @@ const Claims = Schema.fromJsonString(
 )
 
 /**
- * `authority` is the cloud's CA certificate, as PEM.
+ * A parsed invite. `expiresMs` is a Unix time, and `authority` is the cloud's CA certificate, as PEM.
  *
  * @category models
  * @since 0.1.0
@@ -87,6 +87,7 @@ export const lineIn = (text: string): string | undefined =>
 
 /**
  * Parses an invite. Returns `undefined` if it is malformed, or not signed by the certificate it contains.
+ * Checks neither the expiry nor that the certificate is trusted.
  *
  * @category getters
  * @since 0.1.0

@@ -55,10 +55,12 @@ export type RefusalReason =
  * a proposal or read in its event.
  *
  * - `messages`: may be sent at once.
- * - `commits`: entries to apply in order. Each is returned once, until the process restarts.
+ * - `persist`: the batch to write to disk.
+ * - `commits`: entries to apply in order. Each is returned only once between restarts.
  * - `proposed`: the indexes given to a proposal. The proposal took effect if the entry at `last` commits
  *   with `term`.
  * - `reads`: may be served when the application has applied `index`.
+ * - `refused`: the rejected proposals and reads, with the leader if it is known.
  * - `status`: set only if the role, leader or term has changed.
  *
  * @category models

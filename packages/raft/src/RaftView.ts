@@ -1,4 +1,4 @@
-/** Defines the read-only view of a node's state that `view` returns. */
+/** Defines the read-only view of a node's state that `view` in `Raft.ts` returns. */
 import type { Entry } from "./Entry.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
@@ -29,7 +29,7 @@ export interface LogView {
   readonly term: (index: LogIndex) => Term | undefined
 }
 
-/** The leader's replication state for one follower (see `progress/Progress.ts`). */
+/** The leader's replication state for one follower; `progress/Progress.ts` explains the fields. */
 export interface ProgressView {
   readonly id: IncarnationId
   readonly match: LogIndex
@@ -61,13 +61,13 @@ export interface RaftView {
   /** Ticks since the election timer was reset. `heartbeatElapsed` is the same for the heartbeat timer. */
   readonly electionElapsed: number
   readonly heartbeatElapsed: number
-  /** Ticks without a leader after which this node campaigns: drawn anew with each change of role. */
+  /** The election timeout in ticks, randomized again on each change of role. */
   readonly randomizedElectionTicks: number
   /** The target of the leadership transfer in progress. */
   readonly transferee: IncarnationId | undefined
   /** No change of membership is proposed until this index is applied. */
   readonly pendingConfIndex: LogIndex
-  /** The size of the entries that this leader has appended but not yet applied. */
+  /** The size of the entries that this leader has appended. As in etcd, they count until they are applied. */
   readonly uncommittedBytes: number
   /** The number of dropped messages: those addressed to another id, and responses from non-members. */
   readonly dropped: number

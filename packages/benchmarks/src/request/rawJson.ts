@@ -55,6 +55,7 @@ const attachFraming = (socket: Socket, onMessage: (message: Message) => void) =>
     const buffer = Buffer.allocUnsafe(4 + bytes)
     buffer.writeUInt32BE(bytes)
     buffer.write(text, 4)
+    // Only the first frame of a tick schedules the write.
     if (frames.push(buffer) > 1) return
     setImmediate(() => {
       socket.write(Buffer.concat(frames))

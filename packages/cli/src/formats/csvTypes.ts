@@ -1,8 +1,8 @@
 /**
  * Infers the type of a CSV column from all of its cells.
  *
- * Each cell is tried with every parser, and the column gets the one that reads all cells. If two do, with
- * different results (1.234, 01/02/2026), or if one reads most cells but not all, the user has to decide (CM6).
+ * Every parser is tried on each cell, and the column gets the parser that accepts all cells. The user has to
+ * decide (CM6) if two parsers disagree, as on 1.234 or 01/02/2026, or if one accepts most cells but not all.
  */
 import { equals } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
@@ -28,7 +28,7 @@ export interface Locale {
   readonly timeZone?: DateTime.TimeZone | undefined
 }
 
-/** Includes `ObjectId(`, which the reader would unwrap. */
+/** Text that needs escaping: a spreadsheet formula, or `ObjectId(...)`, which an import would unwrap. */
 const formulaStart = /^'*(?:[=+\-@\t\r]|ObjectId\()/
 
 /** Keeps a spreadsheet from running text as a formula (CM7). */
@@ -53,8 +53,8 @@ const numberPatterns = {
   comma: /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:[.'’\s]\d{3})+)(?:,\d+)?(?:e[+-]?\d+)?$/i
 }
 
-/** Digits that name something: postal codes, phone numbers, IP addresses. */
-const code = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
+/** Identifiers that look like numbers: postal codes, phone numbers, IP addresses. */
+const numericId = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
 
 const smallInteger = /^-?[1-9]\d{0,12}$/
 
@@ -66,7 +66,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
   flag: `--decimal ${decimal}`,
   parse: (cell) => {
     if (smallInteger.test(cell)) return Number(cell)
-    if (!isDeclared && (/^[a-z[{]/i.test(cell) || code.test(cell))) return undefined
+    if (!isDeclared && (/^[a-z[{]/i.test(cell) || numericId.test(cell))) return undefined
     const amount = isDeclared
       ? cell.replaceAll(/\s?\p{Sc}\s?/gu, "").replace(accountingNegative, "-$1$2")
       : cell
@@ -75,7 +75,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
     const plain = text
       .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")
       .replace(",", ".")
-    // A long fraction may be rounded. From 14 digits before the point, rounding could change cents or units.
+    // Rounding a long fraction is harmless, but with 14 or more integer digits it could change the cents.
     return /^-?\d{14}/.test(plain) ? exactNumber(plain) : finiteNumber(plain)
   }
 })
@@ -86,8 +86,8 @@ export const parsersFor = (
   declared?: Type
 ): ReadonlyArray<Parser> => {
   const all: ReadonlyArray<Parser> = [
-    ...(decimal ? [decimal] : (["point", "comma"] as const)).map((one) =>
-      numberParser(one, declared !== undefined)
+    ...(decimal ? [decimal] : (["point", "comma"] as const)).map((separator) =>
+      numberParser(separator, declared !== undefined)
     ),
     {
       type: "boolean",
@@ -114,6 +114,7 @@ interface Cell {
   readonly line: number
 }
 
+/** Records which parsers accept the cells of one column. `declared` is the type given with `--type`. */
 export class ColumnProfile {
   readonly #name: string
   readonly #declared: Type | undefined
@@ -123,7 +124,7 @@ export class ColumnProfile {
     firstFailure?: Cell
   }>
   #cells = 0
-  #hasCodes = false
+  #hasNumericIds = false
   /** The first cell that two parsers read differently. */
   #ambiguous: Cell | undefined
 
@@ -145,8 +146,8 @@ export class ColumnProfile {
         if (!equals((first ??= value), value)) this.#ambiguous ??= cell
       }
     }
-    if (first === undefined && (code.test(cell.text) || /^\d{16,}$/.test(cell.text)))
-      this.#hasCodes = true
+    if (first === undefined && (numericId.test(cell.text) || /^\d{16,}$/.test(cell.text)))
+      this.#hasNumericIds = true
   }
 
   /** The parsers that read every cell. */
@@ -157,8 +158,9 @@ export class ColumnProfile {
   }
 
   /**
-   * Returns the parser, or why there is none. `known` has the flags that other columns imply. A point is a
-   * decimal point, unless `delimiter` is the semicolon of locales with a decimal comma.
+   * Returns the column's parser, or an error message. `known` holds the flags that other columns imply. If
+   * they do not decide, 1.234 is read with a decimal point, unless `delimiter` is a semicolon, which suggests
+   * a locale with a decimal comma.
    */
   resolve(known: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
     const { fitting } = this
@@ -173,7 +175,7 @@ export class ColumnProfile {
     const [best] = this.#candidates.toSorted((a, b) => b.parsed - a.parsed)
     if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
     const isText =
-      this.#declared === undefined && (this.#hasCodes || best.parsed * 2 <= this.#cells)
+      this.#declared === undefined && (this.#hasNumericIds || best.parsed * 2 <= this.#cells)
     if (isText) return stringParser
     const { firstFailure, parser } = best
     const fitsIfDeclared =

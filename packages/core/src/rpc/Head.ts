@@ -1,5 +1,5 @@
 /**
- * Defines and encodes the head (the metadata before the body) of a request and of a reply.
+ * The wire format of request and reply heads. `internal/headBytes.ts` encodes their numbers and strings.
  *
  * ```
  *   protocol 1   SchemaBinary of the head's schema
@@ -19,7 +19,7 @@ import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import { invariant } from "../invariant.ts"
 import * as Bytes from "./internal/headBytes.ts"
 
-/** Limits service names and idempotency keys. Errors quote them, and an error must fit in a head (64 KiB). */
+/** Limits service names and idempotency keys. Errors quote them, and must fit in a head (64 KiB). */
 export const nameMaxLength = 256
 /**
  * Limits the total length of `Target.params` (the strings of `sendDataWithParams`), in UTF-16 units. Larger
@@ -43,8 +43,8 @@ const Count = Schema.Number.check(
  * - `tolerant`: `TolerantCodec`, for a node whose schemas differ from the caller's.
  *
  * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need none, but a
- * streaming call puts its `StreamKind` (`codec/Parts.ts`) there. A node of a release without streams sees a wrong
- * fingerprint and rejects the call, so it never receives a stream frame that it cannot decode.
+ * streaming call puts its `StreamKind` (`codec/Parts.ts`) there. A node of a release without streams sees a
+ * wrong fingerprint and rejects the call, so it never receives a stream frame that it cannot decode.
  *
  * @category schemas
  */
@@ -179,6 +179,7 @@ const protocol1: HeadCodec = {
   hasFirstChunkInReply: true
 }
 
+/** A mode is sent as its index here, in the low two bits of the flags, so the order must not change. */
 const modes = ["typed", "bytes", "compact", "tolerant"] as const
 const fingerprintFlag = 4
 const paramsFlag = 8
@@ -222,9 +223,10 @@ const readLogId = () => logIdCache.read(Bytes.peekLength() + 2)
 
 const refusalCodec = binaryCodec(RpcError)
 const noBytes = new Uint8Array()
+/** An outcome is sent as its index here, so the order must not change. */
 const outcomes = ["success", "failure", "refused", "open"] as const
 
-/** The byte before a `traceparent`, which tells it from the trailing fields of later releases. */
+/** The byte before a `traceparent`, which distinguishes it from the trailing fields of later releases. */
 const traceparentTag = 0x54
 
 const protocol2: HeadCodec = {

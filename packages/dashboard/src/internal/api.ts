@@ -10,10 +10,17 @@ export type Series = ReadonlyArray<number | null>
 export interface Verdict {
   readonly level: Level
   readonly summary: string
-  /** The cause, and what helps. */
+  /** The cause and the remedy. */
   readonly detail: string
 }
 
+/**
+ * - `behind`: the replication lag, in log entries.
+ * - `running`, `queued`: the current number of requests.
+ * - `requests`, `refused`: the requests received and refused per second.
+ * - `loopMs`: the 99th percentile of the event loop delay.
+ * - `heap`: the fraction of the heap in use.
+ */
 export type Metric = "behind" | "running" | "queued" | "requests" | "refused" | "loopMs" | "heap"
 
 export interface NodeRow {
@@ -22,9 +29,8 @@ export interface NodeRow {
   readonly level: Level
   /** Such as "leader", "draining" or "no answer, 14 s". */
   readonly state: string
-  /** A voter, or a node with a recent problem. It keeps its row when a large cloud is folded. */
+  /** Whether the row stays visible in a collapsed table. False for a replica with no recent problem. */
   readonly isNotable: boolean
-  /** `requests` and `refused` are per second. */
   readonly metrics: { readonly [Name in Metric]?: number | undefined }
   readonly overLimit: ReadonlyArray<Metric>
   readonly refusalReasons: ReadonlyArray<string>
@@ -36,7 +42,9 @@ export interface ServiceRow {
   readonly isBuiltIn: boolean
   /** How many different schemas the nodes have for it. */
   readonly versions: number
+  /** Completed calls per second, on all nodes together. */
   readonly calls: Series
+  /** Each latency percentile is that of the slowest node. */
   readonly p50Ms: number | undefined
   readonly p99Ms: number | undefined
 }
@@ -56,6 +64,7 @@ export interface Overview {
   readonly atMs: number
   /** The time of the first poll. */
   readonly sinceMs: number
+  /** The name of the cloud. */
   readonly cluster: string | undefined
   readonly verdict: Verdict
   readonly verdictHistory: ReadonlyArray<Level>
@@ -64,8 +73,9 @@ export interface Overview {
   readonly voters: { readonly present: number; readonly total: number }
   readonly version: number | undefined
   readonly writesPerSecond: number | undefined
+  /** Where the log is kept, such as "memory" or "disk" (see `Stats`). */
   readonly durability: string | undefined
-  /** A node of an earlier release reports its latencies since its start. */
+  /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */
   readonly hasLifetimeLatencies: boolean
   readonly nodes: ReadonlyArray<NodeRow>
   readonly services: ReadonlyArray<ServiceRow>
@@ -76,12 +86,13 @@ export interface Overview {
 
 export interface Status extends Overview {
   readonly intervalMs: number
-  /** When to ask again. */
+  /** How long the page waits before it polls again. */
   readonly nextInMs: number
   readonly allowsCalls: boolean
   readonly supervisor: SupervisorStatus | undefined
 }
 
+/** A change of the document `id`. `cause` is `added`, `updated`, `deleted` or `expired`. */
 export interface Change {
   readonly atMs: number
   readonly id: string

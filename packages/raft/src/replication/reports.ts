@@ -1,6 +1,6 @@
 /**
- * Handles the transport's reports about a peer, which here is a follower of this leader. They affect only
- * flow control, never safety.
+ * Handles the transport's reports to the leader about a follower (`peer`). The reports affect only flow
+ * control, never safety.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import type { LogIndex } from "../LogIndex.ts"
@@ -14,19 +14,19 @@ export const onPeerUnreachable = (state: State, peer: IncarnationId): void => {
 }
 
 /**
- * After a snapshot transfer, the leader waits for the follower's next response and then checks how far their
- * logs match.
+ * Handles the end of a snapshot transfer, successful or not. The leader pauses until the follower's next
+ * response, and then probes how far their logs match.
  */
 export const onSnapshotStatus = (
   state: State,
   peer: IncarnationId,
   index: LogIndex,
-  isSent: boolean
+  hasSucceeded: boolean
 ): void => {
   if (state.role !== "leader") return
   const progress = state.tracker.get(peer)
   if (progress?.state !== "snapshot" || progress.pendingSnapshot !== index) return
-  if (!isSent) progress.pendingSnapshot = 0
+  if (!hasSucceeded) progress.pendingSnapshot = 0
   progress.becomeProbe()
   progress.isFlowPaused = true
 }

@@ -51,8 +51,8 @@ export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(
 ): Faults => planOrList
 
 /**
- * Lists the seeds to run: the `pinned` regression seeds, then `fresh` consecutive seeds starting at `from`
- * (default 1). The list is deterministic; change `from` to explore other seeds.
+ * Lists the seeds to run: the `pinned` regression seeds, then consecutive seeds starting at `from`
+ * (default 1). `fresh` is their number. The list is deterministic; change `from` to explore other seeds.
  *
  * @category constructors
  * @since 0.1.0
@@ -189,7 +189,7 @@ export const runTwice = <Input, Output, Extra = never>(
   })
 
 /**
- * The run of one seed reported a violation. `text` is that of its `Failure`.
+ * A run reported a violation. `text` describes it, and how to reproduce it (see `Failure.text`).
  *
  * @category errors
  * @since 0.1.0

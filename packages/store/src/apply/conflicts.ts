@@ -3,7 +3,7 @@
  * of each outcome. When its batch is applied, the outcomes are computed again. If a hash differs, another
  * write came in between: that is a conflict, and the batch is refused.
  *
- * A query is run again as a whole, so a document that has entered or left its range is a conflict too.
+ * Each query is rerun in full, so a phantom (a document that entered or left its range) is a conflict too.
  */
 import type { Read } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -36,8 +36,8 @@ export const runRead = Work.fn(function* (
     return { _tag: "ReadResult", matches: [], hash: yield* countMatches(draft.state, read) }
   const matches = yield* Work.wait(Selection.select(selection, collection, draft.state.time))
   if ("_tag" in matches) return matches
-  const hash = Work.reduce(matches, emptyHash, (sum, stored) =>
-    addToHash(sum, draft, read.collection, stored)
+  const hash = Work.reduce(matches, emptyHash, (acc, stored) =>
+    addToHash(acc, draft, read.collection, stored)
   )
   return { _tag: "ReadResult", matches, hash: yield* Work.wait(hash) }
 })
@@ -52,12 +52,12 @@ function* countMatches(state: State, { collection, filter }: Read): Work.Steps<n
   }
 }
 
-/** Hashes which documents `draft` has updated or added, and the revisions that they had. @category getters */
+/** Hashes the ids and previous revisions of the documents that `draft` added or updated. @category getters */
 export const hashOfWrites = (draft: Draft.Draft): Work.Work<number> =>
-  Work.reduce(draft.changes, emptyHash, (sum, change) =>
+  Work.reduce(draft.changes, emptyHash, (acc, change) =>
     change.kind === "added" || change.kind === "updated"
-      ? addToHash(sum, draft, change.collection, change.after!)
-      : sum
+      ? addToHash(acc, draft, change.collection, change.after!)
+      : acc
   )
 
 const emptyHash = Fingerprint.of("")
@@ -80,7 +80,11 @@ const previousRevision = ({ before, state }: Draft.Draft, name: string, id: stri
   return stored === undefined || stored.expiresMs <= state.time ? 0 : stored.rev
 }
 
-/** The refusal of a command whose preview is outdated. @category constructors */
+/**
+ * The refusal of a command whose preview is outdated. Clients recognize it by `path`, which must not change.
+ *
+ * @category constructors
+ */
 export const conflict = {
   _tag: "InvalidCommand",
   path: "conflict",

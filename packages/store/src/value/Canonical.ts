@@ -7,6 +7,8 @@
  *
  * This code runs for every document on every node. It makes a single pass, and `measure` computes size and
  * fingerprint (a hash) without building the string.
+ *
+ * The output and the texts of the issues become part of the replicated state, so they must not change.
  */
 import { depthMax } from "../command/Limits.ts"
 import * as Work from "../Work.ts"
@@ -33,7 +35,7 @@ export interface Measured {
 }
 
 /**
- * Serializes a document or a value in one. Omits `undefined` fields, as JSON does, and writes -0 as 0.
+ * Serializes a document or a field's value. Omits `undefined` fields, as JSON does, and writes -0 as 0.
  *
  * @category constructors
  */
@@ -60,7 +62,7 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
   return { _tag: "Measured", bytes: out.length + out.extraUtf8Bytes, fingerprint }
 }
 
-/** The size of a valid value as canonical JSON. @category getters */
+/** The UTF-8 size of a value's canonical JSON, or 0 if the value is invalid. @category getters */
 export const jsonBytes = (value: unknown): number => {
   const measured = measure(value)
   return measured._tag === "Measured" ? measured.bytes : 0
@@ -156,6 +158,7 @@ const writeArray = (
   return
 }
 
+const dollar = 0x24
 const comma = 0x2c
 const colon = 0x3a
 const openBracket = 0x5b
@@ -169,6 +172,6 @@ const nameIssue = (name: string, isFilter: boolean): Issue.Issue | undefined => 
   if (isFilter)
     // Otherwise this object would serialize like a date or bytes, and two filters would be confused.
     return name === "$date" || name === "$bytes" ? Issue.make("an unknown operator") : undefined
-  if (name.charCodeAt(0) === 0x24) return Issue.make("a field name that begins with $")
+  if (name.charCodeAt(0) === dollar) return Issue.make("a field name that begins with $")
   return name.includes(".") ? Issue.make("a field name with a dot") : undefined
 }

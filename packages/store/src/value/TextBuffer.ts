@@ -1,7 +1,7 @@
 /**
  * A reusable buffer of UTF-16 code units, into which `Canonical` writes JSON.
  *
- * Concatenating small strings makes V8 build a tree of the pieces, which costs more than the rest of
+ * Concatenating small strings makes V8 build a rope, which costs more than the rest of
  * serialization. Most callers need only the size and a hash, so they never create the string.
  */
 import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
@@ -16,7 +16,7 @@ export interface TextBuffer {
 
 /** @category constructors */
 export const make = (): TextBuffer => ({
-  units: new Uint16Array(retainedUnitsMax / 64),
+  units: new Uint16Array(initialUnits),
   length: 0,
   extraUtf8Bytes: 0
 })
@@ -52,8 +52,8 @@ export const putQuoted = (buffer: TextBuffer, text: string): boolean => {
   if (buffer.length + text.length + 2 > buffer.units.length) grow(buffer, text.length + 2)
   const { length, units } = buffer
   units[length] = quote
-  const isLong = text.length >= longMin && text.length <= scratch.length
-  const isPlain = isLong ? putLong(buffer, text) : putPlain(buffer, text)
+  const isLong = text.length >= longLengthMin && text.length <= scratch.length
+  const isPlain = isLong ? putPlainLong(buffer, text) : putPlain(buffer, text)
   if (!isPlain) return isWellFormed(text) && putEscaped(buffer, JSON.stringify(text))
   units[length + 1 + text.length] = quote
   buffer.length = length + text.length + 2
@@ -71,7 +71,7 @@ const putPlain = ({ length, units }: TextBuffer, text: string): boolean => {
 }
 
 /** Like `putPlain`, for long strings, where `encodeInto` is faster than `charCodeAt`. */
-const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
+const putPlainLong = ({ length, units }: TextBuffer, text: string): boolean => {
   const size = text.length
   const { read, written } = utf8.encodeInto(text, scratch)
   // Check both counts: a prefix of a non-ASCII string can also fill `scratch` with exactly `size` bytes.
@@ -84,7 +84,7 @@ const putLong = ({ length, units }: TextBuffer, text: string): boolean => {
   return true
 }
 
-const longMin = 64
+const longLengthMin = 64
 const utf8 = new TextEncoder()
 const scratch = new Uint8Array(16 * 1024)
 
@@ -99,10 +99,12 @@ export const textOf = ({ length, units }: TextBuffer): string => {
 
 const textOfPiece = (units: Uint16Array) => String.fromCharCode.apply(null, units as never)
 
+const initialUnits = 2 ** 14
 const retainedUnitsMax = 2 ** 20
 const pieceUnits = 4096
 const quote = 0x22
 
+/** Appends `text`, which is already a JSON string literal. Always returns true. */
 const putEscaped = (buffer: TextBuffer, text: string): boolean => {
   if (buffer.length + text.length > buffer.units.length) grow(buffer, text.length)
   for (let at = 0; at < text.length; at += 1) {

@@ -2,8 +2,8 @@
  * Defines the values in a document: JSON, plus dates and byte arrays.
  *
  * In memory a date is a `Date` and bytes are a `Uint8Array`, so typed code reads documents as they
- * are. In JSON text they are `{"$date": ms}` and `{"$bytes": base64}`, which no document can hold
- * otherwise: a field name never begins with `$`.
+ * are. In JSON text they are `{"$date": ms}` and `{"$bytes": base64}`, which is unambiguous because
+ * a field name never begins with `$`.
  *
  * **Gotchas**
  *

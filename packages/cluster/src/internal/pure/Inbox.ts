@@ -12,6 +12,7 @@ export interface Delivery {
 
 interface Entry {
   readonly request: Request
+  /** The log index at which the request was added. Orders the deliveries. */
   readonly position: number
   /** The id of the last delivered message of each kind. */
   claims: { [Kind in Delivery["kind"]]?: string | undefined }
@@ -29,6 +30,7 @@ export class Inbox {
   readonly #shards = new Map<string, Shard>()
   readonly #entries = new Map<string, Entry>()
 
+  /** Adds or updates a request, and keeps its claims. `rev` is the revision of its document. */
   put(request: Request, rev: number): void {
     const claims = this.#entries.get(request._id)?.claims ?? {}
     const entry = { request, position: request.position ?? rev, claims }
@@ -68,7 +70,7 @@ export class Inbox {
       })
   }
 
-  /** The next time after `nowMs` at which a delayed request becomes due. */
+  /** When the next delayed request becomes due, or Infinity. Skips shards that have a message due now. */
   nextDueMs(shards: ReadonlyArray<string>, nowMs: number): number {
     let nextMs = Infinity
     for (const name of shards) {
@@ -79,6 +81,7 @@ export class Inbox {
     return nextMs
   }
 
+  /** Clears a request's claims, so that its messages are delivered again. */
   release(id: string): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
@@ -92,7 +95,7 @@ export class Inbox {
         if (entities?.has(request.entity) ?? true) this.release(request._id)
   }
 
-  /** Also updates the shard's `dueMs`. */
+  /** Returns the shard's entries that have a message due, and updates its `dueMs`. */
   #due(name: string, nowMs: number): ReadonlyArray<Entry> {
     const shard = this.#shards.get(name)
     if (shard === undefined || shard.dueMs > nowMs) return []
@@ -118,7 +121,10 @@ const idsOf = ({ _id, ack, interrupt }: Request) => ({
   Interrupt: interrupt
 })
 
-/** A stream continues only when its caller has acknowledged the last chunk, or has given up. */
+/**
+ * The kinds of message that an entry has yet to deliver. A streaming request has none until its caller
+ * acknowledges the last chunk or interrupts it.
+ */
 const unclaimed = ({ claims, request }: Entry) => {
   if (hasUnacknowledgedChunk(request) && request.interrupt === undefined) return []
   const ids = idsOf(request)

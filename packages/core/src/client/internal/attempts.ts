@@ -52,7 +52,6 @@ export interface SharedState {
 /** The parameters of a call, which are the same for all its attempts. */
 export interface CallParams {
   readonly service: string
-  /** Whether the service is safe to retry. */
   readonly repeat: Repeat
   readonly call: CallSpec
   readonly idempotencyKey: string | undefined
@@ -72,6 +71,7 @@ export class Call<A, E> implements Request, Expirable {
   readonly countsTowardLimits: boolean
   readonly onOpen: Request["onOpen"]
   deadlineMs: number
+  /** This call's position in `Deadlines`, which maintains it. */
   timerIndex = -1
   body: Uint8Array
   readonly #shared: SharedState

@@ -2,7 +2,7 @@
  * Batches the reads by id that start in one event loop tick, because a request costs much more than a lookup.
  *
  * Each read gets its own result. A single read is sent as a plain `GetDocument`. If no node accepts a batch,
- * its reads are also sent one by one: nodes of an earlier release lack `GetDocuments`.
+ * for example because earlier releases lack `GetDocuments`, its reads are resent one by one.
  */
 import type * as Context from "effect/Context"
 import * as Duration from "effect/Duration"

@@ -43,12 +43,11 @@ export type CallDetailed = <S extends Service.Any>(
 
 export const make = Effect.fnUntraced(function* (
   call: Call,
-
   isKnownAddress: (address: string) => Effect.Effect<boolean>
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // A read prefers the services that every release offers. Only `skip` and text search need newer ones (QA10).
+  // Reads prefer the services that every release offers. Only `skip` and text search need newer ones (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
       const refused = checkSkipAndLimit(skip)
@@ -64,7 +63,7 @@ export const make = Effect.fnUntraced(function* (
           : call(Find, { ...defined, ...page, skip }, options)
       const read = readAt(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
-          // `home` comes from the cursor, which an application may have taken from its user.
+          // The address `home` comes from the cursor, which is untrusted input, so dial only known nodes.
           Effect.flatMap(isKnownAddress(home), (isKnown) =>
             isKnown
               ? readAtHome(home, readAt, callOptions(timeout))
@@ -119,8 +118,8 @@ export const withValidFilter = <A, E>(
 }
 
 /**
- * Reads from `home`, the only node that holds the version that a cursor of `mode: "snapshot"` reads. If that
- * node is gone, the cursor expires.
+ * Continues a cursor of `mode: "snapshot"` at `home`, the only node that holds its snapshot. If that node is
+ * gone, the cursor expires.
  */
 const readAtHome = <A>(
   home: string,
@@ -140,7 +139,7 @@ const readAtHome = <A>(
       )
 }
 
-/** The node does not run, is stopping, has restarted, or was lost during the read. */
+/** The errors that mean that a snapshot's node is down, is stopping, has restarted or was lost mid-read. */
 export const homeGoneErrors = [
   "CloudUnreachable",
   "Draining",

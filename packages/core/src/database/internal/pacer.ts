@@ -22,7 +22,7 @@ const resultMinMs = 0.05
 export interface Pacer {
   /** Runs one slice that is not shared with other work. Used for applying the log. */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
-  /** How many times `slice` was called. */
+  /** How many times `slice` was called. The replica uses it as its progress counter. */
   readonly slices: () => number
   /**
    * Runs work round-robin with other work in shared slices. The first step runs when the Effect does, or is
@@ -30,8 +30,8 @@ export interface Pacer {
    */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
   /**
-   * Like `run`, but the first step is never queued or charged to a slice: it runs in this call, before the
-   * Effect does. Jobs of one step therefore finish in call order.
+   * Like `run`, but runs the first step eagerly, in this call, and does not charge it to a slice. Single-step
+   * jobs therefore finish in call order.
    */
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }

@@ -34,7 +34,7 @@ import * as WriteSession from "./writeSession.ts"
 
 const systemSender = { _tag: "System" } as const
 
-/** `Database.ts` describes these methods. `executeRemote` is its `executeFromAfar`. */
+/** `Database.ts` describes these methods. There, `executeRemote` is named `executeFromAfar`. */
 export interface Writes {
   readonly execute: Documents["execute"]
   readonly executeRemote: Documents["execute"]
@@ -54,7 +54,7 @@ export const make = Effect.fnUntraced(function* (
   const pacer = yield* Pacer.make
   const propose = yield* withLanguageGate(yield* Propose.make(replica, limits, pacer), replica)
 
-  /** A repeated request has the same id, and opens the same session. */
+  /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
   const open = Effect.fnUntraced(function* (
     id: string | undefined,
     timeout: Duration.Input,
@@ -173,8 +173,8 @@ const senderOf = (
     : { _tag: "Session", ...keyOrTicket }
 
 /**
- * The owner of a write: the namespace of its idempotency key or session. Local writes share one owner, so a
- * handler that uses the same key for two clients, such as the id of a payment, writes once.
+ * The owner of a write: the namespace of its idempotency key or session. All local writes share one owner, so
+ * a handler's key, such as a payment id, deduplicates across the clients that it serves.
  */
 const ownerFor = (caller: Caller): Effect.Effect<string> =>
   caller === "remote" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(sharedOwner)

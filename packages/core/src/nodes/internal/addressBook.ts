@@ -2,7 +2,7 @@
 import type * as Deferred from "effect/Deferred"
 import type * as Effect from "effect/Effect"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
-import { type Address, is } from "../../transport/Address.ts"
+import { type Address, is as isAddress } from "../../transport/Address.ts"
 import type { ClientConnection, OpenError } from "../../rpc/ClientConnection.ts"
 
 export interface Entry {
@@ -10,9 +10,10 @@ export interface Entry {
   /** The node that answered at this address, or that advertises it in its UpdateInfo. */
   node: NodeId | undefined
   connection: ClientConnection | undefined
-  /** Closes `connection` once its requests are answered. Unlike a broken connection, this starts no backoff. */
+  /** Closes `connection` once its requests are answered, without starting a backoff. */
   release?: Effect.Effect<void>
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
+  /** Failures since the last `resetBackoff`. Each doubles the backoff, which ends at `nextDialMs`. */
   failures: number
   nextDialMs: number
   lastError: OpenError | undefined
@@ -25,7 +26,7 @@ export interface Entry {
 
 const backoffMinMs = 100
 const backoffMaxMs = 5000
-/** Long enough to find a machine again that is repaired the next day. */
+/** Long enough to reconnect to a machine that is repaired overnight. */
 const forgetAfterMs = 24 * 3600 * 1000
 
 export class AddressBook {
@@ -61,10 +62,7 @@ export class AddressBook {
     this.entry(address, Infinity).lastUsedMs = Infinity
   }
 
-  /**
-   * Records that `node` advertises `address`. If the address is connected, its entry keeps the connected
-   * node.
-   */
+  /** Records that `node` advertises `address`. An open connection takes precedence for `Entry.node`. */
   recordAdvertised(address: Address, node: NodeId, nowMs: number): void {
     const entry = this.entry(address, nowMs)
     if (entry.connection === undefined) entry.node = node
@@ -77,7 +75,7 @@ export class AddressBook {
    * as an address, because a node's default name is its address.
    */
   entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
-    const advertised = this.#advertised.get(node) ?? (is(node) ? node : undefined)
+    const advertised = this.#advertised.get(node) ?? (isAddress(node) ? node : undefined)
     if (advertised === undefined) return []
     const first = this.entry(advertised, nowMs)
     first.node ??= node as NodeId
@@ -99,7 +97,7 @@ export class AddressBook {
       if (!this.#entries.has(advertised)) this.#advertised.delete(node)
   }
 
-  /** The entry of `address`; a new one when it was not known. */
+  /** Returns the entry of `address`, and creates it if it is missing. */
   entry(address: Address, nowMs: number): Entry {
     const existing = this.#entries.get(address)
     if (existing !== undefined) return existing

@@ -27,7 +27,10 @@ export const randomId = Effect.map(randomBytes(16), Hex.encode)
 
 const { nonceLength } = Aead.aes256Gcm
 
-/** Encrypts with AES-256-GCM. `unseal` decrypts the result only with the same `key` and `label`. */
+/**
+ * Encrypts with AES-256-GCM, and returns the nonce followed by the ciphertext. `label` is the associated
+ * data, so `unseal` needs the same one.
+ */
 export const seal = Effect.fnUntraced(function* (
   key: Uint8Array,
   label: string,

@@ -26,7 +26,7 @@ import { interpreted, type StructLayoutFactory, structLayout } from "./structLay
 export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
-  /** Safe for untrusted bytes: returns a valid value or fails. The value does not share memory with `bytes`. */
+  /** Safe for untrusted bytes: returns a valid value or fails. The value shares no memory with `bytes`. */
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
 
@@ -68,8 +68,8 @@ export const compactWith = (
   const encoded = Schema.toEncoded(schema).ast
   const layout = CompactLayout.make(encoded, { structLayout: interpreted, checks: "ignored" })
   if (layout === undefined) return undefined
-  // Made on first use: a node has codecs for hundreds of schemas, and generating code for all would slow its
-  // startup.
+  // Unlike the interpreted `layout`, the codec uses generated code. It is built on first use, because doing
+  // so for hundreds of schemas would slow a node's startup.
   let codec: Codec | undefined
   const make = () => {
     const checkingLayout = CompactLayout.make(schema.ast, { structLayout, checks: "included" })
@@ -99,7 +99,7 @@ const twoPassCodec = (schema: Schema.Top, layout: Layout): Codec => {
   const toEncoded = Schema.encodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
   const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
   const writeEncoded = (encoded: unknown) =>
-    write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or changed meanwhile"))
+    write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or mutated meanwhile"))
   return {
     encode: (value) => Effect.flatMapEager(toEncoded(value), writeEncoded),
     decode: (bytes) => {
@@ -113,7 +113,7 @@ let idleWriter: Writer | undefined = new Writer()
 
 /** Returns `undefined` if the value does not match the layout. */
 const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undefined => {
-  // A check of the schema may call `encode` itself: the inner call gets its own writer.
+  // Re-entrant: if a refinement of the schema calls `encode`, the inner call gets its own writer.
   const writer = idleWriter ?? new Writer()
   idleWriter = undefined
   try {

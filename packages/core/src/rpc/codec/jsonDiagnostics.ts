@@ -68,7 +68,7 @@ const isRounded = (literal: string): boolean => {
 const truncate = (text: string, max: number) =>
   text.length > max ? `${Array.from(text.slice(0, max)).slice(0, -1).join("")}...` : text
 
-/** Quotes the input at `position` for an error message. An invisible character is shown as its code point. */
+/** Quotes the input at `position` for an error message. Shows an invisible character as its code point. */
 const excerpt = (text: string, position: number): string => {
   if (position >= text.length) return "the end of the data"
   const end = endOf(/[^\p{C}\p{Z}][^\p{C}]{0,19}/uy, text, position)
@@ -80,6 +80,7 @@ const excerpt = (text: string, position: number): string => {
 const space = /[ \t\n\r]+/y
 const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const keyword = /true|false|null/y
+/** A run of characters other than quotes, backslashes and control characters, or one escape sequence. */
 const stringSegment = /[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}/y
 
 /** Returns the end of the match that starts at `position`, or `position` if there is no match. */
@@ -98,8 +99,8 @@ interface ScanResult {
 }
 
 /**
- * Scans to the first syntax error or the first number for which `shouldStopAt` returns true. Iterative, so any
- * depth is safe.
+ * Scans to the first syntax error, or the first number for which `shouldStopAt` returns true. Does not
+ * recurse, so deep nesting cannot overflow the stack.
  */
 function* scan(
   text: string,

@@ -1,11 +1,11 @@
 /**
- * The state of admission control (a queue per service, accepted requests, counters) and its memory accounting.
+ * The state of admission control (per-service queues, accepted requests, counters) and its memory accounting.
  * Only `Admission.ts` mutates the state.
  *
  * An `always` service is served in every node state and under any load. A long poll is a request that mostly
- * waits for an event. Both are options of `Service.make`.
+ * waits for an event. `Service.make` declares them with the options `always` and `waits`.
  *
- * The memory for request bodies and replies is shared so that a few connections cannot lock the others out
+ * The memory for request bodies and replies is divided so that a few connections cannot starve the others
  * (LI7). A connection may use all free memory except a reserve, which is kept for connections within their
  * fair share. A reply's size is unknown until its handler ends, so replies can exceed the budget,
  * `heldBytesMax`.
@@ -271,7 +271,7 @@ export const updateUsage = (
   else if (usage.requests === 0) usages.delete(key)
 }
 
-/** A numeric key avoids allocating a string for each request. */
+/** Packs the connection and the kind of request (0 to 2) into a number, to avoid allocating a string. */
 const usageKey = ({ isSheddable, isLongLived }: Bulkhead, connection: number) =>
   connection * 3 + (isSheddable ? (isLongLived ? 2 : 1) : 0)
 
@@ -285,6 +285,10 @@ const stalledAfterMs = 2000
 const isWithinShare = ({ limits }: State, usage: ConnectionUsage, bytes: number) =>
   usage.bytes + usage.replyBytes + bytes <= fairShareRatio * limits.heldBytesMax
 
+/**
+ * A connection within its fair share may use the reserve, and is not charged for unsent replies until they
+ * total twice the budget. Any other connection must leave the reserve free, unless no body is held.
+ */
 export const hasMemoryForBody = (state: State, usage: ConnectionUsage, bytes: number): boolean => {
   const { heldBytes, limits, replyBytes } = state
   const free = limits.heldBytesMax - heldBytes - bytes
@@ -293,8 +297,9 @@ export const hasMemoryForBody = (state: State, usage: ConnectionUsage, bytes: nu
 }
 
 /**
- * Whether there is memory to buffer the reply to a database read. The check on arrival cannot ensure this: many
- * reads can start before the first reply's size is known.
+ * Whether there is memory to buffer the reply to a database read. The check on arrival cannot ensure this:
+ * many reads can start before the first reply's size is known. Once unsent replies exceed the budget by half,
+ * only connections within their fair share pass.
  */
 export const hasMemoryForReply = (state: State, id: number): boolean => {
   if (state.replyBytes <= 1.5 * state.limits.heldBytesMax) return true

@@ -7,7 +7,7 @@ import { stripTypeScriptTypes } from "node:module"
 const staticFolder = new URL("../../../static/", import.meta.url)
 const scriptFolder = new URL("../../page/", import.meta.url)
 
-/** With Trusted Types, the browser refuses to parse any string of a script as markup (DA5). */
+/** Trusted Types stop scripts from inserting strings as HTML, which prevents DOM-based XSS (DA5). */
 const headers = {
   "content-security-policy":
     "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
@@ -38,6 +38,7 @@ export const assetRoutes = Effect.gen(function* () {
     ...["style.css", "sections.css"].map((name) =>
       route(`/${name}`, "css", new URL(name, staticFolder))
     ),
+    // `index.html` loads `main.js`, whichever extension the file has.
     ...scripts.map((name) =>
       route(`/${name.replace("main.ts", "main.js")}`, "javascript", new URL(name, scriptFolder))
     )

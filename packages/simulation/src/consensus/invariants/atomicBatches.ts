@@ -12,7 +12,7 @@ import type { Batch } from "@distri/raft/Output"
 import type { LogView } from "@distri/raft/RaftView"
 import type { DiskView, Invariant } from "../Invariant.ts"
 
-/** The disk after a batch. */
+/** The state of the disk after the batch with the sequence number `batch`. */
 interface Boundary {
   readonly batch: number
   readonly lastIndex: LogIndex
@@ -38,7 +38,7 @@ export const atomicBatches: Invariant = {
         if (persist === undefined || raft === undefined) return undefined
         validStates.push(boundaryAfter(persist, raft.log))
         return persist.entries.length > 0 && persist.hardState.commit !== raft.log.commit
-          ? `${name} writes entries up to ${raft.log.lastIndex} with commit ${persist.hardState.commit}, and has ${raft.log.commit}`
+          ? `${name} writes entries up to ${raft.log.lastIndex} with commit ${persist.hardState.commit}, but its commit index is ${raft.log.commit}`
           : undefined
       }
       if (event._tag === "Synced") {

@@ -1,4 +1,7 @@
-/** A node's side of transactions: keeps their snapshots, runs their previews, and queues their retries. */
+/**
+ * A node's side of transactions: keeps their snapshots, runs their previews (dry runs), and grants
+ * reservations (advisory locks that order their retries).
+ */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -12,8 +15,8 @@ import { keysOf, type TransactionHost } from "./protocol.ts"
 import * as Reservations from "./reservations.ts"
 
 /**
- * The node is not notified when a transaction ends, so a new snapshot always evicts the least recently used
- * one. A transaction that loses its snapshot runs again.
+ * The node is not notified when a transaction ends, so a full cache evicts its least recently used snapshot,
+ * however recent. A transaction that loses its snapshot is retried.
  */
 export const makeSnapshots = (staleBytesMax: number) =>
   SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })
@@ -30,6 +33,7 @@ export const make = Effect.fnUntraced(function* (
     reserve,
     preview: Effect.fnUntraced(function* (request, timeout) {
       const { isReserved, read, snapshot, write = noWrite } = request
+      // Takes no lock: only waits for the reservations of other transactions.
       if (isReserved !== true) yield* reserve({ keys: keysOf(request), leaseMs: 0 })
       const nowMs = yield* Clock.currentTimeMillis
       const state =
