@@ -17,7 +17,10 @@ describe("atomicBatches", () => {
     const { log } = cloud.a.raft
     log.list = entries(1, 1)
     log.commit = 1
-    assert.match(cloud.took(cloud.a, batch({ entries: log.list }))!, /with commit 0, and has 1/)
+    assert.match(
+      cloud.took(cloud.a, batch({ entries: log.list }))!,
+      /with commit 0, but its commit index is 1/
+    )
   })
 
   it("[RA16] accepts a restart at the boundary of any unsynced batch", () => {

@@ -39,7 +39,7 @@ describe("oneVotePerTerm", () => {
     const cloud = new HandMade(oneVotePerTerm)
     vote(cloud, cloud.a, 2, "b")
     cloud.a.raft.vote = undefined
-    assert.match(cloud.started(cloud.a)!, /forgot/)
+    assert.match(cloud.started(cloud.a)!, /restarted without its vote for b/)
   })
 })
 
