@@ -201,13 +201,14 @@ const unknownFieldIssue = (tag: string, name: string, known: object) =>
     ? `write this operator without the $: ${name.slice(1)}`
     : `${tag} has no "${name}", only ${Object.keys(known).join(", ")}`
 
+const operatorNames = new Set<string>(Command.operatorNames)
 const isSort = Schema.is(Command.SortSchema)
 
 const typeIssue = (name: string, value: unknown): string | undefined => {
   if (name === "sort") return isSort(value) ? undefined : `expected a list, as in [["age", -1]]`
   if (name === "unset")
     return Array.isArray(value) ? undefined : `expected a list of paths, as in ["email"]`
-  return name in Command.Operators.fields && !isObject(value)
+  return operatorNames.has(name) && !isObject(value)
     ? "expected an object of paths and operands"
     : undefined
 }
@@ -304,6 +305,8 @@ const checkDocument = (document: Fields, scope: Scope): OperationRefused | undef
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
   if (scope === "metadata") return undefined
+  const bound = Canonical.bytesAtMost(document)
+  if (bound <= documentMaxBytes) return void Work.spend(bound)
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
     const { issue, path } = measured

@@ -134,7 +134,7 @@ export const toStored = (
       issue: "an array does not say when it expires"
     }
   const normalized = (normalize?.(document) ?? document) as Document
-  const footprint = Footprint.ofDocument(normalized)
+  const footprint = Footprint.ofDocument(normalized, measured.isAscii)
   return {
     _tag: "Stored",
     stored: { document: normalized, rev, bytes, footprint, fingerprint, expiresMs }

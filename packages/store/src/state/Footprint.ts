@@ -14,8 +14,13 @@ import type { Collection, State } from "./State.ts"
 
 const pointerBytes = 8
 
-/** The heap size of a document, including its `Stored` record and its tree slot. @category getters */
-export const ofDocument = (document: Fields): number => 128 + ofFields(document)
+/**
+ * The heap size of a document, including its `Stored` record and its tree slot. `isAscii` saves scanning its strings.
+ *
+ * @category getters
+ */
+export const ofDocument = (document: Fields, isAscii = false): number =>
+  128 + ofFields(document, isAscii)
 
 /** The heap size of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint, indexes }: Collection): number =>
@@ -32,22 +37,24 @@ export const ofReturned = (result: Result): number => {
   return (documents ?? 0) + (result.next?.length ?? 0)
 }
 
-const ofValue = (value: Value): number => {
-  if (typeof value === "string") return ofString(value)
+const ofValue = (value: Value, isAscii: boolean): number => {
+  if (typeof value === "string") return ofString(value, isAscii)
   if (typeof value === "number") return (value | 0) === value ? 0 : 16
   if (typeof value !== "object" || value === null) return 0
-  if (Array.isArray(value)) return ofArray(value)
+  if (Array.isArray(value)) return ofArray(value, isAscii)
   if (value instanceof Uint8Array) return 200 + value.length
-  return isDate(value) ? 112 : ofFields(value as Fields)
+  return isDate(value) ? 112 : ofFields(value as Fields, isAscii)
 }
 
 /** If one character is outside Latin-1, all take two bytes. */
-const ofString = (text: string) => 20 + (isWide(text) ? 2 : 1) * text.length
+const ofString = (text: string, isAscii: boolean) =>
+  20 + (!isAscii && isWide(text) ? 2 : 1) * text.length
 
 /** V8 stores the elements of an all-number array unboxed. */
-const ofArray = (items: ReadonlyArray<Value>) => {
+const ofArray = (items: ReadonlyArray<Value>, isAscii: boolean) => {
   let sum = 48 + pointerBytes * items.length
-  if (items.some((item) => typeof item !== "number")) for (const item of items) sum += ofValue(item)
+  if (items.some((item) => typeof item !== "number"))
+    for (const item of items) sum += ofValue(item, isAscii)
   return sum
 }
 
@@ -55,14 +62,14 @@ const ofArray = (items: ReadonlyArray<Value>) => {
  * Field names are usually free, because V8 shares them between objects of one shape. They count only if the
  * object is used as a dictionary: it has many keys, or ids and dates as keys.
  */
-const ofFields = (fields: Fields) => {
+const ofFields = (fields: Fields, isAscii: boolean) => {
   const names = Object.keys(fields)
   let sum = 24 + pointerBytes * Math.max(4, names.length)
   let lastIntegerKey = 0
   for (const name of names) {
-    sum += ofValue(fields[name]!)
+    sum += ofValue(fields[name]!, isAscii)
     if (names.length < 128 && !looksLikeIdOrDate(name)) continue
-    sum += 80 + ofString(name)
+    sum += 80 + ofString(name, isAscii)
     // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
     const gap = Number(name) - lastIntegerKey
     if (!Number.isInteger(gap) || gap < 0 || gap >= 1024) continue

@@ -1,3 +1,4 @@
+/// <reference lib="es2024.string" />
 /**
  * Validates a value and serializes it as canonical JSON, which is identical on every node.
  *
@@ -32,6 +33,7 @@ export interface Measured {
   readonly _tag: "Measured"
   readonly bytes: number
   readonly fingerprint: number
+  readonly isAscii: boolean
 }
 
 /**
@@ -59,8 +61,43 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
   Work.spend(out.length)
   if (issue !== undefined) return issue
   const fingerprint = Fingerprint.ofUnits(out.units, out.length)
-  return { _tag: "Measured", bytes: out.length + out.extraUtf8Bytes, fingerprint }
+  return {
+    _tag: "Measured",
+    bytes: out.length + out.extraUtf8Bytes,
+    fingerprint,
+    isAscii: out.extraUtf8Bytes === 0
+  }
 }
+
+/**
+ * Returns an upper bound of `measure(value).bytes` without copying any string, or `Infinity` if the value is
+ * large or may be invalid.
+ *
+ * @category getters
+ */
+export const bytesAtMost = (value: unknown, depth = 1): number => {
+  // The longest encoding of a code unit is `\u0000`.
+  if (typeof value === "string") return value.isWellFormed() ? 6 * value.length + 2 : Infinity
+  if (value === null || typeof value === "boolean") return scalarMaxBytes
+  if (Number.isFinite(isDate(value) ? value.getTime() : value)) return scalarMaxBytes
+  if (typeof value !== "object" || depth > depthMax) return Infinity
+  let bytes = 2
+  if (Array.isArray(value))
+    for (let at = 0; at < value.length && bytes <= boundMaxBytes; at += 1)
+      bytes += bytesAtMost(value[at], depth + 1) + 1
+  else if (isPlain(value))
+    for (const name in value) {
+      if (bytes > boundMaxBytes || nameIssue(name, false) !== undefined) return Infinity
+      bytes += bytesAtMost(name) + bytesAtMost(value[name], depth + 1) + 2
+    }
+  else return Infinity
+  return bytes <= boundMaxBytes ? bytes : Infinity
+}
+
+/** Enough for any number or date. */
+const scalarMaxBytes = 32
+/** `bytesAtMost` gives up on a larger value, so that little work is wasted before `measure`. */
+const boundMaxBytes = 64 * 1024
 
 /** The UTF-8 size of a value's canonical JSON, or 0 if the value is invalid. @category getters */
 export const jsonBytes = (value: unknown): number => {

@@ -123,10 +123,10 @@ const readArray = (reader: Reader, items: Array<Value>, depth: number): Value =>
 
 const readFields = (reader: Reader, fields: Record<string, Value>, depth: number): Value => {
   let out: Record<string, Value> | undefined
-  const names = Object.keys(fields)
-  for (let at = 0; at < names.length; at += 1) {
-    const name = names[at]!
-    if (isTag(reader, name)) return readTagged(reader, fields, names, depth)
+  // V8 runs this form of the loop without an array of names, and without looking up each name.
+  for (const name in fields) {
+    if (!Object.prototype.hasOwnProperty.call(fields, name)) continue
+    if (isTag(reader, name)) return readTagged(reader, fields, depth)
     const member = fields[name]!
     const value = readMember(reader, name, member, depth)
     if (reader.issue !== undefined) return null
@@ -150,13 +150,8 @@ const isTag = ({ options }: Reader, name: string) =>
   name === "$date" || name === "$bytes" || (options.pairs && name === "$fields")
 
 /** Decodes a `$date`, `$bytes` or `$fields` wrapper, which must have no other field. */
-const readTagged = (
-  reader: Reader,
-  fields: Fields,
-  names: ReadonlyArray<string>,
-  depth: number
-): Value => {
-  const isOnlyField = names.length === 1
+const readTagged = (reader: Reader, fields: Fields, depth: number): Value => {
+  const isOnlyField = Object.keys(fields).length === 1
   if (Object.hasOwn(fields, "$date")) {
     const ms = fields["$date"]
     if (isOnlyField && isTime(ms)) return date(ms)

@@ -76,17 +76,25 @@ const putPlainLong = ({ length, units }: TextBuffer, text: string): boolean => {
   const { read, written } = utf8.encodeInto(text, scratch)
   // Check both counts: a prefix of a non-ASCII string can also fill `scratch` with exactly `size` bytes.
   if (read !== size || written !== size) return false
-  for (let at = 0; at < size; at += 1) {
-    const unit = scratch[at]!
-    if (isEscaped(unit)) return false
-    units[length + 1 + at] = unit
+  const wholeWords = size >>> 2
+  let escapes = 0
+  for (let at = 0; at < wholeWords; at += 1) {
+    const word = scratchWords[at]!
+    // Tests four ASCII bytes at once. A subtraction sets the high bit of a byte that is a control character, a
+    // quote or a backslash.
+    escapes |=
+      (word - 0x20202020) | ((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101)
   }
+  if ((escapes & 0x80808080) !== 0) return false
+  for (let at = 4 * wholeWords; at < size; at += 1) if (isEscaped(scratch[at]!)) return false
+  units.set(scratch.subarray(0, size), length + 1)
   return true
 }
 
 const longLengthMin = 64
 const utf8 = new TextEncoder()
 const scratch = new Uint8Array(16 * 1024)
+const scratchWords = new Int32Array(scratch.buffer)
 
 /** @category getters */
 export const textOf = ({ length, units }: TextBuffer): string => {

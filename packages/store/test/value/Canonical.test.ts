@@ -32,6 +32,7 @@ const textOfFilter = (of: Value) => {
 const issueOf = (of: unknown) => {
   const canonical = Canonical.of(of)
   assert.deepStrictEqual(Canonical.measure(of)._tag, canonical._tag)
+  if (canonical._tag === "Issue") assert.strictEqual(Canonical.bytesAtMost(of), Infinity)
   return canonical._tag === "Issue" ? [canonical.path, canonical.issue] : canonical.text
 }
 
@@ -44,7 +45,13 @@ describe("canonical JSON", () => {
         assert.deepStrictEqual(Canonical.of(some), { _tag: "Canonical", text, bytes })
         assert.deepStrictEqual(Canonical.ofFilter(some), Canonical.of(some))
         const fingerprint = Fingerprint.of(text)
-        assert.deepStrictEqual(Canonical.measure(some), { _tag: "Measured", bytes, fingerprint })
+        assert.deepStrictEqual(Canonical.measure(some), {
+          _tag: "Measured",
+          bytes,
+          fingerprint,
+          isAscii: bytes === text.length
+        })
+        assert.isAtLeast(Canonical.bytesAtMost(some), bytes)
       }),
       runs(1000)
     )
@@ -77,10 +84,29 @@ describe("canonical JSON", () => {
       const measured = {
         _tag: "Measured",
         bytes: Buffer.byteLength(text),
-        fingerprint: Fingerprint.of(text)
+        fingerprint: Fingerprint.of(text),
+        isAscii: unit < "\u0080"
       }
       assert.deepStrictEqual(Canonical.measure(long), measured as Canonical.Measured)
       assert.strictEqual(textOf({ a: 1 }), '{"a":1}')
+    }
+  })
+
+  it("[ST6] writes every ASCII character as JSON does, at every position of a long string", () => {
+    for (let code = 0; code < 128; code += 1)
+      for (let at = 0; at < 67; at += 1) {
+        const text = String.fromCharCode(code)
+          .padStart(at + 1, "v")
+          .padEnd(67, " ")
+        assert.strictEqual(textOf(text), JSON.stringify(text))
+      }
+  })
+
+  it("bounds the size of a small document, also with the longest encodings", () => {
+    for (const a of ["\u0000".repeat(99), -0.0000012345678901234567, date(-8.64e15), [[], {}]]) {
+      const document = { "\u0001": a }
+      assert.isAtLeast(Canonical.bytesAtMost(document), Canonical.jsonBytes(document))
+      assert.isBelow(Canonical.bytesAtMost(document), 1000)
     }
   })
 
