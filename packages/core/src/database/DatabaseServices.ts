@@ -43,6 +43,7 @@ import * as JsonApi from "./internal/jsonApi.ts"
 import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
+import { ZeroCopyBytes } from "../rpc/codec/CompactCodec.ts"
 import * as Service from "../rpc/Service.ts"
 import { makeHandlers as makeQueryHandlers, QueryServices } from "./QueryServices.ts"
 import { Watch } from "./WatchService.ts"
@@ -161,7 +162,7 @@ export class Execute extends Service.make("Execute", {
 export class ExecuteAll extends Service.make("ExecuteAll", {
   ...writeOptions,
   payload: Schema.Struct({
-    commands: Schema.Array(Schema.Uint8Array).check(Schema.isMaxLength(commandsMax))
+    commands: Schema.Array(ZeroCopyBytes).check(Schema.isMaxLength(commandsMax))
   }),
   success: Schema.Array(Schema.Union([Written, WriteError]))
 }) {}

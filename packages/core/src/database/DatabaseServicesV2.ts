@@ -12,6 +12,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { UserOperation } from "@distri/store/command/Command"
 import { WrittenV2 } from "@distri/store/command/Result"
+import { ZeroCopyBytes } from "../rpc/codec/CompactCodec.ts"
 import * as Service from "../rpc/Service.ts"
 import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
 import type { Database } from "./Database.ts"
@@ -36,7 +37,7 @@ export class ExecuteV2 extends Service.make("distri/Execute", {
 export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
   ...writeOptions,
   payload: Schema.Struct({
-    commands: Schema.Array(Schema.Uint8Array).check(Schema.isMaxLength(32))
+    commands: Schema.Array(ZeroCopyBytes).check(Schema.isMaxLength(32))
   }),
   success: packed(Schema.Array(Schema.Union([WrittenV2, WriteError])))
 }) {}

@@ -26,9 +26,15 @@ import { interpreted, type StructLayoutFactory, structLayout } from "./structLay
 export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
-  /** Safe for untrusted bytes: returns a valid value or fails. The value shares no memory with `bytes`. */
+  /**
+   * Safe for untrusted bytes: returns a valid value or fails. Only `ZeroCopyBytes` in the value may share memory
+   * with `bytes`.
+   */
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
+
+/** Bytes that may decode to a view of the message. Keeping them keeps the whole message in memory. */
+export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 

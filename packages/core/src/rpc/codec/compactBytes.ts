@@ -286,11 +286,11 @@ export class Reader {
     return this.#block.slice(from, to)
   }
 
-  /** Returns a copy. Avoids `slice`, which shares memory if the input is a `Buffer`. */
-  binary(): Uint8Array {
+  /** The result shares memory with the message. */
+  binaryView(): Uint8Array {
     const length = this.count()
     const from = this.#advance(length)
-    return new Uint8Array(this.#bytes.subarray(from, from + length))
+    return this.#bytes.subarray(from, from + length)
   }
 
   /** Fails if bytes are left. */

@@ -53,7 +53,8 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
     case "Literal":
       return Layouts.constant(ast.literal)
     case "Declaration":
-      return isBinary(ast) ? Layouts.binary : undefined
+      if (!isBinary(ast)) return undefined
+      return ast.annotations?.["zeroCopy"] === true ? Layouts.binaryView : Layouts.binary
     case "Arrays":
       return arrayOf(ast, options)
     case "Objects":
@@ -142,12 +143,16 @@ const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => 
   )
 }
 
-/** Whether `ast` is a class. A union discriminates its instances by the literals of its encoded struct. */
+/**
+ * Whether `ast` is a class, or a union of classes that all encode to one struct. An enclosing union
+ * discriminates it by the literals of that struct.
+ */
 const isClass = (ast: SchemaAST.AST): boolean =>
-  ast._tag === "Declaration" &&
+  (ast._tag === "Union" ? ast.types : [ast]).every(SchemaAST.isDeclaration) &&
   ast.encoding !== undefined &&
   SchemaAST.toEncoded(ast)._tag === "Objects"
 
 const isRefinedUnion = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Union" &&
+  !isClass(ast) &&
   (ast.checks !== undefined || ast.encoding !== undefined || ast.types.some(isRefinedUnion))

@@ -33,9 +33,12 @@ export const boolean: Layout = {
 
 export const binary: Layout = {
   write: (writer, value) => (value instanceof Uint8Array ? writer.binary(value) : fail()),
-  read: (reader) => reader.binary(),
+  read: (reader) => new Uint8Array(reader.binaryView()),
   isEmpty: false
 }
+
+/** Like `binary`, but reads a view of the message instead of a copy. */
+export const binaryView: Layout = { ...binary, read: (reader) => reader.binaryView() }
 
 /** `Schema.Void` accepts every value, and encodes it as `undefined`. */
 export const voidLayout: Layout = { write: () => {}, read: () => undefined, isEmpty: true }

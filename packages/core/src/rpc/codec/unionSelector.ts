@@ -5,8 +5,8 @@ import type * as SchemaAST from "effect/SchemaAST"
 type Select = (value: unknown) => number
 
 /**
- * Flattens nested unions. Returns `undefined` for a `oneOf` union, which would also have to verify that no
- * second member matches.
+ * Flattens nested unions, except transformed ones. Returns `undefined` for a `oneOf` union, which would also
+ * have to verify that no second member matches.
  */
 export const membersOf = ({
   options,
@@ -15,7 +15,7 @@ export const membersOf = ({
   if (options?.mode === "oneOf") return undefined
   const members: Array<SchemaAST.AST> = []
   for (const type of types) {
-    const inner = type._tag === "Union" ? membersOf(type) : [type]
+    const inner = type._tag === "Union" && type.encoding === undefined ? membersOf(type) : [type]
     if (inner === undefined) return undefined
     members.push(...inner)
   }

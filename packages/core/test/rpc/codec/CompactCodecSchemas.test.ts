@@ -4,6 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
+import { ConditionFailed } from "@distri/store/command/Refusal"
+import { ExecuteAll } from "../../../src/database/DatabaseServices.ts"
+import * as CompactLayout from "../../../src/rpc/codec/compactLayout.ts"
+import { structLayout } from "../../../src/rpc/codec/structLayout.ts"
 import * as CompactCodec from "../../../src/rpc/codec/CompactCodec.ts"
 import { generated, interpreted } from "../../../src/rpc/codec/structLayout.ts"
 import * as Fingerprint from "../../../src/rpc/codec/Fingerprint.ts"
@@ -201,5 +205,30 @@ it.effect("a union of plain values and classes has the bytes of its encoded side
       Exit.isFailure(yield* Effect.exit(codec.encode([{ _tag: "Refused", why: "no" }])))
     )
     assert.isTrue(Exit.isFailure(yield* Effect.exit(codec.encode([{ ...done, at: -1 }]))))
+  })
+)
+
+it.effect("the results of writes take one pass, although one of their errors is transformed", () =>
+  Effect.gen(function* () {
+    const schema = ExecuteAll.successSchema
+    assert.isDefined(CompactLayout.make(schema.ast, { structLayout, checks: "included" }))
+    const { decode, encode } = CompactCodec.compact(schema)!
+    const results = [
+      { _tag: "Written", version: 1, matched: 0, modified: 1 },
+      new ConditionFailed({ issue: "no" })
+    ]
+    assert.deepStrictEqual(yield* decode(yield* encode(results)), results)
+  })
+)
+
+it.effect("only ZeroCopyBytes share memory with the message", () =>
+  Effect.gen(function* () {
+    const { decode, encode } = CompactCodec.compact(
+      Schema.Tuple([Schema.Uint8Array, CompactCodec.ZeroCopyBytes])
+    )!
+    const message = yield* encode([Uint8Array.of(1), Uint8Array.of(2)])
+    const decoded = yield* decode(message)
+    message.fill(0)
+    assert.deepStrictEqual(decoded, [Uint8Array.of(1), Uint8Array.of(0)])
   })
 )
