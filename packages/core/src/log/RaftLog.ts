@@ -52,7 +52,7 @@ import * as Member from "./membership/logMember.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
 import { nodeOf } from "./membership/pure/VoterPolicy.ts"
 import * as LogClient from "./raft/internal/logClient.ts"
-import { PeerSenders } from "./raft/internal/peerSenders.ts"
+import { isOutsideQuorum, PeerSenders } from "./raft/internal/peerSenders.ts"
 import * as Log from "./raft/internal/replicatedLog.ts"
 import * as SnapshotTransfer from "./raft/internal/snapshotTransfer.ts"
 import { CurrentInjectedBugs } from "./raft/InjectedBugs.ts"
@@ -232,6 +232,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       transport,
       log,
       nowMs: config.nowMs,
+      isOutsideQuorum: (peer) => isOutsideQuorum(raftNode.view, peer),
       onUnreachable: (peer) => raftNode.reportUnreachable(peer),
       fork: (effect) => void fork(Effect.forkIn(effect, nodeScope))
     })

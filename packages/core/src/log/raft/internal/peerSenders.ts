@@ -2,15 +2,20 @@
  * Sends Raft messages to other nodes, with one bounded outbox for each node.
  *
  * Frames go out synchronously if the connection has room. Otherwise a fiber sends them, so that a slow node
- * does not delay the others. Consecutive messages are merged, and under load a new commit index is delayed
- * briefly to piggyback on the next entries.
+ * does not delay the others. Consecutive messages are merged, and under load two kinds are delayed (LM26):
+ *
+ * - A new commit index waits to piggyback on the next entries.
+ * - Entries wait if a quorum has committed the earlier ones without their recipient ("thrifty" replication).
+ *   That follower then stores many entries with one sync. Each time they are sent, it races the other
+ *   followers, so the quorum is made of the fastest ones.
  *
  * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
-import type { Message } from "@distri/raft/Message"
+import type { App, Message } from "@distri/raft/Message"
+import type { RaftView } from "@distri/raft/RaftView"
 import * as Effect from "effect/Effect"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
 import type { RaftTransport } from "../../RaftTransport.ts"
@@ -27,13 +32,19 @@ const retryDelay = "50 millis"
 
 /** After a message with this many entries, more are expected soon. */
 const burstEntriesMin = 8
-/** How long a new commit index waits for entries to piggyback on. */
-const commitDelayMs = 5
+/** How long delayed messages wait for the next entries. */
+const lingerMs = 5
+/** How long entries are delayed at most, while more keep coming. */
+const entriesDelayMaxMs = 20
+/** After a follower has asked for the commit index, its entries are not delayed for this long. */
+const eagerMs = 1000
 
 interface Outbox {
   readonly node: string
   messages: Array<Message>
   bytes: number
+  /** When the oldest entries in `messages` were queued. `Infinity` if there are none. */
+  firstEntriesAtMs: number
   /** The peer to which the next flush sends an empty frame. */
   pingTarget: IncarnationId | undefined
   /** Whether the next `flush` sends this outbox. */
@@ -43,7 +54,12 @@ interface Outbox {
   /** When the last entries were queued, and whether more are likely to come soon. */
   lastEntriesAtMs: number
   expectsMore: boolean
-  /** The deadline for sending a delayed commit index. `Infinity` if there is none. */
+  /** The last commit index that was queued, and whether it was reached without this node. */
+  commit: number
+  isOutsideQuorum: boolean
+  /** Until this time, entries are sent without delay. */
+  eagerUntilMs: number
+  /** The deadline for sending the delayed messages. `Infinity` if there are none. */
   flushAtMs: number
 }
 
@@ -52,6 +68,8 @@ interface Options {
   /** The id of the log, which every frame carries. */
   readonly log: string
   readonly nowMs: () => number
+  /** Whether `peer` accepts entries, but has not acknowledged all committed ones. */
+  readonly isOutsideQuorum: (peer: IncarnationId) => boolean
   readonly onUnreachable: (peer: IncarnationId) => void
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -59,7 +77,7 @@ interface Options {
 export class PeerSenders {
   readonly #options: Options
   readonly #outboxes = new Map<string, Outbox>()
-  /** Whether the timer for delayed commit indexes is running. */
+  /** Whether the timer for delayed messages is running. */
   #isTimerSet = false
 
   constructor(options: Options) {
@@ -78,12 +96,12 @@ export class PeerSenders {
     outbox.isDue = true
   }
 
-  /** Makes the next `flush` send `node`'s delayed messages, and does not delay the next commit index. */
+  /** Called when a reader on `node` is waiting. The next `flush` sends its delayed messages. */
   cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
     if (outbox === undefined) return
-    outbox.expectsMore = false
-    if (outbox.messages.length > 0) outbox.isDue = true
+    outbox.eagerUntilMs = this.#options.nowMs() + eagerMs
+    endDelay(outbox)
   }
 
   /** Queues messages until the next `flush`. */
@@ -91,10 +109,8 @@ export class PeerSenders {
     for (const message of messages) {
       const outbox = this.#outboxOf(message.to)
       if (outbox.messages.length >= outboxMessagesMax || outbox.bytes >= outboxMaxBytes) continue
-      add(outbox, message, this.#options.nowMs)
-      // An append without entries carries only the commit index, which the next append carries too.
-      const canDelay = outbox.expectsMore && message._tag === "App" && message.entries.length === 0
-      if (canDelay) this.#delay(outbox)
+      add(outbox, message)
+      if (message._tag === "App") this.#schedule(outbox, message)
       else outbox.isDue = true
     }
   }
@@ -105,8 +121,25 @@ export class PeerSenders {
       if (outbox.isDue && !outbox.isBlocked) this.#send(outbox)
   }
 
-  #delay(outbox: Outbox): void {
-    if (outbox.flushAtMs === Infinity) outbox.flushAtMs = this.#options.nowMs() + commitDelayMs
+  /** Decides when `outbox` is sent, now that it holds another append. */
+  #schedule(outbox: Outbox, { commit, entries, to }: App): void {
+    const now = this.#options.nowMs()
+    if (commit > outbox.commit) outbox.isOutsideQuorum = this.#options.isOutsideQuorum(to)
+    outbox.commit = commit
+    if (entries.length > 0) {
+      outbox.expectsMore =
+        entries.length >= burstEntriesMin || now - outbox.lastEntriesAtMs < lingerMs
+      outbox.firstEntriesAtMs = Math.min(outbox.firstEntriesAtMs, now)
+      outbox.lastEntriesAtMs = now
+    }
+    if (!outbox.expectsMore) outbox.isDue = true
+    else if (entries.length === 0) this.#delay(outbox, Math.min(outbox.flushAtMs, now + lingerMs))
+    else if (canDelayEntries(outbox, now)) this.#delay(outbox, now + lingerMs)
+    else outbox.isDue = true
+  }
+
+  #delay(outbox: Outbox, untilMs: number): void {
+    outbox.flushAtMs = untilMs
     if (this.#isTimerSet) return
     this.#isTimerSet = true
     this.#options.fork(this.#flushAt(outbox.flushAtMs))
@@ -116,9 +149,9 @@ export class PeerSenders {
   #flushAt(atMs: number): Effect.Effect<void> {
     return Effect.flatMap(Effect.sleep(Math.ceil(atMs - this.#options.nowMs())), () => {
       let nextMs = Infinity
-      for (const { flushAtMs, node } of this.#outboxes.values()) {
-        if (flushAtMs < atMs + 1) this.cancelDelay(node)
-        else nextMs = Math.min(nextMs, flushAtMs)
+      for (const outbox of this.#outboxes.values()) {
+        if (outbox.flushAtMs < atMs + 1) endDelay(outbox)
+        else nextMs = Math.min(nextMs, outbox.flushAtMs)
       }
       this.#isTimerSet = nextMs !== Infinity
       this.flush()
@@ -173,30 +206,45 @@ export class PeerSenders {
   }
 }
 
+export const isOutsideQuorum = ({ log, progress }: RaftView, peer: IncarnationId): boolean =>
+  progress.some(
+    ({ id, match, state }) => id === peer && state === "replicate" && match < log.commit
+  )
+
 const makeOutbox = (node: string): Outbox => ({
   node,
   messages: [],
   bytes: 0,
+  firstEntriesAtMs: Infinity,
   pingTarget: undefined,
   isDue: false,
   isBlocked: false,
   lastEntriesAtMs: -Infinity,
   expectsMore: false,
+  commit: 0,
+  isOutsideQuorum: false,
+  eagerUntilMs: -Infinity,
   flushAtMs: Infinity
 })
 
+const canDelayEntries = (outbox: Outbox, nowMs: number): boolean =>
+  outbox.isOutsideQuorum &&
+  nowMs >= outbox.eagerUntilMs &&
+  outbox.bytes < mergedMaxBytes &&
+  nowMs + lingerMs <= outbox.firstEntriesAtMs + entriesDelayMaxMs
+
+const endDelay = (outbox: Outbox): void => {
+  outbox.expectsMore = false
+  if (outbox.messages.length > 0) outbox.isDue = true
+}
+
 /** Appends `message` to the outbox, merging it with the last message if possible. */
-const add = (outbox: Outbox, message: Message, nowMs: () => number) => {
+const add = (outbox: Outbox, message: Message) => {
   const { messages } = outbox
   const merged = merge(messages.at(-1), message)
   if (merged === undefined) messages.push(message)
   else messages[messages.length - 1] = merged
   outbox.bytes += sizeOf(message)
-  if (message._tag !== "App" || message.entries.length === 0) return
-  const now = nowMs()
-  outbox.expectsMore =
-    message.entries.length >= burstEntriesMin || now - outbox.lastEntriesAtMs < commitDelayMs
-  outbox.lastEntriesAtMs = now
 }
 
 /** Empties the outbox and returns its contents. */
@@ -205,6 +253,7 @@ const takeAll = (outbox: Outbox) => {
   outbox.messages = []
   outbox.pingTarget = undefined
   outbox.bytes = 0
+  outbox.firstEntriesAtMs = Infinity
   outbox.isDue = false
   outbox.flushAtMs = Infinity
   return { messages, pingTarget }

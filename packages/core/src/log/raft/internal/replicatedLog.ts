@@ -267,7 +267,7 @@ const proposeAll = (
   deadlineMs: number
 ) =>
   Effect.callback<ReadonlyArray<LogIndex | AppendError>>((resume) => {
-    const outcomes: Array<LogIndex | AppendError> = Array.from({ length: entries.length })
+    const outcomes: Array<LogIndex | AppendError> = []
     let remaining = entries.length
     const recordOutcome = (at: number, outcome: Outcome | TooLarge) => {
       outcomes[at] = outcome as LogIndex | AppendError

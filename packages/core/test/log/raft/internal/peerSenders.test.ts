@@ -93,7 +93,7 @@ it.effect("two acknowledgements are merged into the later one, and a rejection i
   })
 )
 
-it.effect("a commit index is delayed only if more entries are likely", () =>
+it.effect("[LM26] a commit index is delayed only if more entries are likely", () =>
   Effect.gen(function* () {
     const { messages, senders } = yield* make
     const enqueue = (...posted: ReadonlyArray<Message>) =>
@@ -143,6 +143,69 @@ it.effect("a commit index waits its full time, also when the timer of an earlier
   })
 )
 
+/** Under load, the entries up to 8 were committed without "a", and entry 9 is queued for it. */
+const withDelayedEntry = Effect.gen(function* () {
+  const made = yield* make
+  made.senders.enqueue([entries(1, 8, 0)])
+  made.outsideQuorum.add("a/1")
+  made.senders.enqueue([entries(9, 0, 8)])
+  // Its acknowledgement arrives after the commit.
+  made.outsideQuorum.clear()
+  made.senders.enqueue([entries(9, 1, 8)])
+  const sentSince = Effect.map(settle, () => made.messages("a").slice(1))
+  assert.deepStrictEqual(yield* sentSince, [])
+  return { senders: made.senders, sentSince }
+})
+
+it.effect(
+  "[LM26] entries for a follower outside the quorum wait 5 ms, until a commit needs it",
+  () =>
+    Effect.gen(function* () {
+      const { senders, sentSince } = yield* withDelayedEntry
+      senders.enqueue([entries(10, 1, 8)])
+      yield* TestClock.adjust("4 millis")
+      assert.deepStrictEqual(yield* sentSince, [])
+      yield* TestClock.adjust("1 millis")
+      assert.deepStrictEqual(yield* sentSince, [entries(9, 2, 8)])
+      senders.enqueue([entries(11, 8, 10)])
+      assert.deepStrictEqual(yield* sentSince, [entries(9, 2, 8), entries(11, 8, 10)])
+    })
+)
+
+it.effect("[LM26] entries that keep coming are sent within 20 ms", () =>
+  Effect.gen(function* () {
+    const { senders, sentSince } = yield* withDelayedEntry
+    for (let index = 10; index < 14; index += 1) {
+      assert.deepStrictEqual(yield* sentSince, [])
+      yield* TestClock.adjust("4 millis")
+      senders.enqueue([entries(index, 1, 8)])
+    }
+    assert.deepStrictEqual(yield* sentSince, [entries(9, 5, 8)])
+  })
+)
+
+it.effect("[LM26] large entries are not delayed", () =>
+  Effect.gen(function* () {
+    const { senders, sentSince } = yield* withDelayedEntry
+    senders.enqueue([append("a/1", 8)])
+    assert.lengthOf(yield* sentSince, 2)
+  })
+)
+
+it.effect("[LM26] a follower with a waiting reader gets entries at once, for a second", () =>
+  Effect.gen(function* () {
+    const { senders, sentSince } = yield* withDelayedEntry
+    senders.release("a")
+    assert.lengthOf(yield* sentSince, 1)
+    yield* TestClock.adjust("999 millis")
+    senders.enqueue([entries(10, 8, 8)])
+    assert.lengthOf(yield* sentSince, 2)
+    yield* TestClock.adjust("1 millis")
+    senders.enqueue([entries(18, 8, 8)])
+    assert.lengthOf(yield* sentSince, 2)
+  })
+)
+
 const entries = (first: number, count: number, commit: number): Message => ({
   _tag: "App",
   from: "x/1",
@@ -176,6 +239,7 @@ const make = Effect.gen(function* () {
   const received = new Map<string, Array<Message>>()
   const gates = new Map<string, Deferred.Deferred<void, CallFailed>>()
   const unreachable: Array<string> = []
+  const outsideQuorum = new Set<string>()
   const transport = RaftTransport.of({
     addresses: Effect.succeed([]),
     call: () => () => Effect.die("not used") as never,
@@ -197,6 +261,7 @@ const make = Effect.gen(function* () {
     transport,
     log: "log",
     nowMs,
+    isOutsideQuorum: (peer) => outsideQuorum.has(peer),
     onUnreachable: (peer) => unreachable.push(peer),
     fork: (effect) => fork(Effect.forkIn(effect, scope))
   })
@@ -213,6 +278,7 @@ const make = Effect.gen(function* () {
       release: then(made.cancelDelay.bind(made))
     },
     unreachable,
+    outsideQuorum,
     hold: (node: string) =>
       Effect.map(Deferred.make<void, CallFailed>(), (gate) => void gates.set(node, gate)),
     release: (node: string) => Deferred.succeed(gates.get(node)!, undefined),
