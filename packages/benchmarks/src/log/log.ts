@@ -36,7 +36,7 @@ const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
 const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
   name: `log-${storage}`,
   title,
-  warmUpOperations: 20_000,
+  warmUpOperations: 100_000,
   metrics: [...operationMetrics, ...cpuByNode],
   inFlight: [1, 64, 256],
   contenders: [

@@ -2,7 +2,7 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -122,7 +122,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   const slowPath = Effect.fnUntraced(function* (
     operation: UserOperation,
-    { idempotencyKey, timeout = "10 seconds" }: WriteOptions = {}
+    { idempotencyKey, timeout = defaultTimeoutMs }: WriteOptions = {}
   ): Effect.fn.Return<Written, WriteError | CallError> {
     const prepared = yield* withIds(random, operation)
     const refused = Validate.check(prepared)
@@ -140,7 +140,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   })
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
-    const { idempotencyKey, timeout = defaultTimeout } = options
+    const { idempotencyKey, timeout = defaultTimeoutMs } = options
     if (idempotencyKey !== undefined || canDowngrade(operation)) return slowPath(operation, options)
     const prepared = withIds(random, operation)
     return Exit.isExit(prepared) && Exit.isSuccess(prepared)
@@ -159,7 +159,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
   const remainingMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
-    Math.min(millisOf(timeout), deadlineMs - nowMs())
+    Math.min(millisOf(timeout), deadlineMs === Infinity ? Infinity : deadlineMs - nowMs())
 
   // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
   // with.
@@ -200,5 +200,4 @@ const encode = (operation: UserOperation, { ack, seq, session }: WriteSession.Ti
     operation
   })
 
-/** A `Duration`, so that the fast path does not parse a string for every write. */
-const defaultTimeout = Duration.seconds(10)
+const defaultTimeoutMs = 10_000

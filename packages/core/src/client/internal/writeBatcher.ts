@@ -20,11 +20,8 @@ import { type OperationTrace, traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/**
- * The most writes per request. A larger burst is split into several requests, which the node can process as a
- * pipeline. `ExecuteAllV2` accepts no more.
- */
-const batchMax = 32
+/** The most writes per request, by service. A larger burst is split into several requests. */
+const batchMaxByService = { ExecuteAll: 128, "distri/ExecuteAll": 32 }
 /**
  * The most bytes per batch, since a body over 64 KiB may have to wait for the node's `Proceed` frame. A
  * larger write is sent alone.
@@ -60,8 +57,11 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const call: Send = (commands, timeout) => callDetailed(target, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
-  const writes = new WriteQueue(call, Effect.runForkWith(yield* Effect.context<never>()), (task) =>
-    dispatcher.scheduleTask(task, 0)
+  const writes = new WriteQueue(
+    call,
+    batchMaxByService[target._tag],
+    Effect.runForkWith(yield* Effect.context<never>()),
+    (task) => dispatcher.scheduleTask(task, 0)
   )
   yield* Effect.addFinalizer(() => writes.close)
   const enqueue = writes.enqueue.bind(writes)
@@ -84,6 +84,7 @@ type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class WriteQueue {
   readonly #call: Send
+  readonly #batchMax: number
   readonly #fork: Fork
   readonly #defer: (task: () => void) => void
   #pending: Array<Write> = []
@@ -93,8 +94,9 @@ class WriteQueue {
   )
   #isClosed = false
 
-  constructor(call: Send, fork: Fork, defer: (task: () => void) => void) {
+  constructor(call: Send, batchMax: number, fork: Fork, defer: (task: () => void) => void) {
     this.#call = call
+    this.#batchMax = batchMax
     this.#fork = fork
     this.#defer = defer
   }
@@ -127,7 +129,7 @@ class WriteQueue {
   #flush(): void {
     const writes = this.#pending.filter(isAwaited)
     this.#pending = []
-    for (const batch of toBatches(writes)) this.#send(batch)
+    for (const batch of toBatches(writes, this.#batchMax)) this.#send(batch)
   }
 
   #send(writes: ReadonlyArray<Write>): void {
@@ -143,7 +145,10 @@ class WriteQueue {
 const service = ExecuteAll._tag
 
 /** Splits writes into batches by count, size and timeout, keeping their order. */
-const toBatches = (writes: ReadonlyArray<Write>): ReadonlyArray<ReadonlyArray<Write>> => {
+const toBatches = (
+  writes: ReadonlyArray<Write>,
+  batchMax: number
+): ReadonlyArray<ReadonlyArray<Write>> => {
   const batches: Array<Array<Write>> = []
   let bytes = 0
   for (const write of writes) {

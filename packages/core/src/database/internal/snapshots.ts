@@ -143,7 +143,7 @@ export const make = Effect.fnUntraced(function* (
 
 const isSnapshotDue = (state: State, loggedBytes: number, diskBytes: number, jitter: number) =>
   loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, 128), state.bytes / 2) ||
-  diskBytes >= thresholdBytes(state, 128, 512)
+  diskBytes >= jitter * thresholdBytes(state, 128, 512)
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const writeAndCompact = Effect.fnUntraced(function* (
