@@ -2,7 +2,7 @@
  * Reads a backup, and restores its collections into a running cloud. See `docs/backup.md`.
  *
  * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
- * and `Database.backup` produce one. The option `restore` of `CloudNode` founds a new cloud from one.
+ * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

@@ -45,7 +45,7 @@ export class LogMember extends Context.Service<
   LogMember,
   {
     readonly status: Effect.Effect<LogStatus>
-    /** The seed addresses that do not respond. Empty once this node has joined or founded a cloud. */
+    /** The seed addresses that do not respond. Empty once this node has joined or bootstrapped a cloud. */
     readonly unreachableSeeds: () => ReadonlyArray<string>
 
     /** This node's own log. It never forwards a request, and rejects what it cannot serve locally. */

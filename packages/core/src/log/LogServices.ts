@@ -2,7 +2,7 @@
  * The internal RPC services through which other nodes use this node's log. The handlers call `LogMember`.
  *
  * Each request carries the cloud's name (`cluster`) and, once the caller knows it, the random id that the
- * log got when the cloud was founded (`log`). Replies carry the log id too. A node therefore never mistakes
+ * log got when the cloud was bootstrapped (`log`). Replies carry the log id too. A node therefore never mistakes
  * the log of another cloud, or of a recreated cloud, for its own.
  */
 import { next, start } from "@distri/store/value/LogIndex"

@@ -86,8 +86,8 @@ export interface Options {
   /** Limits for choosing voters. Each field documents its default. */
   readonly membership?: Partial<VoterPolicy.Limits> | undefined
   /**
-   * The state to restore from a backup. The node founds a log from it, or joins a log that was founded from
-   * it. Default: the node founds an empty log, or joins any.
+   * The state to restore from a backup. The node bootstraps a log from it, and joins only a log that began
+   * with it. Default: the node bootstraps an empty log, or joins any.
    */
   readonly initial?: InitialState | undefined
   /** @internal Overrides of the Raft configuration, for tests. */
@@ -211,7 +211,7 @@ interface LifecycleOptions {
 
 /**
  * Returns `start`, which creates `state.raftNode` and runs it until the scope closes, and `abandon`, which
- * stops it if the cloud's founder died before it replicated anything (`membership/bootstrap.ts`). Exported
+ * stops it if the bootstrap node died before it replicated anything (`membership/bootstrap.ts`). Exported
  * for tests.
  */
 export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOptions) {
@@ -266,10 +266,14 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     state.raftNode = raftNode
     const loops = [raftNode.run, Effect.orDie(raftNode.disk.run), tickLoop(raftNode, config.tickMs)]
     yield* Effect.forEach(loops, (loop) => Effect.forkIn(halt.guard(loop), nodeScope))
-    yield* Effect.forkIn(
-      halt.guard(campaignAtStart(raftNode, restored, transport, remote)),
-      nodeScope
-    )
+    const isBootstrapping = isVoterOfNewLog(raftNode, restored)
+    const startup = Effect.gen(function* () {
+      if (!isBootstrapping) yield* checkDataFolder(raftNode, transport, remote, config.tickMs)
+      // In both cases there is no leader to wait for.
+      if (isBootstrapping || isOnlyVoter(restored.snapshot.configuration, id))
+        yield* campaignNow(raftNode)
+    })
+    yield* Effect.forkIn(halt.guard(startup), nodeScope)
     yield* Deferred.succeed(state.started, undefined)
   })
 
@@ -316,43 +320,37 @@ const tickLoop = (raftNode: RaftNode, tickMs: number) =>
     Effect.sync(() => raftNode.tick())
   ).pipe(Effect.forever({ disableYield: true }))
 
-/**
- * A founder (the node that created the cloud) or a sole voter has no leader to wait for, so it campaigns
- * before the election timeout.
- */
-const campaignAtStart = Effect.fnUntraced(function* (
-  raftNode: RaftNode,
-  { entries, hardState, snapshot: { configuration, index } }: Restored,
-  transport: RaftTransport["Service"],
-  remote: LogClient.LogClient
-) {
+/** Whether this node has just bootstrapped the log, which has had no election yet. */
+const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: Restored) => {
   // A log that was restored from a backup starts at a later index, so it counts as new while it is in term 1,
   // which lasts until its first election.
   const isNewLog =
     initialStateOf(raftNode.log) === undefined
-      ? index === 1 && entries.length === 0
+      ? snapshot.index === 1 && entries.length === 0
       : hardState.term === 1
-  const isFounder = isNewLog && configuration.voters.includes(raftNode.id)
-  if (!isFounder) yield* checkFolderAgainstPeers(raftNode, transport, remote)
-  if (!isFounder && !isOnlyVoter(configuration, raftNode.id)) return
-  yield* Effect.suspend(() => {
+  return isNewLog && snapshot.configuration.voters.includes(raftNode.id)
+}
+
+/** Campaigns without waiting for the election timeout. Repeats for a second, while other voters start. */
+const campaignNow = (raftNode: RaftNode) =>
+  Effect.suspend(() => {
     if (!raftNode.hasLeader) raftNode.enqueue({ _tag: "CampaignRequested" })
     return Effect.sleep("200 millis")
   }).pipe(Effect.repeat({ times: 5 }))
-})
 
-/** Shorter than the election timeout, so that the check finishes before this node elects itself. */
-const folderCheckTimeout = "500 millis"
+/** Half the shortest election timeout, so that the check finishes before this node elects itself. */
+const folderCheckTicks = 5
 
 /**
  * Stops this node if its data folder is stale and would cause a split brain: either the cloud has since been
  * restored from a backup, or the folder lists this node as the sole voter while another leader has more of
  * the same log.
  */
-const checkFolderAgainstPeers = Effect.fnUntraced(function* (
+const checkDataFolder = Effect.fnUntraced(function* (
   raftNode: RaftNode,
   { addresses }: RaftTransport["Service"],
-  { barrierAt }: LogClient.LogClient
+  { barrierAt }: LogClient.LogClient,
+  tickMs: number
 ) {
   if (raftNode.isEmpty) return
   /** The commit index that the node at `address` reports, or 0 without a reply. */
@@ -361,7 +359,7 @@ const checkFolderAgainstPeers = Effect.fnUntraced(function* (
       Effect.tapErrorTag("LogRegressed", ({ found }) =>
         replaces(found, raftNode.log) ? Effect.die(replacedError(address)) : Effect.void
       ),
-      Effect.timeoutOption(folderCheckTimeout),
+      Effect.timeoutOption(folderCheckTicks * tickMs),
       Effect.map(Option.getOrElse(() => 0)),
       Effect.orElseSucceed(() => 0)
     )

@@ -202,7 +202,7 @@ class DefaultTicket implements Ticket {
     this.#now = now
     this.#service = service
     this.#startedAtMs = startedAtMs
-    this.#records = Algorithm.startRequest(state, node, service, startedAtMs)
+    this.#records = Algorithm.recordStart(state, { node, service, nowMs: startedAtMs })
   }
 
   done(outcome: Algorithm.Outcome, report?: LoadReport): void {

@@ -1,9 +1,10 @@
 /**
- * Encodes the primitives of Raft's wire and log formats. Each value has exactly one encoding.
+ * Encodes the primitives of Raft's wire and log formats. The bytes are stored, so they must not change.
+ * Each value has exactly one encoding.
  *
- * - varint: seven bits per byte, lowest first. The high bit is set if more bytes follow.
+ * - varint (LEB128): seven bits per byte, lowest first. The high bit is set if more bytes follow.
  * - string: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
- *   that every string round-trips.
+ *   that every string round-trips (WTF-8).
  * - byteArray: length, then the bytes.
  *
  * If the `size` given to the constructor is too small, the buffer grows, which only costs time.
@@ -34,7 +35,7 @@ export class Writer {
   varint(value: number): void {
     invariant(
       Number.isSafeInteger(value) && value >= 0,
-      "RA7: a varint is an integer from 0 to 2^53 - 1"
+      "a varint is an integer from 0 to 2^53 - 1"
     )
     if (this.length + 8 > this.bytes.length) this.grow(8)
     const bytes = this.bytes

@@ -59,7 +59,7 @@ describe("Writer and Reader", () => {
   })
 
   it.each([2 ** 53, -1, 0.5, Number.NaN, Infinity])("a number is never %d", (value) => {
-    assert.throws(() => written((writer) => writer.varint(value)), InvariantViolation, "RA7")
+    assert.throws(() => written((writer) => writer.varint(value)), InvariantViolation, "a varint")
   })
 
   it("refuse numbers above 2^53 - 1, and those that are not in their shortest form", () => {

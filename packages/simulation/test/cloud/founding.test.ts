@@ -24,7 +24,7 @@ describe("when the founder of an in-memory cloud crashes", () => {
           assert.deepStrictEqual(violations, [], `at ${at} ms`)
           events.push(...lastEvents)
         }
-        assert.isTrue(events.some((event) => event.includes("founded anew")))
+        assert.isTrue(events.some((event) => event.includes("bootstrapped again")))
       }),
     120_000
   )

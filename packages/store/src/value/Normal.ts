@@ -1,6 +1,6 @@
 /**
  * Normalizes documents for storage: makes a deep copy that shares no mutable data with the caller, drops
- * `undefined` fields, and replaces -0 with 0.
+ * `undefined` fields, and replaces -0 with 0. For snapshots, `sortFields` also fixes the order of fields.
  */
 import { date, isDate, sortedNames } from "./Compare.ts"
 import type { Fields, Value } from "./Value.ts"
@@ -36,7 +36,10 @@ export const normalizeValue = (value: Value): Value => {
   return normalize(value as Fields)
 }
 
-/** Sorts the field names of `value` recursively. `normalize` leaves them in their original order. */
+/**
+ * Sorts the field names of `value` recursively, so that all nodes write the same snapshot: the order must not
+ * change. Integer keys stay first, as in any JavaScript object. Returns `value` itself if it is sorted.
+ */
 export const sortFields = (value: Value): Value =>
   hasSortedFields(value) ? value : copySorted(value)
 

@@ -53,7 +53,7 @@ const load = Effect.fnUntraced(function* (path: string) {
       issue: `${path} is from a node that had no data yet; use the backup of another node`
     })
   const { incarnation, snapshots } = yield* LogStorage
-  // The founder reads the file again, and must find the same contents.
+  // The bootstrap node reads the file again, and must find the same contents.
   const verified = { bytes, digest: hex(hash.digest()) }
   return {
     id: digest,

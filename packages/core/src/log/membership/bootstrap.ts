@@ -1,11 +1,11 @@
 /**
- * Finds the cloud's log and joins it, or founds (creates) a new cloud, by polling the other nodes with
+ * Finds the cloud's log and joins it, or bootstraps a new cloud, by polling the other nodes with
  * `JoinLog` requests.
  *
- * The node whose name sorts first founds the cloud, but only after every known address has replied that it
- * has no log. An unreachable node therefore never causes a second cloud. The other nodes join when a reply
- * comes from a node that holds data of the log. If the founder keeps its log in memory and dies before it
- * has replicated anything, all nodes abandon its log id permanently and start over.
+ * The node whose name sorts first is the bootstrap node. It creates the log, but only after every known
+ * address has replied that it has none. An unreachable node therefore never causes a second cloud. The other
+ * nodes join when a reply comes from a node that holds data of the log. If the bootstrap node keeps its log in
+ * memory and dies before it has replicated anything, all nodes abandon its log id permanently and start over.
  *
  * Non-members (nodes that are neither voters nor learners) keep polling, so that the leader can add them
  * later. A member polls while it has no leader, to detect that the other nodes are gone.
@@ -123,7 +123,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
       if (yield* abandon) abandonedLogs.add(emptyLog!)
-      return yield* Effect.logWarning(founderLostWarning)
+      return yield* Effect.logWarning(abandonedWarning)
     }
     if (current !== undefined) {
       const other = replies.find(({ log }) => log !== undefined && log !== current.log)
@@ -141,7 +141,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     const isNew = replies.every(({ log }) => log === undefined)
     if (isFirst && isNew && unreachable.length === 0)
       return yield* createCloud(options, random, replies)
-    yield* warn(isFirst ? foundingWarning(unreachable) : joiningWarning(unreachable))
+    yield* warn(isFirst ? bootstrapWarning(unreachable) : joiningWarning(unreachable))
   })
 
   const run = Effect.gen(function* () {
@@ -194,9 +194,11 @@ const createCloud = Effect.fnUntraced(function* (
   yield* initialize(logId, initial ? yield* install(initial, empty) : empty)
   if (initial !== undefined)
     yield* Effect.logInfo(`restored the backup of version ${initial.index}, digest ${initial.id}`)
-  // Founding a single-node cloud is routine, so it is logged at debug level.
+  // Bootstrapping a single-node cloud is routine, so it is logged at debug level.
   const logMessage = others.length === 0 ? Effect.logDebug : Effect.logInfo
-  yield* logMessage(`this node has founded the cloud "${cluster}"; voters: ${voters.join(", ")}`)
+  yield* logMessage(
+    `this node has bootstrapped the cloud "${cluster}"; voters: ${voters.join(", ")}`
+  )
 })
 
 /** If the replies name several logs, chooses one that has a leader. */
@@ -223,8 +225,8 @@ const makeWarn = (nowMs: () => number) => {
     })
 }
 
-const foundingWarning = (unreachable: ReadonlyArray<string>) =>
-  `this node founds the cloud once all known nodes have answered; ${unreachable.join(", ")} did not`
+const bootstrapWarning = (unreachable: ReadonlyArray<string>) =>
+  `this node bootstraps the cloud once all known nodes have answered; ${unreachable.join(", ")} did not`
 
 const joiningWarning = (unreachable: ReadonlyArray<string>) =>
   `this node looks for a cloud to join; ${unreachable.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${unreachable.join(", ")} did not reply`}`
@@ -259,8 +261,8 @@ const noLeaderWarning = (unreachable: ReadonlyArray<string>, durability: string)
         : 'if this lasts, too many voters have lost their data folders: restore the folders, or see "distri recover --help"'
   }`
 
-const founderLostWarning =
-  "the node that founded the cloud is gone, and no other node holds data of its log; the cloud is founded anew"
+const abandonedWarning =
+  "the node that bootstrapped the cloud is gone, and no other node holds data of its log; the cloud is bootstrapped again"
 
 /** The operator has to act, because a node never abandons a log on disk automatically. */
 const restartAdvice =
@@ -289,8 +291,8 @@ const toDiscovery = (
 const abandonAfterMs = 3000
 
 /**
- * Detects that no node holds data of the log that this node joined, because the founder died before it
- * replicated anything. Used only with in-memory storage, where a restarted founder has lost the data.
+ * Detects that no node holds data of the log that this node joined, because the bootstrap node died before it
+ * replicated anything. Used only with in-memory storage, where a restart loses the data.
  *
  * Every node must report this twice: once to start the timer, and again in reply to a later request. This
  * rules out stale replies that were in flight while some node still held data.

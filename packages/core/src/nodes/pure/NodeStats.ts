@@ -98,15 +98,10 @@ export interface RequestRecords {
   readonly latencies: Latency.Latencies
 }
 
-/**
- * Like `recordStart`, but returns the records that `recordReply` needs. End with `recordReply` or
- * `recordEnd`.
- */
-export const startRequest = (
+/** Counts a request to `node` as in flight, until `recordReply` or `recordEnd` is called. */
+export const recordStart = (
   state: State,
-  node: NodeId,
-  service: string,
-  nowMs: number
+  { node, nowMs, service }: Observation
 ): RequestRecords => {
   const nodeLoad = ensureLoad(state, node)
   nodeLoad.ownInFlight++
@@ -133,14 +128,6 @@ export const recordReply = (
   if (meanMs === 0) return
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
-}
-
-/** Counts a request to `node` as in flight, until `recordEnd` is called. */
-export const recordStart = (state: State, { node, nowMs, service }: Observation): void => {
-  const nodeLoad = ensureLoad(state, node)
-  nodeLoad.ownInFlight++
-  nodeLoad.usedAtMs = nowMs
-  Outlier.recordStart(ensureStats(ensureService(state, service), node).outlier, nowMs)
 }
 
 /** Records that a request ended after `elapsedMs`. */

@@ -21,7 +21,7 @@ import * as NodeStats from "./NodeStats.ts"
 import type { NodeView } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-export { recordReply, startRequest, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
+export { recordReply, recordEnd, make, recordLoad, recordStart } from "./NodeStats.ts"
 export type { RequestRecords, LoadReport, Outcome, State } from "./NodeStats.ts"
 
 /** For a service faster than this, a probe costs more time than it saves. */
@@ -68,7 +68,7 @@ interface ChoiceRequest extends Request {
   readonly exclude: ReadonlySet<NodeId>
 }
 
-/** Chooses a node. The request counts as in flight only after `startRequest` or `recordStart`. */
+/** Chooses a node. The request counts as in flight only after `recordStart`. */
 export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { nowMs, random, service } = request
   NodeStats.prune(state, nowMs)

@@ -4,8 +4,8 @@
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
  * the log. So two nodes that both read "one view left" cannot both allow that view (PE1).
  *
- * A slot is the hash of owner, viewer and resource name, and holds at most one grant. The stored field
- * `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
+ * Field names are a stored format. `slot` is a grant's unique key: the hash of owner, viewer and resource
+ * name. `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
  */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -62,20 +62,29 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   const terms = yield* Terms.verify(payload.terms, owner, cloud)
   const { contentId, expiresMs, id: _id, name, viewer, views } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
-  const slot = hashParts(owner, viewer, name)
-  const previousId = (yield* findGrantInSlot(slot))?._id ?? null
+  const key = hashParts(owner, viewer, name)
+  const previousId = (yield* findGrantByKey(key))?._id ?? null
   const existing = yield* orUndefined(grants.get(_id))
   // This call is a retry, and the grant is already stored.
-  if (existing?.document.slot === slot) return
+  if (existing?.document.slot === key) return
   if (existing !== undefined || previousId !== payload.replaces) return yield* new Conflict()
   yield* checkContentUnchanged(terms)
   if (expiresMs !== null && expiresMs <= (yield* logTimeMs)) return yield* new Expired()
-  if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
+  if (previousId === null && (yield* grants.count({ owner, slot: { $ne: key } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
   const parties = { owner, ownerName, viewer, viewerName: (yield* getPeer(viewer)).document.name }
   const quota = { limit: views, used: 0, isRevoked: false, expiresMs }
-  const grant = { _id, slot, ...parties, name, contentId, terms: payload.terms, quota, changes: 0 }
+  const grant = {
+    _id,
+    slot: key,
+    ...parties,
+    name,
+    contentId,
+    terms: payload.terms,
+    quota,
+    changes: 0
+  }
   const share = yield* (yield* Vault).seal(_id, payload.share)
   const wasActive = previousId !== null && Option.isSome(yield* shares.get(previousId))
   yield* commit(
@@ -83,7 +92,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
     ...(wasActive ? [shares.operations.delete(previousId)] : []),
     grants.operations.add({ ...grant, until: toDateTime(expiresMs, endedGrantTtlMs) }),
     shares.operations.add({ _id, share, until: toDateTime(expiresMs) }),
-    requests.operations.deleteAll({ _id: slot })
+    requests.operations.deleteAll({ _id: key })
   )
 }, transaction)
 
@@ -128,7 +137,7 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
   const grant =
     typeof selector === "string"
       ? (yield* orUndefined(grants.get(selector)))?.document
-      : yield* findGrantInSlot(hashParts(selector.owner, selector.viewer, selector.name))
+      : yield* findGrantByKey(hashParts(selector.owner, selector.viewer, selector.name))
   if (grant?.owner !== id && grant?.viewer !== id) return yield* new NoSuchGrant()
   const entry = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
   return {
@@ -139,9 +148,9 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
   }
 }, transaction)
 
-export const findGrantInSlot = (slot: string) =>
+export const findGrantByKey = (key: string) =>
   Directory.use(({ grants }) =>
-    Effect.map(grants.read({ filter: { slot } }), ({ found }) => found[0]?.document)
+    Effect.map(grants.read({ filter: { slot: key } }), ({ found }) => found[0]?.document)
   )
 
 export const statusOf = (grant: Grant, nowMs: number): GrantStatus => {

@@ -1,6 +1,6 @@
 /**
  * The node-side handlers for a viewer's request for a grant. An open request expires after 30 days, and a
- * denied one after 7.
+ * denied one after 7; the stored field `until` holds that time. A denial does not block a new request.
  */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../rpc/Service.ts"
@@ -10,16 +10,16 @@ import { PeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"
 import { getCatalogEntry } from "./catalog.ts"
 import { currentPeer, dayMs, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
-import { findGrantInSlot, statusOf } from "./grants.ts"
+import { findGrantByKey, statusOf } from "./grants.ts"
 
 export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof RequestViews>) {
   const { appliedTimeMs, commit, requests } = yield* Directory
   const { requestsMax } = yield* PeerLimits
   const { id: viewer, name: viewerName } = yield* currentPeer
   const { contentId, ownerName } = yield* getCatalogEntry(payload.owner, payload.name)
-  // A request's id is the slot of the grant that it asks for (see `grants.ts`).
+  // A request's id is the unique key of the grant that it asks for.
   const _id = hashParts(payload.owner, viewer, payload.name)
-  const grant = yield* findGrantInSlot(_id)
+  const grant = yield* findGrantByKey(_id)
   // A grant for an older version of the resource does not prevent a new request.
   if (grant?.contentId === contentId) {
     const { remaining } = statusOf(grant, yield* appliedTimeMs)

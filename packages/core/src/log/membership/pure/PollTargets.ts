@@ -3,7 +3,7 @@
  * stages: the leader, a subset, all nodes. A round stops at the first stage with sufficient replies, so
  * traffic grows linearly with the number of nodes.
  *
- * The replies of an early stage suffice only if they rule out founding a cloud and abandoning a log. Those
+ * The replies of an early stage suffice only if they rule out bootstrapping a cloud and abandoning a log. Those
  * two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
  */
 import type { JoinResponse } from "../../LogServices.ts"
@@ -64,19 +64,19 @@ export const leaderAddresses = ({ nodeByAddress, leader, log }: PollState): Read
   log === undefined || leader === undefined ? [] : addressesOf(nodeByAddress, [leader])
 
 /**
- * The addresses of the members, the likely founder and a few others. Empty in a cloud of up to `fullMeshMax`
+ * The addresses of the members, the likely bootstrap node and a few others. Empty in a cloud of up to `fullMeshMax`
  * nodes, which skips this stage.
  */
 export const subset = (state: PollState): ReadonlyArray<string> => {
   const { replies, nodeByAddress, members } = state
   if (nodeByAddress.size < fullMeshMax) return []
   const ids = [...members, ...replies.flatMap((reply) => reply.members)]
-  const founder = replies
+  const bootstrapNode = replies
     .map(({ id }) => nodeOf(id))
     .toSorted()
     .slice(0, 1)
   const sorted = Array.from(nodeByAddress.keys()).toSorted()
-  const likely = addressesOf(nodeByAddress, [...ids.map(nodeOf), ...founder])
+  const likely = addressesOf(nodeByAddress, [...ids.map(nodeOf), ...bootstrapNode])
   return [
     ...new Set([
       ...likely,

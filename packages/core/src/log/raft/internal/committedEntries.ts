@@ -22,7 +22,7 @@ export class CommittedEntries {
   /** Whether entries, snapshots or Raft's role, leader or term have changed since the last `wake`. */
   hasChanges = false
   /** The number of entries added since the last `wake`. */
-  unread = 0
+  addedSinceWake = 0
   #bytes = 0
   #signal = Deferred.makeUnsafe<void>()
   /** Called on each `wake`, before the fibers that wait on `changed` resume. */
@@ -51,7 +51,7 @@ export class CommittedEntries {
   add(entries: ReadonlyArray<Entry>): void {
     for (const { data } of entries) this.#bytes += entryBytes(data)
     this.lastIndex = entries.at(-1)?.index ?? this.lastIndex
-    this.unread += entries.length
+    this.addedSinceWake += entries.length
     this.hasChanges = true
   }
 
@@ -74,7 +74,7 @@ export class CommittedEntries {
 
   wake(): void {
     this.hasChanges = false
-    this.unread = 0
+    this.addedSinceWake = 0
     for (const listener of this.listeners) listener()
     const signal = this.#signal
     this.#signal = Deferred.makeUnsafe()

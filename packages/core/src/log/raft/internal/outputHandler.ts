@@ -154,7 +154,7 @@ export class OutputHandler {
   shouldWakeReaders(hadTick: boolean): boolean {
     const isUrgent = this.#node.isLeader || hadTick || this.#reads.length > 0
     // A completed disk write triggers another iteration.
-    return isUrgent || this.#node.committed.unread >= unreadMax || this.#node.disk.isIdle
+    return isUrgent || this.#node.committed.addedSinceWake >= unreadMax || this.#node.disk.isIdle
   }
 
   sendReplies(): void {
