@@ -7,11 +7,12 @@ import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import { JetStreamBackup } from "../src/index.ts"
+import { attemptWhileConnected } from "../src/internal/connection.ts"
 import { entriesAfter } from "../src/internal/reader.ts"
 import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
 import { coalesce } from "../src/internal/writer.ts"
-import { connect, streamApi } from "./NatsCluster.ts"
+import { connect, startRestorable, streamApi } from "./NatsCluster.ts"
 import { openEngine, withServer } from "./support.ts"
 
 const entry = (index: number, time: number) => ({ index, time }) as LogEntry
@@ -105,6 +106,22 @@ withServer("[JS5] a node does not use a stream that was created again", function
   assert.strictEqual((yield* Effect.flip(read(old, 1, 1)))._tag, "LogRegressed")
 })
 
+withServer("[JS5] a reader stops if entries that it has read were replaced", function* (options) {
+  const nats = yield* startRestorable
+  const open = (node: string) => openEngine({ ...options, servers: nats.address }, node)
+  const { log } = yield* open("a")
+  const pull = yield* Stream.toPull(log.entries(yield* append(log, "kept")))
+  yield* pull
+  yield* nats.save
+  const lost = yield* append(log, "lost")
+  assert.deepInclude((yield* pull).at(-1), { index: lost })
+  yield* nats.rollBack
+  const { log: other } = yield* open("b")
+  for (let index = 0; index <= lost;) index = yield* append(other, "new")
+  assert.include(String(yield* Effect.flip(pull)), `expected the entry ${lost} that it has read`)
+  assert.deepInclude(yield* Effect.flip(log.barrier), { reason: "LogRegressed" })
+})
+
 withServer(
   "[JS6] a copy is unusable until it is verified, and deleted if that fails",
   function* (options) {
@@ -123,3 +140,16 @@ withServer(
     yield* JetStreamBackup.restore(target, backup)
   }
 )
+
+withServer("[JS8] appends fail when the connection is lost, not at a timeout", function* (options) {
+  const nats = yield* startRestorable
+  const { log } = yield* openEngine({ ...options, servers: nats.address })
+  const appendOne = Effect.flip(log.append(new Uint8Array(1), { id: "id" }))
+  const { connectionState } = yield* connect(nats.address)
+  const withoutTimeout = attemptWhileConnected(connectionState, () => new Promise(() => {}))
+  yield* nats.signal("SIGSTOP")
+  const pending = yield* Effect.forkChild(appendOne, { startImmediately: true })
+  yield* Effect.all([Effect.flip(withoutTimeout), nats.kill], { concurrency: 2 })
+  assert.strictEqual((yield* Fiber.join(pending))._tag, "Ambiguous")
+  assert.strictEqual((yield* appendOne)._tag, "Unavailable")
+})

@@ -62,6 +62,24 @@ export const startSingle = Effect.fnUntraced(function* (settings = "max_payload:
   return (yield* startServer(yield* tempFolder, "nats", lines)).address
 })
 
+/** One server whose files a test can save, and later put back, as a restore from a backup would. */
+export const startRestorable = Effect.gen(function* () {
+  const folder = yield* tempFolder
+  const [listen] = yield* FreePorts.find(1)
+  const lines = `listen: "${listen}"\njetstream { max_file_store: 1TB }\nmax_payload: 2MB`
+  const { address, kill, signal, start } = yield* startServer(folder, "nats", lines)
+  const copy = (from: string, to: string) =>
+    Effect.all([
+      kill,
+      Effect.sync(() => {
+        fs.rmSync(path.join(folder, to), { recursive: true, force: true })
+        fs.cpSync(path.join(folder, from), path.join(folder, to), { recursive: true })
+      }),
+      start
+    ])
+  return { address, kill, signal, save: copy("nats", "saved"), rollBack: copy("saved", "nats") }
+})
+
 /** A connection with the timeouts of a node. */
 export const connect = (servers: string) =>
   Effect.flatMap(resolve({ servers, replicas: 1 }), (settings) => Connection.open(settings, "test"))

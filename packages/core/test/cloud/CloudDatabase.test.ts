@@ -111,10 +111,9 @@ describe("a cloud's database", () => {
       }
       // On JetStream the last read is an entry too, which the other nodes may still have to apply.
       const all = yield* client.collectStats.pipe(
-        Effect.map((stats) => [...stats.values()].map(Result.getOrThrow)),
+        Effect.map((stats) => ports.map((port) => Result.getOrThrow(stats.get(address(port))!))),
         Effect.repeat({ until: (each) => new Set(each.map(({ version }) => version)).size === 1 })
       )
-      assert.strictEqual(all.length, 3)
       assert.strictEqual(new Set(all.map(({ digest, version }) => `${version} ${digest}`)).size, 1)
       assert.deepInclude(all[0]!.collections[0], { name: "catalog", documents: 60 })
     }).pipe(Effect.scoped, Effect.provide(Base))

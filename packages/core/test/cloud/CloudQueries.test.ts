@@ -12,6 +12,8 @@ import { makeNetwork } from "./network.ts"
 
 const collection = "scores"
 const sort = [["n", -1]] as const
+/** For reads whose versions are compared: on JetStream, a linearizable read advances the version. */
+const inSession = { consistency: "session" } as const
 const put = (id: string, set: Fields) =>
   ({ _tag: "UpdateDocument", collection, id, set, upsert: true }) as const
 
@@ -42,9 +44,9 @@ simulated("[QA1] [QA3] a client aggregates and skips, by type and by name", () =
   Effect.gen(function* () {
     const { documents, send } = yield* oneNode
     const sum = { fields: { n: { $sum: "n" } } }
-    const aggregated = yield* documents.aggregate({ collection, ...sum })
+    const aggregated = yield* documents.aggregate({ collection, ...sum }, inSession)
     assert.deepStrictEqual(aggregated.groups, [{ _id: null, n: 6 }])
-    assert.deepStrictEqual(yield* send("Aggregate", sum), aggregated)
+    assert.deepStrictEqual(yield* send("Aggregate", { ...sum, ...inSession }), aggregated)
     assert.deepStrictEqual(yield* documents.distinct(collection, "n", {}, { skip: 1 }), [2, 3])
     assert.deepStrictEqual(yield* send("Distinct", { path: "key" }), {
       values: [{ $bytes: "AQ==" }]
@@ -64,7 +66,7 @@ simulated("[QA1] [QA3] a client aggregates and skips, by type and by name", () =
 simulated("[QA5] a live query by name replies when its page has changed, or its wait is over", () =>
   Effect.gen(function* () {
     const { documents, send } = yield* oneNode
-    const query = { sort, limit: 1 }
+    const query = { sort, limit: 1, ...inSession }
     const { etag, ...first } = yield* send("LiveQuery", query)
     assert.deepInclude(first, { documents: [{ _id: "c", n: 3 }], more: true })
     const poll = (waitMs: number) => Effect.forkChild(send("LiveQuery", { ...query, etag, waitMs }))

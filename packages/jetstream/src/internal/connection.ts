@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { JetStreamError } from "../JetStreamOptions.ts"
+import { ConnectionState } from "./connectionState.ts"
 import { refuse, serverIssues, type Settings } from "./settings.ts"
 
 /** Short, because a crashed server never replies, and waiting longer would only delay the retry. */
@@ -65,8 +66,16 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
 export const attempt = <A>(call: () => Promise<A>) =>
   Effect.tryPromise({ try: call, catch: (cause) => new NatsError({ cause: cause as Error }) })
 
+/** Like `attempt`, but fails as soon as the connection is lost or replaced: no reply can arrive then (JS8). */
+export const attemptWhileConnected = <A>({ changed }: ConnectionState, call: () => Promise<A>) =>
+  Effect.raceFirst(
+    Effect.andThen(changed, () => Effect.fail(new NatsError({ cause: new Error("disconnected") }))),
+    attempt(call)
+  )
+
 export interface Connection {
   readonly nats: NatsConnection
+  readonly connectionState: ConnectionState
   readonly api: StreamAPI
   readonly client: JetStreamClient
   readonly settings: Settings
@@ -99,7 +108,9 @@ export const open = Effect.fnUntraced(function* (
     )
   const options = { timeout: requestTimeoutMs, checkAPI: false }
   const { streams: api } = yield* Effect.promise(() => jetstreamManager(nats, options))
-  return { nats, api, client: jetstream(nats, options), settings }
+  const connectionState = new ConnectionState()
+  void connectionState.follow(nats)
+  return { nats, connectionState, api, client: jetstream(nats, options), settings }
 })
 
 /** Retries for `duration` ms. The default outlasts two elections of JetStream, which take up to 9 s each. */

@@ -7,6 +7,9 @@
  *
  * The timestamps of a stream may go back when its leader changes. The time of an entry is therefore the
  * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
+ *
+ * A stream that has lost its last entries gives their indexes to new ones. So after a gap, a quiet second or a
+ * reconnect, a reader checks the last entry that it has delivered before it delivers more (JS5).
  */
 import {
   Compacted,
@@ -22,8 +25,9 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Latch from "effect/Latch"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { attempt, requestTimeoutMs } from "./connection.ts"
+import { attempt, attemptWhileConnected, requestTimeoutMs } from "./connection.ts"
 import type { LogState } from "./logState.ts"
 import type { Manifest, Position, Snapshots } from "./snapshots.ts"
 import type { Streams } from "./streams.ts"
@@ -47,6 +51,7 @@ export const entriesAfter = (position: Position, messages: ReadonlyArray<LogEntr
 }
 
 export const make = (streams: Streams, snapshots: Snapshots, state: LogState) => {
+  const { connectionState } = streams
   const ensureRunning = Effect.mapError(state.running, (error) => state.regression ?? error)
 
   const positionBefore = Effect.fnUntraced(function* (from: number) {
@@ -73,23 +78,48 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     Effect.catchTag("NatsError", () => Effect.void)
   )
 
+  /** Fails if the stream now holds a later entry at the index of `position`. */
+  const ensureNotReplaced = Effect.fnUntraced(function* ({ index, time }: Position) {
+    const { api, log, offset } = streams
+    if (index <= offset) return
+    const stored = yield* attemptWhileConnected(connectionState, () =>
+      api.getMessage(log.name, { seq: index - offset })
+    ).pipe(
+      Effect.retry({ schedule: Schedule.spaced(retryDelay), while: () => !state.isClosed }),
+      Effect.orElseSucceed(() => null)
+    )
+    if (stored !== null && stored.time.getTime() > time)
+      state.regress(`the entry ${index} that it has read`, `a later one in the stream ${log.name}`)
+    yield* ensureRunning
+  })
+
   const open = Effect.fnUntraced(function* (from: number) {
     let position: Position = yield* positionBefore(from)
     const live = yield* subscribeToLive(streams, state)
     let mustFetch = true
+    let mustVerify = true
+    let { epoch } = connectionState
+    const arrival = Effect.raceFirst(live.arrival, connectionState.changed)
     return Effect.gen(function* () {
       for (;;) {
         yield* ensureRunning
+        if (epoch !== connectionState.epoch) mustFetch = mustVerify = true
+        epoch = connectionState.epoch
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
         if (entries.length > 0) mustFetch = false
         else if (mustFetch || live.hasMessages()) {
           const isBehind = state.commit > position.index || live.hasMessages()
+          mustVerify = true
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
           mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
             yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
-        } else mustFetch = yield* Effect.isFailure(Effect.timeout(live.arrival, pollEvery))
+        } else mustFetch = yield* Effect.isFailure(Effect.timeout(arrival, pollEvery))
+        if (entries.length > 0 && mustVerify) {
+          yield* ensureNotReplaced(position)
+          mustVerify = false
+        }
         position = entries.at(-1) ?? position
         state.observe(position.index)
         const wanted = entries.filter(({ index }) => index >= from)
@@ -163,7 +193,7 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
 
 /** Sends a batched direct get, and returns the messages that arrive in time. */
 const fetchFrom = Effect.fnUntraced(function* (streams: Streams, index: number) {
-  const { log, nats, offset, prefix, settings } = streams
+  const { connectionState, log, nats, offset, prefix, settings } = streams
   const messages: Array<LogEntry> = []
   const ended = yield* Latch.make()
   const reply = createInbox(settings.connection.inboxPrefix)
@@ -180,6 +210,7 @@ const fetchFrom = Effect.fnUntraced(function* (streams: Streams, index: number) 
       attempt(async () => nats.publish(`$JS.API.DIRECT.GET.${log.name}`, request, { reply }))
     ),
     Effect.andThen(ended.await),
+    Effect.raceFirst(connectionState.changed),
     Effect.timeout(requestTimeoutMs),
     Effect.scoped,
     Effect.ignore

@@ -20,7 +20,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Semaphore from "effect/Semaphore"
-import { attempt, codes, type NatsError, requestTimeoutMs } from "./connection.ts"
+import { attemptWhileConnected, codes, type NatsError, requestTimeoutMs } from "./connection.ts"
 import type { LogState } from "./logState.ts"
 import type { Streams } from "./streams.ts"
 
@@ -44,7 +44,7 @@ const toAppendError = ({ code, hasNoResponders, message }: NatsError, id: string
 }
 
 export const make = Effect.fnUntraced(function* (
-  { client, offset, prefix }: Streams,
+  { client, connectionState, offset, prefix }: Streams,
   state: LogState
 ) {
   let pendingBytes = 0
@@ -60,8 +60,9 @@ export const make = Effect.fnUntraced(function* (
     if (data.length > entryMaxBytes)
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
+    if (!connectionState.isConnected) return yield* state.unavailable()
     const { commit } = state
-    const { seq } = yield* attempt(() => {
+    const { seq } = yield* attemptWhileConnected(connectionState, () => {
       pendingBytes += entryBytes(data)
       return client
         .publish(`${prefix}.log.${kind}`, data, { timeout: timeoutMs, retries: 1 })
