@@ -123,6 +123,14 @@ describe("guarded writes", () => {
     }
   )
 
+  inShop("take a duration of zero in every spelling", function* ({ client }) {
+    const untyped: any = client.collection(Products)
+    for (const at of [0, 0n, "0 seconds", [0, 0], { seconds: 0 }])
+      yield* untyped.update("lamp", { currentDate: { at } }) as Effect.Effect<unknown, unknown>
+    const stored = Option.getOrThrow(yield* client.documents.get("products", "lamp"))
+    assert.instanceOf(stored.document["at"], Date)
+  })
+
   const pinned = { language: 1 } as const
   for (const options of [[pinned], [{}, {}, pinned], [pinned, pinned, pinned]])
     inShop(

@@ -80,7 +80,8 @@ export const make = <S extends DocumentSchema>(
         return ReplaceDocument.operation(collection, encoded, changes, options)
       }),
     delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
-    // Even an empty `sort` selects language 2, which a batch with several `DeleteDocuments` needs.
+    // Language 1 allows one `DeleteDocuments` in a batch, but language 2 any number with a limit of 1. An
+    // empty `sort` keeps the default order, and marks the command as language 2.
     deleteOne: (filter, options) =>
       deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
     deleteAll
@@ -120,9 +121,13 @@ const toMillis = (offset: Value): Value => {
   const duration = Option.getOrUndefined(Duration.fromInput(offset as Duration.Input))
   if (duration === undefined) return offset
   // Effect reads NaN, a date and an object of unknown units as zero.
-  const isMisread =
-    Duration.isZero(duration) && typeof offset !== "string" && !Duration.isDuration(offset)
-  return isMisread ? offset : Duration.toMillis(duration)
+  return Duration.isZero(duration) && !spellsZero(offset) ? offset : Duration.toMillis(duration)
+}
+
+const spellsZero = (offset: unknown): boolean => {
+  if (typeof offset !== "object" || Duration.isDuration(offset)) return !Number.isNaN(offset)
+  const amounts = Object.values(offset!)
+  return amounts.length > 0 && amounts.every((amount) => amount === 0)
 }
 
 /**
@@ -150,6 +155,8 @@ const enforceSchema = Effect.fnUntraced(function* (
     if (added._tag === "Updated") yield* codec.check(added.document)
   }
   const mayAddByFilter = update._tag === "UpdateDocuments" && update.upsert === true
+  // Constraints assume that the stored document fits the current schema. One that still needs an upgrade (a
+  // migration on read) does not, and neither does the new document of an upsert by filter.
   const constraints =
     codec.hasUpgrades || mayAddByFilter ? undefined : constraintsOf(schema.ast, update)
   if (constraints === undefined) return withValidator(update, codec)
