@@ -2,7 +2,8 @@
  * Reads and writes MongoDB's Extended JSON, which adds dates and bytes to JSON.
  *
  * Output is the relaxed form of version 2. Input may also be canonical, version 1, or the `{"$date": ms}` and
- * `{"$bytes": base64}` of Distri's services. A value that cannot be stored exactly is an error.
+ * `{"$bytes": base64}` of Distri's services. A BSON type that Distri lacks, such as `$oid`, becomes the
+ * nearest plain value and loses its type. An integer or decimal that would lose digits is an error.
  */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import * as Base64 from "@distri/store/value/Base64"
@@ -19,7 +20,10 @@ export const stringify = (value: unknown, indent?: number): string =>
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
   )
 
-/** Sorts the fields of a document, `_id` first, because nodes may return them in different orders. */
+/**
+ * Wraps dates and bytes. In a document (an object with an `_id`, and all below it) it also sorts the fields,
+ * `_id` first, because nodes may return them in different orders.
+ */
 const toJson = (value: unknown, isInDocument = false): unknown => {
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map((item) => toJson(item, isInDocument))
@@ -45,7 +49,7 @@ const toJson = (value: unknown, isInDocument = false): unknown => {
 export const parseValue = (text: string): Effect.Effect<Value, string> =>
   Effect.flatMap(jsonOf(text), (json) =>
     Effect.try({
-      try: () => fromJson(text.includes("\\") ? JSON.parse(hexEncodeNames(text)) : json, []),
+      try: () => fromJson(needsHex(text) ? JSON.parse(hexEncodeNames(text)) : json, []),
       catch: (error) => (error as Error).message
     })
   )
@@ -60,10 +64,13 @@ export const parse = (text: string): Effect.Effect<Fields, string> =>
 
 const hexPrefix = "$hex:"
 
+/** A name that looks encoded is encoded too, so that decoding gives it back. */
+const needsHex = (text: string) => text.includes("\\") || text.includes(hexPrefix)
+
 /** V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded. */
 const hexEncodeNames = (text: string) =>
   text.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, literal: string, colon?: string) =>
-    colon !== undefined && literal.includes("\\")
+    colon !== undefined && needsHex(literal)
       ? `"${hexPrefix}${Buffer.from(JSON.parse(literal), "utf16le").toString("hex")}":`
       : all
   )
@@ -77,9 +84,10 @@ const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value =>
   if (typeof json !== "object" || json === null) return json as Value
   if (path.length > nestingMax) throw new Error(`more than ${nestingMax} levels`)
   if (Array.isArray(json)) return json.map((item, at) => fromJson(item, [...path, at]))
-  const entries = Object.entries(json).map(
-    ([name, member]) => [hexDecodeName(name), fromJson(member, [...path, name])] as const
-  )
+  const entries = Object.entries(json).map(([encoded, member]) => {
+    const name = hexDecodeName(encoded)
+    return [name, fromJson(member, [...path, name])] as const
+  })
   // Version 1 has the subtype of `$binary` in a second field.
   if (entries.length === 2 && "$binary" in json && "$type" in json)
     return fromJson({ $binary: { base64: json.$binary, subType: json.$type } }, path)
