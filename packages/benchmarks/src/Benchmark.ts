@@ -59,9 +59,9 @@ export interface Benchmark {
   readonly title: string
   /** The printed table shows the minimum and maximum of the first metric only. */
   readonly metrics: ReadonlyArray<Metric>
-  /** Operations in flight at once; each number is measured separately. */
-  readonly inFlight: ReadonlyArray<number>
-  /** The label for the numbers in `inFlight`, if they count something else, such as nodes. */
+  /** Each load is measured separately. The contender receives it as `inFlight`. */
+  readonly loads: ReadonlyArray<number>
+  /** What the loads count, such as "nodes". Default: operations "in flight". */
   readonly loadLabel?: string
   /** Length of one run. Default: `--ms`. */
   readonly durationMs?: number

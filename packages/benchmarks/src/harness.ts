@@ -60,7 +60,7 @@ export const measure = async (
         )
       )
     }
-    for (const inFlight of benchmark.inFlight) {
+    for (const inFlight of benchmark.loads) {
       const load = { inFlight, durationMs }
       // Each load needs its own warm-up: under a heavy one, code that runs once per batch stays cold.
       for (const runner of runners) {

@@ -97,7 +97,7 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
   const header = ["", ...names]
   const programs = new Set(results.flatMap(({ version }) => version ?? []))
   const versions = programs.size === 0 ? [] : [`With ${[...programs].join(", ")}`]
-  const tables = benchmark.inFlight.map((inFlight) => {
+  const tables = benchmark.loads.map((inFlight) => {
     const lines = results.filter((result) => result.inFlight === inFlight).map(line)
     const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}`
     return `${benchmark.title}, ${load}\n\n${alignColumns([header, ...lines])}`

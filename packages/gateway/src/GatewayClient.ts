@@ -37,7 +37,7 @@ const makeTransport = Effect.fnUntraced(function* ({ token, url }: Options) {
   const remote = base.endsWith(path) ? base : base + path
   const limits = yield* TransportLimits.current
   // Browsers do not tell a page why a WebSocket failed to open.
-  const reason = `${remote} accepted no WebSocket; check that the gateway runs, and that its options hosts and origins allow this page`
+  const reason = `${remote} accepted no WebSocket; check that the gateway runs, and that its "hosts" and "origins" options allow this page`
   const failed = Effect.fail(new DialFailed({ address, reason }))
 
   const open = Effect.gen(function* () {

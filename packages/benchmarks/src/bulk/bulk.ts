@@ -7,7 +7,7 @@ const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
   return {
     name,
     title: `Echo of ${megabytes} MB`,
-    inFlight: [1, 8],
+    loads: [1, 8],
     warmUpOperations: 1000 / megabytes,
     metrics: [
       {

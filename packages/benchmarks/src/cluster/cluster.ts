@@ -7,7 +7,7 @@ const moduleUrl = (storage: string) => contenderUrl(import.meta.url, "contender"
 export const cluster: Benchmark = {
   name: "cluster",
   title: "Three runners: persisted messages to entities, and how late a sleeping workflow wakes",
-  inFlight: [1, 64],
+  loads: [1, 64],
   warmUpOperations: 10_000,
   warmUpRounds: 0,
   metrics: [

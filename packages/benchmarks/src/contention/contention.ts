@@ -9,7 +9,7 @@ const comparison = (task: string, title: string): Benchmark => ({
   title,
   warmUpOperations: 10_000,
   metrics: [perSecond(), p50, p99, cpu],
-  inFlight: [64],
+  loads: [64],
   contenders: [
     ["distri, 3 nodes", moduleUrl("distri", task)],
     ["Redis, one server, Lua", moduleUrl("redis", task)],
@@ -26,7 +26,7 @@ export const contention: ReadonlyArray<Benchmark> = [
     metrics: [
       { name: "slowest answer, ms", better: "less", compute: ({ seconds }) => seconds * 1000 }
     ],
-    inFlight: [64],
+    loads: [64],
     rounds: 20,
     warmUpRounds: 0,
     // Three ways to avoid overselling in Distri: an update with `if`, an update by filter, a transaction.

@@ -5,7 +5,7 @@ import { cpuByProcess, p99, perSecond } from "../metrics.ts"
 export const dashboard: Benchmark = {
   name: "dashboard",
   title: "Requests to a node that serves an open dashboard page",
-  inFlight: [64],
+  loads: [64],
   warmUpOperations: 100_000,
   metrics: [perSecond("requests/s"), p99, ...cpuByProcess.slice(0, 2)],
   contenders: [

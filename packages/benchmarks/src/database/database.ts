@@ -21,7 +21,7 @@ const makeComparison = (
   name: `store-${task}`,
   title,
   metrics: [usPerOperation, cpu],
-  inFlight: [1],
+  loads: [1],
   contenders: ["distri", ...otherSystems].map((system) => contender(system, system, task)),
   ...overrides
 })
@@ -34,7 +34,7 @@ export const database: ReadonlyArray<Benchmark> = [
   makeComparison("find", "Indexed find of 10 among 100,000 documents", ["lokijs"]),
   makeComparison("get", "Read by id, typed (Redis: GET over loopback)", ["redis", "lokijs"], {
     metrics: [perSecond(), cpu],
-    inFlight: [1, 64]
+    loads: [1, 64]
   }),
   makeComparison("insert", "Insert with two indexes", ["lokijs", "redis"]),
   makeComparison("snapshot", "Write and read back a snapshot of 100,000 documents", [
@@ -46,7 +46,7 @@ export const database: ReadonlyArray<Benchmark> = [
     title: "Cost by the number of documents (each ratio: against reading by id)",
     loadLabel: "documents",
     metrics: [usPerOperation],
-    inFlight: sizes,
+    loads: sizes,
     contenders: [
       "get",
       "find",

@@ -5,7 +5,7 @@ import { cpu } from "../metrics.ts"
 export const encrypt: Benchmark = {
   name: "encrypt",
   title: "Encrypt a picture of 600 x 400",
-  inFlight: [1],
+  loads: [1],
   metrics: [
     { name: "ms", better: "less", compute: ({ p50Us }) => p50Us / 1000 },
     { name: "CPU ms", better: "less", compute: (run) => cpu.compute(run) / 1000 },

@@ -7,7 +7,7 @@ const clientAndServerCpu = cpuByProcess.slice(0, 2)
 const benchmark = (service: "remote" | "local", title: string): Benchmark => ({
   name: `gateway-${service}`,
   title,
-  inFlight: [1, 64],
+  loads: [1, 64],
   warmUpOperations: 50_000,
   metrics: [perSecond("requests/s"), p50, p99, cpu, ...clientAndServerCpu],
   contenders: [

@@ -8,7 +8,7 @@ export { connect } from "./httpClient.ts"
 export const serve = async () => {
   const server = createServer((request, response) => {
     let text = ""
-    request.on("data", (chunk) => (text += chunk))
+    request.setEncoding("utf8").on("data", (chunk) => (text += chunk))
     request.on("end", () =>
       response.setHeader("content-type", "application/json").end(JSON.stringify(JSON.parse(text)))
     )

@@ -31,7 +31,7 @@ export const idle = ({ clients, windowMs }: Options): Benchmark => ({
   name: "idle",
   title: `Clients that do nothing, over ${windowMs / 1000} s`,
   loadLabel: "clients in one process, one node in another",
-  inFlight: [clients],
+  loads: [clients],
   durationMs: windowMs,
   metrics: [cpuPercent, cpuUsPerClientSecond, memoryMegabytes].flatMap((metric) => [
     metric("clients", "client"),
@@ -47,7 +47,7 @@ export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark =>
   name: "idle-cloud",
   title: `Nodes without requests, over ${windowMs / 1000} s`,
   loadLabel: "nodes",
-  inFlight: [3],
+  loads: [3],
   durationMs: windowMs,
   warmUpRounds: Math.ceil(warmUpMs / windowMs),
   metrics: ["leader", "2nd node", "3rd node"].map((name, index) => ({

@@ -38,7 +38,7 @@ const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
   title,
   warmUpOperations: 100_000,
   metrics: [...operationMetrics, ...cpuByNode],
-  inFlight: [1, 64, 256],
+  loads: [1, 64, 256],
   contenders: [
     ["distri, 3 nodes", moduleUrl("distri", { storage })],
     ["minimal Node.js, 3 nodes", moduleUrl("minimal", { storage })],
@@ -50,13 +50,13 @@ const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
 })
 
 /** One benchmark per storage, so that two clouds never compete for the machine. */
-const growthBenchmark = (storage: Storage): Benchmark => ({
-  name: `log-growth-${storage}`,
+const cloudSizeBenchmark = (storage: Storage): Benchmark => ({
+  name: `log-cloud-size-${storage}`,
   title: `Writes at 64 in flight, by the number of nodes, ${storage}`,
   loadLabel: "nodes",
   metrics: operationMetrics,
-  inFlight: [1, 3, 5, 7],
-  contenders: [["distri", moduleUrl("growth", { storage })]]
+  loads: [1, 3, 5, 7],
+  contenders: [["distri", moduleUrl("cloudSize", { storage })]]
 })
 
 const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string): Benchmark => ({
@@ -68,7 +68,7 @@ const failoverBenchmark = (name: string, signal: NodeJS.Signals, title: string):
     extraMetric("longestMs", "longest write, ms", "less"),
     extraMetric("failed", "failed", "less")
   ],
-  inFlight: [3],
+  loads: [3],
   rounds: 20,
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,
@@ -83,7 +83,7 @@ export const log: ReadonlyArray<Benchmark> = [
     name: "log-read",
     title: "Reads by id through the client (ratios are relative to local reads)",
     metrics: operationMetrics,
-    inFlight: [1, 64],
+    loads: [1, 64],
     warmUpOperations: 20_000,
     contenders: [
       ...["local", "session", "bounded", "linearizable"].map(
@@ -96,15 +96,15 @@ export const log: ReadonlyArray<Benchmark> = [
     name: "log-read-linearizable",
     title: "Linearizable reads by id through the client",
     metrics: operationMetrics,
-    inFlight: [1, 64],
+    loads: [1, 64],
     warmUpOperations: 20_000,
     contenders: [
       ["distri, 3 nodes", moduleUrl("read", { consistency: "linearizable" })],
       ["etcd, 3 nodes", moduleUrl("etcdRead", {})]
     ]
   },
-  growthBenchmark("disk"),
-  growthBenchmark("memory"),
+  cloudSizeBenchmark("disk"),
+  cloudSizeBenchmark("memory"),
   {
     name: "log-catch-up",
     title: "A fourth node joins while others write",
@@ -114,7 +114,7 @@ export const log: ReadonlyArray<Benchmark> = [
       perSecond("MB per second"),
       extraMetric("writeRatePercent", "write rate, % of before", "more")
     ],
-    inFlight: [100],
+    loads: [100],
     contenders: ["1", "64"].map((writers) => [
       `${writers} in flight`,
       moduleUrl("catchUp", { storage: "disk", writers })

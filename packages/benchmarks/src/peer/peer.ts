@@ -8,7 +8,7 @@ export const resourceBytes = 16 * 1024 * 1024
 export const peer: Benchmark = {
   name: "peer",
   title: "A first view of 16 MiB",
-  inFlight: [1],
+  loads: [1],
   metrics: [
     {
       name: "MB/s",

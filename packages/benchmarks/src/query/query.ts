@@ -3,12 +3,12 @@ import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { sizes, usPerOperation } from "../database/database.ts"
 import { cpu } from "../metrics.ts"
 
-const compare = (task: string, title: string, rival: string, inFlight = sizes): Benchmark => ({
+const compare = (task: string, title: string, rival: string, loads = sizes): Benchmark => ({
   name: `query-${task}`,
   title,
   loadLabel: "documents",
   metrics: [usPerOperation, cpu],
-  inFlight,
+  loads,
   contenders: ["distri", rival].map((name) => [name, contenderUrl(import.meta.url, name, { task })])
 })
 

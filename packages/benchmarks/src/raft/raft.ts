@@ -12,7 +12,7 @@ const proposalBenchmark = (nodes: number): Benchmark => ({
   title: `Proposals of 100 bytes through ${nodes} Raft nodes in one process`,
   loadLabel: "entries in a proposal",
   metrics: [entriesPerSecond, cpu],
-  inFlight: [1, 16, 256],
+  loads: [1, 16, 256],
   contenders: ["distri", "arrays"].map((name) => [
     name,
     contenderUrl(import.meta.url, name, { nodes: String(nodes) })
@@ -30,7 +30,7 @@ const growthBenchmark = (
   title,
   loadLabel,
   metrics: [entriesPerSecond],
-  inFlight: values,
+  loads: values,
   contenders: [["distri", contenderUrl(import.meta.url, "growth", { by })]]
 })
 

@@ -8,7 +8,7 @@ const warmUpOperations = 100_000
 export const request: Benchmark = {
   name: "request",
   title: "Request and response, 100 bytes",
-  inFlight: [1, 64, 256],
+  loads: [1, 64, 256],
   warmUpOperations,
   metrics,
   contenders: [
@@ -26,7 +26,7 @@ const withTelemetry = (mode: string) => contenderUrl(import.meta.url, "observed"
 export const tracedRequest: Benchmark = {
   name: "traced",
   title: "Request and response, with traces and metrics",
-  inFlight: [64],
+  loads: [64],
   warmUpOperations,
   metrics,
   contenders: [
@@ -43,7 +43,7 @@ const people = { message: "people" }
 export const checkedRequest: Benchmark = {
   name: "checked",
   title: "Request and response, 100 objects whose fields Distri checks",
-  inFlight: [1, 64],
+  loads: [1, 64],
   warmUpOperations,
   metrics,
   contenders: [

@@ -9,7 +9,7 @@ import { person } from "../request/Message.ts"
 export const stream: Benchmark = {
   name: "stream",
   title: "A stream of items of 100 bytes",
-  inFlight: [1, 64, 4096],
+  loads: [1, 64, 4096],
   loadLabel: "in each chunk of the source",
   warmUpOperations: 200_000,
   metrics: [perSecond("items/s"), cpu, ...cpuByProcess.slice(0, 2)],

@@ -318,7 +318,7 @@ const refusalOfOne = (
   request: Asked
 ) => {
   const fail = () => Effect.fail(error)
-  const database = { documents: {}, executeFromAfar: fail, openSession: fail }
+  const database = { documents: {}, executeForRemoteCaller: fail, openSession: fail }
   return refusalBy(database, service, payload, request)
 }
 

@@ -224,7 +224,7 @@ it.effect("[SE4] a full database accepts a ban on a name, but not from a remote 
     assert.strictEqual(yield* database.documents.count(collection), 1)
     const added = database.documents.execute({ ...add({ _id: "of a peer" }), collection })
     assert.strictEqual((yield* Effect.flip(added))._tag, "DatabaseFull")
-    const error = yield* Effect.flip(database.executeFromAfar(refusal))
+    const error = yield* Effect.flip(database.executeForRemoteCaller(refusal))
     assert.strictEqual(error._tag, "InvalidCommand")
   })
 )

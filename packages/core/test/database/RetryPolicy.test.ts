@@ -63,7 +63,7 @@ it.effect(
           snapshots: { latest: Effect.succeedNone }
         } as unknown as ReplicatedLog["Service"]
         const { database } = yield* overFake(log)
-        const write = database.executeFromAfar(
+        const write = database.executeForRemoteCaller(
           { _tag: "CreateCollection", collection: "a" },
           { idempotencyKey: "k", timeout }
         )
@@ -91,7 +91,7 @@ it.effect(
   "[DB28] a write of unknown outcome is retried for long only if it cannot be redirected",
   () =>
     Effect.gen(function* () {
-      const doubtsOf = Effect.fnUntraced(function* (caller: "execute" | "executeFromAfar") {
+      const doubtsOf = Effect.fnUntraced(function* (caller: "execute" | "executeForRemoteCaller") {
         let isFirst = true
         const log = {
           append: () =>
@@ -114,7 +114,7 @@ it.effect(
         assert.strictEqual(error._tag, "Ambiguous")
         return Duration.toSeconds(took)
       })
-      assert.isBelow(yield* doubtsOf("executeFromAfar"), 6)
+      assert.isBelow(yield* doubtsOf("executeForRemoteCaller"), 6)
       assert.isAbove(yield* doubtsOf("execute"), 8)
     })
 )

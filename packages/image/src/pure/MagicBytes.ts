@@ -5,7 +5,12 @@
  * allowlist.
  */
 
-/** Error messages quote these names. `nothing` is an empty file. @category models */
+/**
+ * `UnsupportedCover` carries these names to the caller, so they must not change. `nothing` is an empty file,
+ * and `something else` an unknown format.
+ *
+ * @category models
+ */
 export type Format =
   | "jpeg"
   | "png"

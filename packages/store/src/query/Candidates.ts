@@ -85,7 +85,7 @@ const withinKeys = (
   values: ReadonlyArray<Value>,
   { bounds, reverse }: AccessPath,
   isBeforeCursor: ((key: IndexKey) => boolean) | undefined
-): Tree.Within<IndexKey> => {
+): Tree.RangeComparator<IndexKey> => {
   const passedSide = reverse ? 1 : -1
   const prefix = values.map(KeyText.of).join("")
   const compareToPrefix = beginsWith(prefix)
@@ -101,7 +101,7 @@ const withinKeys = (
 const withinIds = (
   { bounds, reverse }: AccessPath,
   after: string | undefined
-): Tree.Within<string> | undefined => {
+): Tree.RangeComparator<string> | undefined => {
   if (bounds.length === 0 && after === undefined) return undefined
   return (id) => {
     const order = compareToBounds(bounds, id)

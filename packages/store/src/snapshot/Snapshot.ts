@@ -17,7 +17,7 @@ import * as Packed from "../value/Packed.ts"
 import * as Sha256 from "../value/Sha256.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import { chunkBytes, headerBytes, makeReader, writeHeader } from "./Chunks.ts"
+import * as Chunks from "./Chunks.ts"
 import * as Records from "./Records.ts"
 import { makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
 
@@ -63,9 +63,9 @@ export function* encode(
 ): Generator<Uint8Array, void> {
   const hash = makeHash()
   const encodeAndHash = (records: ReadonlyArray<Value>) => {
-    const bytes = Packed.encodeWithHeadroom(records, headerBytes)
-    hash.update(bytes.subarray(headerBytes))
-    return writeHeader(bytes)
+    const bytes = Packed.encodeWithHeadroom(records, Chunks.headerBytes)
+    hash.update(bytes.subarray(Chunks.headerBytes))
+    return Chunks.writeHeader(bytes)
   }
   yield encodeAndHash([Records.header(header, state)])
   let records: Array<Value> = []
@@ -73,19 +73,21 @@ export function* encode(
   for (const next of Records.contents(state)) {
     records.push(next.record)
     bytes += next.bytes
-    if (bytes < chunkBytes) continue
+    if (bytes < Chunks.chunkBytes) continue
     yield encodeAndHash(records)
     records = []
     bytes = 0
   }
   if (records.length > 0) yield encodeAndHash(records)
-  yield writeHeader(Packed.encodeWithHeadroom([Records.footer(state, hash.digest())], headerBytes))
+  yield Chunks.writeHeader(
+    Packed.encodeWithHeadroom([Records.footer(state, hash.digest())], Chunks.headerBytes)
+  )
 }
 
 /** @category decoding */
 export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decoder => {
   const contents = makeContentDecoder(makeHash())
-  const reader = makeReader(contents.decodeChunk)
+  const reader = Chunks.makeReader(contents.decodeChunk)
   let refused: SnapshotRefused | undefined
   const refuse = (issue: string): SnapshotRefused =>
     (refused = { _tag: "SnapshotRefused", where: reader.where(), issue })
@@ -159,7 +161,8 @@ const readHeader = (records: ReadonlyArray<Value>) => {
     return "missing or malformed snapshot header"
   const [, format, { cluster, index, language: languageVersion, members, term, time }] =
     decoded.success
-  if (format !== Records.format) return `a snapshot of format ${format}; this release reads 1`
+  if (format !== Records.format)
+    return `a snapshot of format ${format}; this release reads ${Records.format}`
   if (languageVersion < 1 || languageVersion > Language.latest)
     return `a snapshot of language ${languageVersion}; this release knows up to ${Language.latest}`
   const builder = makeStateBuilder({ index, time, language: languageVersion })

@@ -181,7 +181,7 @@ export const collectConflicts = (
 }
 
 /** The range of keys that start with the encoded `values`. @category getters */
-export const beginsWith = (values: string): Tree.Within<IndexKey> => {
+export const beginsWith = (values: string): Tree.RangeComparator<IndexKey> => {
   if (values === "") return () => 0
   // The first string after the range: two comparisons are faster than `startsWith`. An encoded value ends
   // with a character below U+0100, so the increment cannot overflow.

@@ -12,12 +12,12 @@ import type { Inner, Leaf, Node } from "./Node.ts"
  *
  * @category models
  */
-export type Within<K> = (key: K) => number
+export type RangeComparator<K> = (key: K) => number
 
 /** @category models */
 export interface ScanOptions<K> {
   /** Default: everything. */
-  readonly within?: Within<K> | undefined
+  readonly within?: RangeComparator<K> | undefined
   /** From the greatest key to the least. Default: false. */
   readonly reverse?: boolean | undefined
 }
@@ -29,7 +29,7 @@ export class Scan<K, V> {
   /** The value of the current entry. */
   value!: V
 
-  private readonly within: Within<K> | undefined
+  private readonly compareToRange: RangeComparator<K> | undefined
   private readonly reverse: boolean
   /** The inner nodes from the root down to the current leaf. */
   private readonly path: Array<Inner<K, V>> = []
@@ -43,7 +43,7 @@ export class Scan<K, V> {
   private isLastLeaf = false
 
   constructor(root: Node<K, V> | undefined, { reverse, within }: ScanOptions<K>) {
-    this.within = within
+    this.compareToRange = within
     this.reverse = reverse === true
     if (root !== undefined) this.descend(root, true)
   }
@@ -87,12 +87,14 @@ export class Scan<K, V> {
 
   /** With `seek`, descends to the leaf where the range begins, otherwise to the first leaf in scan order. */
   private descend(from: Node<K, V>, seek: boolean): void {
-    const { reverse, within } = this
+    const { compareToRange, reverse } = this
     let node = from
     while (node.children !== undefined) {
       const edge = reverse ? node.children.length - 1 : 0
       const childIndex =
-        seek && within !== undefined ? findBoundary(node.keys, within, reverse) : edge
+        seek && compareToRange !== undefined
+          ? findBoundary(node.keys, compareToRange, reverse)
+          : edge
       this.path.push(node)
       this.childIndexes[this.path.length - 1] = childIndex
       node = node.children[childIndex]!
@@ -101,11 +103,12 @@ export class Scan<K, V> {
     const { keys } = node
     let low = 0
     let high = keys.length
-    if (within !== undefined) {
+    if (compareToRange !== undefined) {
       // Only the first leaf can contain the start of the range, so later leaves check only its end.
-      if ((seek || reverse) && within(keys[0] as K) < 0) low = findBoundary(keys, within, false)
-      if ((seek || !reverse) && within(keys[high - 1] as K) > 0)
-        high = findBoundary(keys, within, true)
+      if ((seek || reverse) && compareToRange(keys[0] as K) < 0)
+        low = findBoundary(keys, compareToRange, false)
+      if ((seek || !reverse) && compareToRange(keys[high - 1] as K) > 0)
+        high = findBoundary(keys, compareToRange, true)
     }
     this.at = reverse ? high : low
     this.end = reverse ? low : high
@@ -114,14 +117,21 @@ export class Scan<K, V> {
 }
 
 /** The position of the first key that is not before the range or, with `after`, that is past the range. */
-const findBoundary = <K>(keys: ReadonlyArray<K>, within: Within<K>, after: boolean): number => {
+const findBoundary = <K>(
+  keys: ReadonlyArray<K>,
+  compareToRange: RangeComparator<K>,
+  after: boolean
+): number => {
   let low = 0
   let high = keys.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    const order = within(keys[middle] as K)
+    const order = compareToRange(keys[middle] as K)
     if (order > 0 || (order === 0 && !after)) high = middle
     else low = middle + 1
   }
   return low
 }
+
+/** @deprecated Use `RangeComparator`. */
+export type Within<K> = RangeComparator<K>

@@ -19,12 +19,12 @@ export const writeOptions = {
 
 export const makeWriteHandlers = ({
   executeAll,
-  executeFromAfar,
+  executeForRemoteCaller,
   openSession
 }: Database["Service"]) => ({
   execute: Effect.fnUntraced(function* (operation: Operation) {
     const idempotencyKey = yield* unprefixedKey
-    return yield* executeFromAfar(operation, {
+    return yield* executeForRemoteCaller(operation, {
       idempotencyKey,
       timeout: yield* timeLeft
     }).pipe(

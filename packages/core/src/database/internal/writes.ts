@@ -34,10 +34,10 @@ import * as WriteSession from "./writeSession.ts"
 
 const systemSender = { _tag: "System" } as const
 
-/** `Database.ts` describes these methods. There, `executeRemote` is named `executeFromAfar`. */
+/** `Database.ts` describes these methods. */
 export interface Writes {
   readonly execute: Documents["execute"]
-  readonly executeRemote: Documents["execute"]
+  readonly executeForRemoteCaller: Documents["execute"]
   readonly executeAll: (
     commands: ReadonlyArray<Uint8Array>,
     timeout: Duration.Input
@@ -99,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
 
   return {
     execute: executeFor("local"),
-    executeRemote: executeFor("remote"),
+    executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
       open(id, timeout, "remote")

@@ -21,7 +21,7 @@ export type Input<Token> =
 export type Output<Token> = ReadonlyArray<Token> | undefined
 
 /**
- * A linked list: the empty log, or the log `before` followed by `token`. Equal logs are the same object.
+ * A node of a trie: the empty log, or its parent `before` followed by `token`. Equal logs are the same object.
  *
  * @category models
  * @since 0.1.0
@@ -32,7 +32,7 @@ export interface Log<Token> {
   readonly before: Log<Token> | undefined
   /** The longest list that any read in the history returned. Shared by all logs that extend one empty log. */
   readonly longest: ReadonlyArray<Token>
-  /** A cache of the logs that extend this log by one token. */
+  /** The children in the trie: the logs that extend this one by a token. */
   readonly longer: Map<Token, Log<Token>>
 }
 
