@@ -128,7 +128,7 @@ describe("guarded writes", () => {
     for (const at of [0, 0n, "0 seconds", [0, 0], { seconds: 0 }])
       yield* untyped.update("lamp", { currentDate: { at } }) as Effect.Effect<unknown, unknown>
     const stored = Option.getOrThrow(yield* client.documents.get("products", "lamp"))
-    assert.instanceOf(stored.document["at"], Date)
+    assert.typeOf(stored.document["at"], "date")
   })
 
   const pinned = { language: 1 } as const

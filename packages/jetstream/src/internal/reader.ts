@@ -78,21 +78,6 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     Effect.catchTag("NatsError", () => Effect.void)
   )
 
-  /** Fails if the stream now holds a later entry at the index of `position`. */
-  const ensureNotReplaced = Effect.fnUntraced(function* ({ index, time }: Position) {
-    const { api, log, offset } = streams
-    if (index <= offset) return
-    const stored = yield* attemptWhileConnected(connectionState, () =>
-      api.getMessage(log.name, { seq: index - offset })
-    ).pipe(
-      Effect.retry({ schedule: Schedule.spaced(retryDelay), while: () => !state.isClosed }),
-      Effect.orElseSucceed(() => null)
-    )
-    if (stored !== null && stored.time.getTime() > time)
-      state.regress(`the entry ${index} that it has read`, `a later one in the stream ${log.name}`)
-    yield* ensureRunning
-  })
-
   const open = Effect.fnUntraced(function* (from: number) {
     let position: Position = yield* positionBefore(from)
     const live = yield* subscribeToLive(streams, state)
@@ -117,7 +102,8 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
             yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
         } else mustFetch = yield* Effect.isFailure(Effect.timeout(arrival, pollEvery))
         if (entries.length > 0 && mustVerify) {
-          yield* ensureNotReplaced(position)
+          yield* detectRollback(streams, state, position)
+          yield* ensureRunning
           mustVerify = false
         }
         position = entries.at(-1) ?? position
@@ -129,6 +115,23 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   })
   return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
 }
+
+/** Records a regression if the stream now holds a later entry at the index of `position`. */
+const detectRollback = Effect.fnUntraced(function* (
+  { api, connectionState, log, offset }: Streams,
+  state: LogState,
+  { index, time }: Position
+) {
+  if (index <= offset) return
+  const stored = yield* attemptWhileConnected(connectionState, () =>
+    api.getMessage(log.name, { seq: index - offset })
+  ).pipe(
+    Effect.retry({ schedule: Schedule.spaced(retryDelay), while: () => !state.isClosed }),
+    Effect.orElseSucceed(() => null)
+  )
+  if (stored !== null && stored.time.getTime() > time)
+    state.regress(`the entry ${index} that it has read`, `a later one in the stream ${log.name}`)
+})
 
 const failIfCompacted = ({ compacted, snapshots }: Manifest, index: number) =>
   index > compacted.index
