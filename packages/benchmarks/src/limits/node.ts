@@ -5,7 +5,10 @@ import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 // oxlint-disable-next-line import/no-unassigned-import -- it runs the node
 import "../log/node.ts"
 
-/** A step is the main thread's CPU time between two timer ticks. `ms` excludes garbage collection. */
+/**
+ * A step is the main thread's CPU time between two timer ticks. `ms` excludes the garbage collection that
+ * Node.js reports, but not incremental marking and sweeping.
+ */
 export interface LongestStep {
   readonly ms: number
   readonly withGcMs: number
