@@ -42,7 +42,7 @@ export class CoverTooLarge extends Schema.TaggedError<CoverTooLarge>()("CoverToo
   unit: Schema.Literals(["bytes", "pixels"])
 }) {
   override get message() {
-    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are allowed; send a smaller one, or, if it was to keep its size, ask for the size "fit"`
+    return `the cover has ${this.found} ${this.unit}, and at most ${this.max} are allowed; send a smaller one, or, if cover.size is "keep", set it to "fit"`
   }
 }
 

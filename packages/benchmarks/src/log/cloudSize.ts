@@ -1,6 +1,6 @@
 /**
- * Measures 64 concurrent writers on clouds of different sizes. Here `load.inFlight` holds the number of
- * nodes.
+ * Measures 64 concurrent writers on clouds of different sizes. The harness varies only `Load.inFlight`, so
+ * this benchmark passes the number of nodes in it.
  */
 import type { Contender } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"

@@ -307,6 +307,7 @@ export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("Id
  */
 export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("PeerUnreachable", {
   peer: Schema.String,
+  /** Each route (`way`), and the reason why it failed. Programs read these names. */
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {

@@ -63,7 +63,7 @@ export interface RunStats {
   readonly livenessChecks: number
   /** 1 if the liveness phase cut off a minority. */
   readonly minorityPartitions: number
-  /** How often ten election timeouts were not enough to recover, because votes were split. */
+  /** Extra waits of ten election timeouts in the liveness phase, granted because votes were split. */
   readonly lateElections: number
   /** 1 if liveness could not be required, for example because a majority of the voters lost their disks. */
   readonly quorumLost: number

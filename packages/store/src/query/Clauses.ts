@@ -1,13 +1,13 @@
 /**
  * Extracts the conditions of a filter that an index can serve. For each path these are points (the field
- * must equal one of these values) and bounds (the field must be in this range).
+ * must equal one of these values) and intervals (the field must be in this range).
  *
  * Only conditions that every match must meet are used, and only those that an index key can decide; a
  * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
  * `$type`, `$size`) and `$elemMatch` are ignored. Unless the index decides the whole filter, every document
  * that it yields is checked afterwards, so ignoring a condition costs only time.
  *
- * A text search becomes a bound on the paths that `text/TextIndex.ts` defines.
+ * A text search becomes an interval on the paths that `text/TextIndex.ts` defines.
  */
 import type { Expression, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import { suffixAt } from "../text/TextIndex.ts"
@@ -16,28 +16,28 @@ import { compare, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 
 /** A range of values that have the same type as the operand. @category models */
-export interface Bound {
+export interface Interval {
   readonly test: Extract<Test, { readonly _tag: "Range" | "Prefix" }>
   /** Below 0 for values before the range, 0 inside, above 0 after it. */
   readonly order: (value: Value) => number
 }
 
 /** The conditions on one path. @category models */
-export interface Clause {
+export interface PathConditions {
   /** Sorted and distinct. If the filter has several lists for the path, this is the shortest. */
   readonly points: ReadonlyArray<Value> | undefined
-  readonly bounds: ReadonlyArray<Bound>
+  readonly bounds: ReadonlyArray<Interval>
 }
 
 /** Keyed by dotted path. @category models */
-export type Clauses = ReadonlyMap<string, Clause>
+export type Clauses = ReadonlyMap<string, PathConditions>
 
 /** @category constructors */
 export const none: Clauses = new Map()
 
 /** @category constructors */
 export const of = (node: Expression): Clauses => {
-  const clauses = new Map<string, Clause>()
+  const clauses = new Map<string, PathConditions>()
   const add = (path: string, test: Test) => {
     const clause = addTest(clauses.get(path) ?? unbounded, test)
     if (clause !== undefined) clauses.set(path, clause)
@@ -45,24 +45,28 @@ export const of = (node: Expression): Clauses => {
   for (const each of node._tag === "And" ? node.nodes : [node]) {
     if (each._tag !== "Field") continue
     const { path, test } = each
+    if (test._tag !== "StartsWith" && test._tag !== "Contains") {
+      add(path.text, test)
+      continue
+    }
     if (test._tag === "StartsWith")
       add(`${path.text}.$folded`, { _tag: "Prefix", prefix: test.folded })
-    if (!("folded" in test)) add(path.text, test)
-    // The index cannot serve a search for "": an empty text matches it, but has no suffix in the index.
-    else if (test.folded !== "")
+    // A prefix is a substring too, so the suffix index serves both searches. It cannot serve a search for "":
+    // an empty text matches that, but has no suffix.
+    if (test.folded !== "")
       add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
   }
   return clauses
 }
 
-/** Builds the bound for `$gt`, `$gte`, `$lt` or `$lte`. @category constructors */
-export const range = (op: RangeOperator, operand: RangeValue): Bound => ({
+/** Builds the interval for `$gt`, `$gte`, `$lt` or `$lte`. @category constructors */
+export const range = (op: RangeOperator, operand: RangeValue): Interval => ({
   test: { _tag: "Range", op, value: operand },
   order: orderOf(op, operand)
 })
 
-/** Formats a bound for `explain`. @category getters */
-export const describe = (path: string, { test }: Bound): string =>
+/** Formats an interval for `explain`. @category getters */
+export const describe = (path: string, { test }: Interval): string =>
   test._tag === "Prefix"
     ? `${path} starts with ${show(test.prefix)}`
     : `${path} ${symbols[test.op]} ${show(test.value)}`
@@ -73,9 +77,9 @@ export const show = (value: Value): string => {
   return canonical._tag === "Canonical" ? canonical.text : "?"
 }
 
-const unbounded: Clause = { points: undefined, bounds: [] }
+const unbounded: PathConditions = { points: undefined, bounds: [] }
 
-const addTest = (clause: Clause, test: Test): Clause | undefined => {
+const addTest = (clause: PathConditions, test: Test): PathConditions | undefined => {
   const { bounds, points } = clause
   switch (test._tag) {
     case "Eq":
@@ -103,7 +107,7 @@ const sortDistinct = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   values.toSorted(compare).filter((value, at, all) => at === 0 || compare(all[at - 1], value) !== 0)
 
 // Values of another type are outside the range, on the side where that type sorts.
-const orderOf = (op: RangeOperator, operand: RangeValue): Bound["order"] => {
+const orderOf = (op: RangeOperator, operand: RangeValue): Interval["order"] => {
   const type = rank(operand)
   switch (op) {
     case "$gt":
@@ -118,8 +122,13 @@ const orderOf = (op: RangeOperator, operand: RangeValue): Bound["order"] => {
 }
 
 const prefixOrder =
-  (prefix: string): Bound["order"] =>
+  (prefix: string): Interval["order"] =>
   (value) =>
     compare(value, prefix) < 0 ? -1 : typeof value === "string" && value.startsWith(prefix) ? 0 : 1
 
 const symbols: Record<RangeOperator, string> = { $gt: ">", $gte: ">=", $lt: "<", $lte: "<=" }
+
+/** @deprecated Use `Interval`. */
+export type Bound = Interval
+/** @deprecated Use `PathConditions`. */
+export type Clause = PathConditions

@@ -27,7 +27,7 @@ export interface AccessPath {
   /** For each leading path of the index, the sorted values to look up. */
   readonly points: ReadonlyArray<ReadonlyArray<Value>>
   /** The bounds on the first path that has no points. */
-  readonly bounds: ReadonlyArray<Clauses.Bound>
+  readonly bounds: ReadonlyArray<Clauses.Interval>
   /** Whether documents come in the order of the sort. */
   readonly ordered: boolean
   /** Whether the index is scanned backwards. Implies `ordered`. */
@@ -102,7 +102,7 @@ const emptyAccess: AccessPath = {
   reverse: false
 }
 
-const noBounds: ReadonlyArray<Clauses.Bound> = []
+const noBounds: ReadonlyArray<Clauses.Interval> = []
 
 const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): AccessPath => {
   const clause = clauses.get("_id")

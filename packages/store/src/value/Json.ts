@@ -14,7 +14,7 @@ import { isWellFormed } from "./Text.ts"
 import type { Fields, Value } from "./Value.ts"
 
 /** A successfully decoded value. @category models */
-export interface Read {
+export interface Decoded {
   readonly _tag: "Value"
   readonly value: Value
 }
@@ -38,8 +38,8 @@ export const toJson = (value: Value): unknown => {
 }
 
 /** Reverses `toJson`. Returns an `Issue` for invalid input. @category decoding */
-export const fromJson = (json: unknown): Read | Issue.Issue =>
-  restore(json, {
+export const fromJson = (json: unknown): Decoded | Issue.Issue =>
+  decode(json, {
     checkTexts: true,
     bytes: (text) => (typeof text === "string" ? Base64.decode(text) : undefined),
     bytesExpected: 'bytes are {"$bytes": base64}, with padding, and no other field',
@@ -66,7 +66,7 @@ export interface DecodeOptions {
 }
 
 /** Decodes parsed JSON. The result shares the unchanged parts with `json`. @category decoding */
-export const restore = (json: unknown, options: DecodeOptions): Read | Issue.Issue => {
+export const decode = (json: unknown, options: DecodeOptions): Decoded | Issue.Issue => {
   const reader: Reader = { options, issue: undefined }
   const value = read(reader, json, 1)
   return reader.issue ?? { _tag: "Value", value }
@@ -189,3 +189,8 @@ const isTime = (ms: unknown): ms is number =>
 
 /** @deprecated Use `DecodeOptions`. */
 export type Form = DecodeOptions
+
+/** @deprecated Use `Decoded`. */
+export type Read = Decoded
+/** @deprecated Use `decode`. */
+export const restore = decode

@@ -20,6 +20,13 @@ const sampleLoadEveryMs = 250
 
 type Send = (connection: ClientConnection) => Effect.Effect<void>
 
+interface SentReport {
+  readonly info: UpdateInfo
+  readonly atMs: number
+  /** The connections that have received this report. A late send of an earlier report does not count. */
+  readonly sentTo: WeakSet<ClientConnection>
+}
+
 /**
  * Starts sending reports to the nodes that `recipients` selects (see `nodeList.ts`). Returns an effect that
  * signals a state change to the scheduler.
@@ -32,11 +39,9 @@ export const startReporting = Effect.fnUntraced(function* (
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  /** The last report. `sentTo` holds the connections that have received it. */
-  let last: { readonly info: UpdateInfo; readonly atMs: number } | undefined
-  let sentTo = new WeakSet<ClientConnection>()
+  let last: SentReport | undefined
 
-  const sendReport = (connection: ClientConnection, info: UpdateInfo) =>
+  const sendReport = (connection: ClientConnection, { info, sentTo }: SentReport) =>
     Effect.ignore(
       Effect.tap(connection.sendReport(info), () => Effect.sync(() => sentTo.add(connection)))
     )
@@ -65,10 +70,10 @@ export const startReporting = Effect.fnUntraced(function* (
     })
 
   const broadcast = Effect.fnUntraced(function* (info: UpdateInfo) {
-    last = { info, atMs: nowMs() }
-    sentTo = new WeakSet()
+    const sent: SentReport = { info, atMs: nowMs(), sentTo: new WeakSet() }
+    last = sent
     yield* table.report(info)
-    yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, info)), {
+    yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, sent)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -77,15 +82,17 @@ export const startReporting = Effect.fnUntraced(function* (
   /** Sends heartbeats if the last report is still accurate. Returns false if a new report is needed. */
   const tryHeartbeat = Effect.gen(function* () {
     if (last === undefined || nowMs() - last.atMs >= resendAfterMs) return false
-    const { info } = last
+    const sent = last
+    const { info, sentTo } = sent
     // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* report.isCurrent(info))) return false
-    yield* table.heard?.(info.node) ?? Effect.void
+    // This node is in its own table, so its entry needs the heartbeat too.
+    yield* table.recordHeartbeat?.(info.node) ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)
         ? Effect.ignore(connection.sendHeartbeat)
-        : sendReport(connection, info)
+        : sendReport(connection, sent)
     )
     // Forked, so that a slow node does not delay the others.
     for (const send of sends) yield* Effect.forkChild(send, { startImmediately: true })

@@ -26,6 +26,7 @@ const openTimeout = "10 seconds"
 
 /** An attempt to connect two peers, as one of them sees it. */
 export interface ConnectAttempt {
+  /** The random id of the attempt, named as on the wire. Unrelated to a write session. */
   readonly session: string
   readonly peer: PeerId
   /** The `"caller"` asked for the connection. Both sides dial. */
