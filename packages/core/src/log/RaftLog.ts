@@ -183,6 +183,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
 
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
+  storage.releaseEntries?.()
   yield* Effect.forkScoped(guard(run))
   yield* Effect.forkScoped(guard(autopilot.run))
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))

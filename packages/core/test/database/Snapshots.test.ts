@@ -150,6 +150,26 @@ it.effect("[DB15] on disk, small writes trigger a snapshot later if the database
   })
 )
 
+it.effect("[LI29] with the log of a small heap, a snapshot is due after at most 54 MiB", () =>
+  Effect.gen(function* () {
+    const mebibyte = 1024 * 1024
+    const { context, log } = yield* single({})
+    const onDisk = ReplicatedLog.of({ ...log, info: { ...log.info, durability: "disk" } })
+    const index = yield* log.append(new Uint8Array(1), { id: "1" })
+    const state = { ...State.empty, index, bytes: 50 * mebibyte }
+    for (const [compactAfterMiB, isDue] of [
+      [24, false],
+      [6, true]
+    ] as const) {
+      const snapshots = yield* Effect.provide(
+        Snapshots.make(compactAfterMiB * mebibyte),
+        Context.add(context, ReplicatedLog, onDisk)
+      )
+      assert.strictEqual(snapshots.applied(state, 54 * mebibyte) !== undefined, isDue)
+    }
+  })
+)
+
 it.effect("[DB15] log retention grows with the database, from 8 to 24 MiB", () =>
   Effect.gen(function* () {
     const mebibyte = 1024 * 1024

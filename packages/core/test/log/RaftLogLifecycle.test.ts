@@ -2,17 +2,22 @@ import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { Snap } from "@distri/raft/Message"
 import { founding, joining } from "@distri/raft/Restored"
+import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Halt } from "../../src/Halt.ts"
 import type { LogClient } from "../../src/log/raft/internal/logClient.ts"
 import * as RaftLog from "../../src/log/RaftLog.ts"
 import { RaftTransport } from "../../src/log/RaftTransport.ts"
-import { LogId, LogIndex, Unavailable } from "../../src/log/ReplicatedLog.ts"
+import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
+import { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
+import { cluster } from "./raftNodes.ts"
+import { entry } from "./storage/batches.ts"
 
 const old = LogId.make("old")
 const next = LogId.make("next")
@@ -33,6 +38,26 @@ it.effect("[LM20] abandoning a log stops its downloads and its RaftNode", () =>
     })
     yield* settle
     assert.isTrue(raftNode.isEmpty)
+  }).pipe(provided)
+)
+
+it.effect("[LI29] releases the stored entries once Raft has taken them over", () =>
+  Effect.gen(function* () {
+    const storage = yield* LogStorage
+    const entries = [entry(2, "a")]
+    const restored = { ...founding(withVoters([`a/${storage.incarnation}`])), entries }
+    const context = yield* Layer.build(RaftLog.layer({ cluster, node: "a" })).pipe(
+      Effect.provideService(LogStorage, {
+        ...storage,
+        begun: { log: old, restored },
+        releaseEntries: () => void (entries.length = 0)
+      }),
+      Effect.provide(SecureRandom.layerWebCrypto)
+    )
+    assert.isEmpty(entries)
+    const stream = Context.get(context, ReplicatedLog).entries(LogIndex.make(2))
+    const first = Option.getOrThrow(yield* Stream.runHead(stream))
+    assert.deepStrictEqual(first.data, entry(2, "a").data)
   }).pipe(provided)
 )
 

@@ -8,9 +8,9 @@
  * A snapshot takes time proportional to the database, so one is written only if:
  *
  * - another node needs it;
- * - the log on disk has grown by twice the database's size (24 to 128 MiB), or by half its size if that is
- *   more. So the snapshots written while a database fills take time linear in its size (LI15). Jitter keeps
- *   the nodes from all writing at once;
+ * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by half
+ *   its size if that is more. So the snapshots written while a database fills take time linear in its size
+ *   (LI15). Jitter keeps the nodes from all writing at once;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory frees nothing;
  * - the log is in memory, and cannot discard entries without one.
@@ -60,7 +60,7 @@ export const make = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
-  const jitter = 1 + (yield* Random.next) / 2
+  const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, 1 + (yield* Random.next) / 2)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /** Another node requested the last snapshot, and also needs the entries after it: the log's tail. */
@@ -123,7 +123,7 @@ export const make = Effect.fnUntraced(function* (
       loggedBytes += Math.max(bytes, (pauses - 1) * sliceBytes)
       // An unbatched write occupies a whole page, however small it is.
       diskBytes += Math.max(bytes, pageBytes)
-      if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes, jitter))
+      if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes))
         return takeSnapshot(state, checkpoint)
       if (appliedBytes < Math.min(compactAfterBytes, thresholdBytes(state, 8, 24))) return undefined
       if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
@@ -141,9 +141,13 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-const isSnapshotDue = (state: State, loggedBytes: number, diskBytes: number, jitter: number) =>
-  loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, 128), state.bytes / 2) ||
-  diskBytes >= jitter * thresholdBytes(state, 128, 512)
+const makeSnapshotTrigger = (compactAfterBytes: number, jitter: number) => {
+  // A restart loads all entries since the last snapshot, so their limit scales with memory too (LI29).
+  const loggedMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
+  return (state: State, loggedBytes: number, diskBytes: number) =>
+    loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, loggedMaxMiB), state.bytes / 2) ||
+    diskBytes >= thresholdBytes(state, 128, 512)
+}
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const writeAndCompact = Effect.fnUntraced(function* (

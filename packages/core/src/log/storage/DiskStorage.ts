@@ -100,10 +100,15 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (phase === "initializing") yield* clearInitializing(folder)
     phase = "begun"
   }).pipe(Effect.mapError(toInitializeError))
+  const entries = [...(recovered?.restored.entries ?? [])]
   return LogStorage.of({
     durability: "disk",
     incarnation,
-    begun: recovered && { log: LogId.make(recovered.state.log), restored: recovered.restored },
+    begun: recovered && {
+      log: LogId.make(recovered.state.log),
+      restored: { ...recovered.restored, entries }
+    },
+    releaseEntries: () => void (entries.length = 0),
     backupFile: names.includes(backupName) ? pathOf(folder, backupName) : undefined,
     ...log,
     begin: (id, restored) => Effect.andThen(log.begin(id, restored), afterBegin),

@@ -75,6 +75,9 @@ export class LogStorage extends Context.Service<
     /** The log that was recovered on opening. Undefined if `begin` has never been called on this storage. */
     readonly begun: StoredLog | undefined
 
+    /** Empties the entries of `begun`, once Raft has taken them over. Otherwise compaction cannot free them. */
+    readonly releaseEntries?: (() => void) | undefined
+
     /** The path of the backup that `distri restore --data` has put into the data folder, if any. */
     readonly backupFile?: string | undefined
 

@@ -53,6 +53,21 @@ export const diskStorageContract = (
     )
 
   describe(name, () => {
+    test("[LI29] recovered entries can be released", (open) =>
+      Effect.gen(function* () {
+        yield* life(open, ({ begin, write, incarnation }) =>
+          Effect.all([
+            begin(logId, foundedBy(`n1/${incarnation}`)),
+            write([appending(2, "a")]),
+            write([appending(3, "b")])
+          ])
+        )
+        const { begun, releaseEntries } = yield* life(open, Effect.succeed)
+        assert.lengthOf(begun!.restored.entries, 2)
+        releaseEntries!()
+        assert.isEmpty(begun!.restored.entries)
+      }))
+
     test("[WA1] recovers all written data under the same incarnation", (open) =>
       Effect.gen(function* () {
         const incarnation = yield* life(open, ({ begin, write, incarnation }) =>
