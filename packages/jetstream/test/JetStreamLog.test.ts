@@ -13,7 +13,7 @@ import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
 import { coalesce } from "../src/internal/writer.ts"
 import { connect, startRestorable, streamApi } from "./NatsCluster.ts"
-import { openEngine, withServer } from "./support.ts"
+import { openEngine, until, withServer } from "./support.ts"
 
 const entry = (index: number, time: number) => ({ index, time }) as LogEntry
 const state = Stream.make(Uint8Array.of(1))
@@ -120,6 +120,23 @@ withServer("[JS5] a reader stops if entries that it has read were replaced", fun
   for (let index = 0; index <= lost;) index = yield* append(other, "new")
   assert.include(String(yield* Effect.flip(pull)), `expected the entry ${lost} that it has read`)
   assert.deepInclude(yield* Effect.flip(log.barrier), { reason: "LogRegressed" })
+})
+
+withServer("[JS5] a reader that lags delivers no entries that were lost", function* (options) {
+  const nats = yield* startRestorable
+  const open = (node: string) => openEngine({ ...options, servers: nats.address }, node)
+  const { log } = yield* open("a")
+  const kept = yield* append(log, "kept")
+  yield* nats.save
+  const pull = yield* Stream.toPull(log.entries(kept))
+  yield* pull
+  for (const word of ["lost", "lost too"]) yield* append(log, word)
+  yield* nats.rollBack
+  const { log: other } = yield* open("b")
+  const replaced = yield* append(other, "new")
+  // Waits until the first node has reconnected.
+  yield* until(Effect.isSuccess(log.snapshots.latest))
+  assert.deepStrictEqual([...(yield* pull)], yield* read(other, replaced, replaced))
 })
 
 withServer(

@@ -88,8 +88,12 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     return Effect.gen(function* () {
       for (;;) {
         yield* ensureRunning
-        if (epoch !== connectionState.epoch) mustFetch = mustVerify = true
-        epoch = connectionState.epoch
+        if (epoch !== connectionState.epoch) {
+          // The stream may have lost what arrived before the outage.
+          live.clear()
+          mustFetch = mustVerify = true
+          epoch = connectionState.epoch
+        }
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
         if (entries.length > 0) mustFetch = false
         else if (mustFetch || live.hasMessages()) {
@@ -106,6 +110,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
           yield* ensureRunning
           mustVerify = false
         }
+        if (epoch !== connectionState.epoch) continue
         position = entries.at(-1) ?? position
         state.observe(position.index)
         const wanted = entries.filter(({ index }) => index >= from)
@@ -126,7 +131,17 @@ const detectRollback = Effect.fnUntraced(function* (
   const stored = yield* attemptWhileConnected(connectionState, () =>
     api.getMessage(log.name, { seq: index - offset })
   ).pipe(
-    Effect.retry({ schedule: Schedule.spaced(retryDelay), while: () => !state.isClosed }),
+    Effect.retry({
+      schedule: Schedule.spaced(retryDelay),
+      while: ({ isPermanent }): boolean => !isPermanent && !state.isClosed && !state.regression
+    }),
+    Effect.tapError(({ isPermanent, message }) =>
+      isPermanent
+        ? Effect.logWarning(
+            `cannot check the stream ${log.name} for a rollback (${message}); let the NATS user publish to $JS.API.STREAM.MSG.GET.${log.name}`
+          )
+        : Effect.void
+    ),
     Effect.orElseSucceed(() => null)
   )
   if (stored !== null && stored.time.getTime() > time)
@@ -169,15 +184,17 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
   const arrived = yield* Latch.make()
   let buffer: Array<LogEntry> = []
   let bytes = 0
+  const clear = () => void ([buffer, bytes] = [[], 0])
   yield* subscribe(streams, `${streams.prefix}.live.>`, (message) => {
     if (message === undefined) return
-    if (bytes > bufferMaxBytes) [buffer, bytes] = [[], 0]
+    if (bytes > bufferMaxBytes) clear()
     bytes += entryBytes(message.data)
     // Wake the reader after all messages that arrived together.
     if (buffer.push(message) === 1) queueMicrotask(() => arrived.openUnsafe())
   }).pipe(Effect.mapError(state.unavailable))
   return {
     arrival: arrived.await,
+    clear,
     hasMessages: () => buffer.length > 0,
     /** Removes a batch from the buffer. It ends before the first gap after `index`. */
     takeFrom: (index: number) => {
