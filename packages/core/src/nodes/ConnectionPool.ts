@@ -322,7 +322,7 @@ const makeOpen = Effect.fnUntraced(function* (
       if (info.node !== from || info.state !== "draining") return
       yield* disconnect
     })
-    connection = yield* openConnection(entry.address, hello, onReport, table.recordHeartbeat).pipe(
+    connection = yield* openConnection(entry.address, hello, onReport, table.heard).pipe(
       // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),

@@ -41,7 +41,7 @@ export class NodeTable extends Context.Service<
      * Records a heartbeat: the last report of `node` is still current. If the node was suspect or down,
      * returns an effect that the caller must run to update the status.
      */
-    readonly recordHeartbeat?: (node: NodeId) => Effect.Effect<void> | undefined
+    readonly heard?: (node: NodeId) => Effect.Effect<void> | undefined
 
     /**
      * The monotonic time of the last report or heartbeat of `node`. The time in `nodes` may be older, because
@@ -90,7 +90,7 @@ export class NodeTable extends Context.Service<
         nodes,
         report: (info, ageMs = 0) =>
           dispatch((nowMs) => ({ _tag: "Reported", info, ageMs, nowMs })),
-        recordHeartbeat: (node) => {
+        heard: (node) => {
           const view = SubscriptionRef.getUnsafe(nodes).get(node)
           if (view === undefined) return undefined
           heartbeats.set(node, monotonicMs())

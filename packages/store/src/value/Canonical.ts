@@ -77,7 +77,8 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
  */
 export const bytesAtMost = (value: unknown, depth = 1): number => {
   // The longest encoding of a code unit is `\u0000`.
-  if (typeof value === "string") return value.isWellFormed() ? 6 * value.length + 2 : Infinity
+  // Older browsers lack `isWellFormed`, and so leave all strings to `measure`.
+  if (typeof value === "string") return value.isWellFormed?.() ? 6 * value.length + 2 : Infinity
   if (value === null || typeof value === "boolean") return scalarMaxBytes
   if (Number.isFinite(isDate(value) ? value.getTime() : value)) return scalarMaxBytes
   if (typeof value !== "object" || depth > depthMax) return Infinity

@@ -199,6 +199,6 @@ const makeConnectionContext = Effect.fnUntraced(function* (
         ? Effect.andThen(claim(inbound, report), acceptReport(from, report))
         : acceptReport(from, report),
     onClose: release,
-    onHeartbeat: (from) => table.recordHeartbeat?.(from)
+    onHeartbeat: (from) => table.heard?.(from)
   }
 })

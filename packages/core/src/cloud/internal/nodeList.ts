@@ -169,7 +169,7 @@ const makeFetchNodeList = (
     for (const { node } of up) {
       if (missing.includes(node)) continue
       // Being listed counts as a heartbeat.
-      const markUp = table.recordHeartbeat?.(node)
+      const markUp = table.heard?.(node)
       if (markUp !== undefined) yield* markUp
     }
   })

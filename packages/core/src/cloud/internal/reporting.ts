@@ -87,8 +87,8 @@ export const startReporting = Effect.fnUntraced(function* (
     // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* report.isCurrent(info))) return false
-    // This node is in its own table, so its entry needs the heartbeat too.
-    yield* table.recordHeartbeat?.(info.node) ?? Effect.void
+    // This node is in its own table, so record the heartbeat there too.
+    yield* table.heard?.(info.node) ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)
         ? Effect.ignore(connection.sendHeartbeat)
