@@ -6,8 +6,8 @@
  *
  * - A new commit index waits to piggyback on the next entries.
  * - Entries wait if a quorum has committed the earlier ones without their recipient ("thrifty" replication).
- *   That follower then stores many entries with one sync. Each time they are sent, it races the other
- *   followers, so the quorum is made of the fastest ones.
+ *   That follower then stores many entries with one sync. If it acknowledges the newest ones first, it takes
+ *   the place of a slower follower in the quorum.
  *
  * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
@@ -30,12 +30,10 @@ const mergedMaxBytes = 128 * 1024
 /** The pause before an unreachable node is tried again. */
 const retryDelay = "50 millis"
 
-/** After a message with this many entries, more are expected soon. */
+/** More entries are likely if this many come at once, or if they come this soon after the last commit. */
 const burstEntriesMin = 8
-/** How long delayed messages wait for the next entries. */
-const lingerMs = 5
-/** How long entries are delayed at most, while more keep coming. */
-const entriesDelayMaxMs = 20
+const burstGapMs = 5
+const delayMaxMs = 20
 /** After a follower has asked for the commit index, its entries are not delayed for this long. */
 const eagerMs = 1000
 
@@ -43,16 +41,14 @@ interface Outbox {
   readonly node: string
   messages: Array<Message>
   bytes: number
-  /** When the oldest entries in `messages` were queued. `Infinity` if there are none. */
-  firstEntriesAtMs: number
   /** The peer to which the next flush sends an empty frame. */
   pingTarget: IncarnationId | undefined
   /** Whether the next `flush` sends this outbox. */
   isDue: boolean
   /** Whether a background fiber is still sending earlier frames, or waiting after a failure. */
   isBlocked: boolean
-  /** When the last entries were queued, and whether more are likely to come soon. */
-  lastEntriesAtMs: number
+  /** When the last entries or commit index were queued, and whether more entries are likely to come soon. */
+  lastAppendAtMs: number
   expectsMore: boolean
   /** The last commit index that was queued, and whether it was reached without this node. */
   commit: number
@@ -126,20 +122,17 @@ export class PeerSenders {
     const now = this.#options.nowMs()
     if (commit > outbox.commit) outbox.isOutsideQuorum = this.#options.isOutsideQuorum(to)
     outbox.commit = commit
-    if (entries.length > 0) {
+    if (entries.length > 0)
       outbox.expectsMore =
-        entries.length >= burstEntriesMin || now - outbox.lastEntriesAtMs < lingerMs
-      outbox.firstEntriesAtMs = Math.min(outbox.firstEntriesAtMs, now)
-      outbox.lastEntriesAtMs = now
-    }
-    if (!outbox.expectsMore) outbox.isDue = true
-    else if (entries.length === 0) this.#delay(outbox, Math.min(outbox.flushAtMs, now + lingerMs))
-    else if (canDelayEntries(outbox, now)) this.#delay(outbox, now + lingerMs)
+        entries.length >= burstEntriesMin || now - outbox.lastAppendAtMs < burstGapMs
+    outbox.lastAppendAtMs = now
+    if (outbox.expectsMore && (entries.length === 0 || canDelayEntries(outbox, now)))
+      this.#delay(outbox, now + delayMaxMs)
     else outbox.isDue = true
   }
 
   #delay(outbox: Outbox, untilMs: number): void {
-    outbox.flushAtMs = untilMs
+    outbox.flushAtMs = Math.min(outbox.flushAtMs, untilMs)
     if (this.#isTimerSet) return
     this.#isTimerSet = true
     this.#options.fork(this.#flushAt(outbox.flushAtMs))
@@ -215,11 +208,10 @@ const makeOutbox = (node: string): Outbox => ({
   node,
   messages: [],
   bytes: 0,
-  firstEntriesAtMs: Infinity,
   pingTarget: undefined,
   isDue: false,
   isBlocked: false,
-  lastEntriesAtMs: -Infinity,
+  lastAppendAtMs: -Infinity,
   expectsMore: false,
   commit: 0,
   isOutsideQuorum: false,
@@ -228,10 +220,7 @@ const makeOutbox = (node: string): Outbox => ({
 })
 
 const canDelayEntries = (outbox: Outbox, nowMs: number): boolean =>
-  outbox.isOutsideQuorum &&
-  nowMs >= outbox.eagerUntilMs &&
-  outbox.bytes < mergedMaxBytes &&
-  nowMs + lingerMs <= outbox.firstEntriesAtMs + entriesDelayMaxMs
+  outbox.isOutsideQuorum && nowMs >= outbox.eagerUntilMs && outbox.bytes < mergedMaxBytes
 
 const endDelay = (outbox: Outbox): void => {
   outbox.expectsMore = false
@@ -253,7 +242,6 @@ const takeAll = (outbox: Outbox) => {
   outbox.messages = []
   outbox.pingTarget = undefined
   outbox.bytes = 0
-  outbox.firstEntriesAtMs = Infinity
   outbox.isDue = false
   outbox.flushAtMs = Infinity
   return { messages, pingTarget }

@@ -110,7 +110,7 @@ it.effect("[LM26] a commit index is delayed only if more entries are likely", ()
     yield* enqueue(entries(2, 8, 1))
     yield* enqueue(entries(10, 0, 9))
     assert.deepStrictEqual(last(), entries(2, 8, 1))
-    yield* TestClock.adjust("5 millis")
+    yield* TestClock.adjust("20 millis")
     yield* settle
     assert.deepStrictEqual(last(), entries(10, 0, 9))
     // Entries in quick succession, until the follower requests the commit index.
@@ -126,6 +126,19 @@ it.effect("[LM26] a commit index is delayed only if more entries are likely", ()
   })
 )
 
+it.effect("[LM26] a writer that waits for each commit counts as load, also on a slow disk", () =>
+  Effect.gen(function* () {
+    const { messages, senders } = yield* make
+    for (const index of [1, 2]) {
+      senders.enqueue([entries(index, 1, index - 1)])
+      yield* TestClock.adjust("10 millis")
+      senders.enqueue([entries(index + 1, 0, index)])
+      yield* TestClock.adjust("1 millis")
+    }
+    assert.deepStrictEqual(messages("a"), [entries(1, 1, 0), entries(2, 0, 1), entries(2, 1, 1)])
+  })
+)
+
 it.effect("a commit index waits its full time, also when the timer of an earlier one ends", () =>
   Effect.gen(function* () {
     const { messages, senders } = yield* make
@@ -134,7 +147,7 @@ it.effect("a commit index waits its full time, also when the timer of an earlier
     yield* TestClock.adjust("4 millis")
     senders.enqueue([entries(9, 1, 8)])
     senders.enqueue([entries(10, 0, 9)])
-    yield* TestClock.adjust("4 millis")
+    yield* TestClock.adjust("19 millis")
     yield* settle
     assert.deepStrictEqual(messages("a").at(-1), entries(9, 1, 8))
     yield* TestClock.adjust("1 millis")
@@ -157,30 +170,28 @@ const withDelayedEntry = Effect.gen(function* () {
   return { senders: made.senders, sentSince }
 })
 
-it.effect(
-  "[LM26] entries for a follower outside the quorum wait 5 ms, until a commit needs it",
-  () =>
-    Effect.gen(function* () {
-      const { senders, sentSince } = yield* withDelayedEntry
-      senders.enqueue([entries(10, 1, 8)])
-      yield* TestClock.adjust("4 millis")
-      assert.deepStrictEqual(yield* sentSince, [])
-      yield* TestClock.adjust("1 millis")
-      assert.deepStrictEqual(yield* sentSince, [entries(9, 2, 8)])
-      senders.enqueue([entries(11, 8, 10)])
-      assert.deepStrictEqual(yield* sentSince, [entries(9, 2, 8), entries(11, 8, 10)])
-    })
-)
-
-it.effect("[LM26] entries that keep coming are sent within 20 ms", () =>
+it.effect("[LM26] entries for a follower outside the quorum wait until a commit needs it", () =>
   Effect.gen(function* () {
     const { senders, sentSince } = yield* withDelayedEntry
-    for (let index = 10; index < 14; index += 1) {
-      assert.deepStrictEqual(yield* sentSince, [])
-      yield* TestClock.adjust("4 millis")
-      senders.enqueue([entries(index, 1, 8)])
+    yield* TestClock.adjust("19 millis")
+    assert.deepStrictEqual(yield* sentSince, [])
+    yield* TestClock.adjust("1 millis")
+    assert.deepStrictEqual(yield* sentSince, [entries(9, 1, 8)])
+    senders.enqueue([entries(10, 8, 9)])
+    assert.deepStrictEqual(yield* sentSince, [entries(9, 1, 8), entries(10, 8, 9)])
+  })
+)
+
+it.effect("[LM26] batches that come 6 ms apart are sent together, 20 ms after the first", () =>
+  Effect.gen(function* () {
+    const { senders, sentSince } = yield* withDelayedEntry
+    for (const first of [10, 18, 26]) {
+      yield* TestClock.adjust("6 millis")
+      senders.enqueue([entries(first, 8, 8)])
     }
-    assert.deepStrictEqual(yield* sentSince, [entries(9, 5, 8)])
+    assert.deepStrictEqual(yield* sentSince, [])
+    yield* TestClock.adjust("2 millis")
+    assert.deepStrictEqual(yield* sentSince, [entries(9, 25, 8)])
   })
 )
 
