@@ -55,7 +55,8 @@ const natsOptions = Effect.fnUntraced(function* (
   return { servers, credentials, maxBytes, replicas: replicas && (Number(replicas) as 1 | 3 | 5) }
 })
 
-const copyBytes = Effect.fnUntraced(function* <E, R>(
+/** Restores the backup in `source` to the destination `--to`. Error messages call the source `name`. */
+const restoreToDestination = Effect.fnUntraced(function* <E, R>(
   source: Stream.Stream<Uint8Array, E, R>,
   name: string,
   args: Flags
@@ -76,7 +77,11 @@ const copyBytes = Effect.fnUntraced(function* <E, R>(
 const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
   // Discovers the nodes, and fails if none is reachable.
   yield* nodeViews
-  const backup = yield* copyBytes((yield* Client).stream(TakeBackup, {}), "the snapshot", args)
+  const backup = yield* restoreToDestination(
+    (yield* Client).stream(TakeBackup, {}),
+    "the snapshot",
+    args
+  )
   const changed = (yield* nodeStats)
     .filter(hasReplied)
     .flatMap(({ collections }) => collections)
@@ -90,9 +95,9 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
 const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
   const { from } = args
   if (from === undefined) return yield* copyRunningCloud(args)
-  if (!isUrl(from)) return yield* copyBytes(Files.read(from), from, args)
+  if (!isUrl(from)) return yield* restoreToDestination(Files.read(from), from, args)
   const { take } = yield* loadJetStream
-  return yield* copyBytes(take(yield* natsOptions(from, args)), "the snapshot", args)
+  return yield* restoreToDestination(take(yield* natsOptions(from, args)), "the snapshot", args)
 }, Effect.provide(SecureRandom.layerWebCrypto))
 
 const copy = Command.make(

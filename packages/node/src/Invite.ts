@@ -1,5 +1,5 @@
 /**
- * Makes and reads invites: one line that lets one device join a cloud as a peer.
+ * Makes and reads invites: one line that lets one device join a cloud as a peer. This is a wire format.
  *
  * ```
  *   distri-invite-1.CLAIMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it

@@ -1,6 +1,9 @@
 /**
  * Adapts a Node.js socket to `ByteSocket`. For speed, events are delivered by plain callbacks, without
  * fibers.
+ *
+ * `BulkMemory` reduces garbage collection during large transfers: it counts their bytes and frees their
+ * buffers.
  */
 import type { ByteSocket, Events } from "@distri/core/transport/ByteSocket"
 import { local, type Proof } from "@distri/core/transport/Proof"
@@ -77,6 +80,7 @@ export class ReadBuffer {
         BulkMemory.countReceived(bytes)
         this.filledBytes = start
       }
+      // Returning false would pause the socket.
       return true
     }
   }
@@ -102,6 +106,7 @@ const makeReader = (socket: net.Socket) => {
       socket.on("data", (chunk: Buffer) => {
         const queuedBytesBefore = socket.writableLength
         const { length } = chunk
+        // `true` means that the receiver has copied the chunk.
         if (onBytes(chunk) === true && length >= bulkReadMinBytes) {
           BulkMemory.countReceived(length)
           BulkMemory.free(chunk)

@@ -30,6 +30,7 @@ const tasks: Tasks = {
     let index = documentCount
     return loopPromise(() => {
       const document = makePerson(index++)
+      // Redis has no secondary indexes, so a sorted set and a set stand in for those on age and city.
       return client
         .multi()
         .set(document._id, JSON.stringify(document))

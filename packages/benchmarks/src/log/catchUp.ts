@@ -43,12 +43,12 @@ export const connect: Contender["connect"] = async () => {
     return ((acknowledged - before) / (performance.now() - startMs)) * 1000
   }
   const join = async () => {
-    const target = await Effect.runPromise(add)
+    const lastWrite = await Effect.runPromise(add)
     const startMs = performance.now()
     const address = Cloud.addressOf(await freePort())
     const data = storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined
     const node = await Cloud.startNode({ address, data, seeds })
-    await Cloud.awaitCaughtUp(client, node, target)
+    await Cloud.awaitCaughtUp(client, node, lastWrite)
     return { node, seconds: (performance.now() - startMs) / 1000 }
   }
 
@@ -64,6 +64,7 @@ export const connect: Contender["connect"] = async () => {
     const { node, seconds } = await joinResult
     await Programs.kill(node.process, "SIGTERM")
     const extraMetrics = { writeRatePercent: (rateDuringJoin / rateBefore) * 100 }
+    // Each megabyte counts as an operation, so that the rate is in MB per second.
     return {
       operations: megabytes,
       seconds,

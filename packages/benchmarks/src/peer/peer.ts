@@ -17,6 +17,7 @@ export const peer: Benchmark = {
     },
     cpu
   ],
+  // `key` turns TLS on. With `work`, the baseline also stores, hashes and decrypts the bytes, as a peer does.
   contenders: [
     ["distri, direct", contenderUrl(import.meta.url, "distri", { key, path: "direct" })],
     ["distri, relayed", contenderUrl(import.meta.url, "distri", { key, path: "relayed" })],

@@ -61,6 +61,7 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
       "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
     )
 
+  // A path that `fields` does not cover has the rank -1, so `_id` needs -2.
   const rank = (path: string) =>
     path === "_id" ? -2 : fields.findIndex((field) => `${path}.`.startsWith(`${field}.`))
   const sorted = [...columns].toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
@@ -93,6 +94,7 @@ const parsers = parsersFor({})
 
 /** Widens the column's type to include `value`. A column with values of several types holds JSON. */
 const widen = (column: Column, value: Value): void => {
+  // A year outside 0 to 9999 is written with a sign. Such a date is exported as JSON.
   const isIsoDate = value instanceof Date && /^\d/.test(value.toISOString())
   const type = isIsoDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
   const isMixed = (column.type ?? type) !== type

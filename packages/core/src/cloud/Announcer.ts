@@ -4,8 +4,8 @@
  *
  * A new client receives the report of every node. After that, this node sends its own report every 2 seconds,
  * or only a heartbeat (`Alive`) if the report is unchanged. Other nodes do the same on their own connections.
- * A change that affects placement (a new node, state or status) is sent immediately, whichever node it
- * concerns.
+ * A change that affects placement is sent immediately, whichever node it concerns: a new node, a new `state`
+ * (which a node reports itself) or a new `status` (which says whether this node still hears from it).
  *
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
@@ -73,14 +73,14 @@ export const make = Effect.fnUntraced(function* (
   const { nodes } = yield* NodeTable
   const { updateOwnReport, refresh, sendReports } = yield* makeSender(ownNode, mayCall)
   const buckets = Array.from({ length: bucketCount }, () => new Set<Subscriber>())
-  let current = 0
-  let before: Views = new Map()
+  let currentBucket = 0
+  let previousViews: Views = new Map()
 
   yield* SubscriptionRef.changes(nodes).pipe(
     Stream.runForEach((views) =>
       Effect.sync(() => {
-        const hasChanged = hasRoutingChanged(before, views)
-        before = views
+        const hasChanged = hasRoutingChanged(previousViews, views)
+        previousViews = views
         if (!hasChanged) return
         updateOwnReport()
         for (const bucket of buckets) for (const subscriber of bucket) sendReports(subscriber)
@@ -88,18 +88,19 @@ export const make = Effect.fnUntraced(function* (
     ),
     Effect.forkScoped
   )
+  // The timer sleeps until the next bucket that has subscribers is due, and refreshes them.
   yield* Effect.suspend(() => {
     let bucketsAhead = 1
     while (
       bucketsAhead < bucketCount &&
-      buckets[(current + bucketsAhead) % bucketCount]!.size === 0
+      buckets[(currentBucket + bucketsAhead) % bucketCount]!.size === 0
     )
       bucketsAhead++
     // If no other bucket is in use, the wait need not be precise, so it uses the cheaper shared timer.
     const wait = bucketsAhead === bucketCount ? coarseSleep : Effect.sleep
     return Effect.map(wait(bucketsAhead * bucketMs), () => {
-      current = (current + bucketsAhead) % bucketCount
-      const bucket = buckets[current]!
+      currentBucket = (currentBucket + bucketsAhead) % bucketCount
+      const bucket = buckets[currentBucket]!
       if (bucket.size > 0) updateOwnReport()
       for (const subscriber of bucket) refresh(subscriber)
     })
@@ -123,7 +124,7 @@ export const make = Effect.fnUntraced(function* (
       }
       // The current bucket is next due in about one full round.
       const bucket =
-        buckets.find(({ size }) => size > 0 && size < bucketSizeMin) ?? buckets[current]!
+        buckets.find(({ size }) => size > 0 && size < bucketSizeMin) ?? buckets[currentBucket]!
       bucket.add(subscriber)
       updateOwnReport()
       sendReports(subscriber)
@@ -158,6 +159,7 @@ const makeSender = Effect.fnUntraced(function* (
 
   const send = (subscriber: Subscriber, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
     const { connection } = subscriber
+    // `offer` is the synchronous fast path of `send`.
     if (connection.offer?.(head, head.length, body) === true) return
     subscriber.isBusy = true
     fork(
@@ -180,6 +182,7 @@ const makeSender = Effect.fnUntraced(function* (
   const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === ownNode
     if (subscriber.isUnauthenticated && !isOwn) return false
+    // `ownReport` keeps its identity while its content is unchanged, so that a heartbeat can replace it.
     const unredacted =
       subscriber.supportsHeartbeat && isOwn && ownReport !== undefined ? ownReport.info : info
     const report = redact(unredacted, subscriber)

@@ -62,9 +62,9 @@ const DeleteRequest = Schema.Struct({
   limit: Schema.optionalKey(Schema.Natural)
 })
 
-const Changed = Schema.Struct({ version: LogIndex })
-const ChangedOne = Schema.Struct({ _id: Schema.String, version: LogIndex })
-const ChangedMany = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
+const VersionReply = Schema.Struct({ version: LogIndex })
+const IdReply = Schema.Struct({ _id: Schema.String, version: LogIndex })
+const CountReply = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
 
 /**
  * By name: data is the collection's name, bare or as JSON, or a definition such as
@@ -76,7 +76,7 @@ const ChangedMany = Schema.Struct({ modified: Schema.Natural, version: LogIndex 
 export class CreateCollection extends Service.make("CreateCollection", {
   ...writeOptions,
   payload: Schema.Struct(createFields),
-  success: Changed,
+  success: VersionReply,
   bytes: { decode: JsonApi.decodeCreate }
 }) {}
 
@@ -84,7 +84,7 @@ export class CreateCollection extends Service.make("CreateCollection", {
 export class DeleteCollection extends Service.make("DeleteCollection", {
   ...writeOptions,
   payload: Schema.Struct({ collection: Schema.String }),
-  success: Changed,
+  success: VersionReply,
   bytes: { decode: JsonApi.decodeName }
 }) {}
 
@@ -97,7 +97,7 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
 export class AddDocument extends Service.make("AddDocument", {
   ...writeOptions,
   payload: packed(DocumentRequest),
-  success: ChangedOne,
+  success: IdReply,
   bytes: { decode: JsonApi.inCollection("document") }
 }) {}
 
@@ -110,7 +110,7 @@ export class AddDocument extends Service.make("AddDocument", {
 export class UpdateDocument extends Service.make("UpdateDocument", {
   ...writeOptions,
   payload: packed(DocumentRequest),
-  success: ChangedOne,
+  success: IdReply,
   bytes: { decode: JsonApi.inCollection("document") }
 }) {}
 
@@ -123,7 +123,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
 export class DeleteDocument extends Service.make("DeleteDocument", {
   ...writeOptions,
   payload: packed(DeleteRequest),
-  success: ChangedMany,
+  success: CountReply,
   bytes: { decode: JsonApi.inCollection("filter") }
 }) {}
 
@@ -133,13 +133,16 @@ export class OpenSession extends Service.make("OpenSession", {
   success: Schema.String
 }) {}
 
-/** Rejects operations of language 2: a node of an earlier release would silently drop their new fields. */
+/**
+ * Rejects operations of language 2: a node of an earlier release would silently drop their new fields. Those
+ * operations use the services of `DatabaseServicesV2.ts`.
+ */
 const OperationV1 = UserOperation.check(
   Schema.makeFilter((operation) => !requiresLatest(operation) || "send this with documents.execute")
 )
 
 /**
- * Executes any write, including a `Batch`. By name: data is the operation.
+ * Executes any write of language 1, including a `Batch`. By name: data is the operation.
  *
  * @category protocols
  * @since 0.1.0
@@ -306,6 +309,7 @@ export class DatabaseServices extends RpcGroup.make(
           serveRead((timeoutOption) => documents.read(query, { ...options, ...timeoutOption })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
+          // Fast path: `getNow` answers synchronously, unless the read has to wait.
           const immediate = request && getNow?.(collection, id, options, request)
           if (immediate !== undefined) return Effect.mapEager(immediate, toFound)
           return Effect.map(

@@ -75,8 +75,8 @@ export class NameRegistry extends Context.Service<
     /** Forgets a closed connection. A name is released with the last connection of its process. */
     readonly release: (inbound: InboundConnection) => void
     /**
-     * If this node must not communicate with the process of `report`, returns the reason. If that process
-     * does not support names, also fails `unsupported`.
+     * If this node must not communicate with the process of `report`, returns the reason. If the reason is
+     * that the process does not support names, also makes the effect `unsupported` fail.
      */
     readonly rejectionReason: (report: UpdateInfo) => string | undefined
     /** Checks for a conflict after node `from` has sent a report that carries this node's name. */
@@ -111,6 +111,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
 
   const rejectionReason = (report: UpdateInfo) => {
     const { address, node, protocol } = report
+    // Protocol version 1 is that of the first release, which has no names.
     if (self.node !== self.address && protocol.max === 1) {
       const error = new NamesNotKnown({ name: self.node, address })
       Deferred.doneUnsafe(unsupported, Effect.fail(error))
@@ -218,6 +219,7 @@ const makeConflictCheck = Effect.fnUntraced(function* (
 
   const checkOwnName: NameRegistry["Service"]["checkOwnName"] = (report, from) =>
     Effect.suspend(() => {
+      // A report that comes from the other process itself needs no verification.
       if (from === report.node) return resolveConflict(report)
       const { address } = report
       if (address === self.address || verifying.has(address) || !Address.is(address))

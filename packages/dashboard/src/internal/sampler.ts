@@ -28,17 +28,24 @@ export const makeSampler = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const lock = Semaphore.makeUnsafe(1)
   let state: Overview.State | undefined
-  let dueMs = -Infinity
+  let nextPollMs = -Infinity
 
-  /** `requestedMs` is when the request arrived, so requests that waited for a slow poll share the next. */
+  /**
+   * Polls if a poll was due at `requestedMs`, when the request arrived. So the requests that queued behind a
+   * slow poll cause at most one more poll.
+   */
   const sample = Effect.fnUntraced(function* (requestedMs: number) {
-    if (state === undefined || requestedMs >= dueMs) {
+    if (state === undefined || requestedMs >= nextPollMs) {
       const nowMs = yield* monotonicMs
-      const before = nowMs - dueMs > pauseMaxMs ? undefined : state
-      dueMs = nowMs + intervalMs
-      state = Overview.step(before, yield* poll(client))
+      const previous = nowMs - nextPollMs > pauseMaxMs ? undefined : state
+      nextPollMs = nowMs + intervalMs
+      state = Overview.step(previous, yield* poll(client))
     }
-    return { ...state.overview, intervalMs, nextInMs: Math.max(0, dueMs - (yield* monotonicMs)) }
+    return {
+      ...state.overview,
+      intervalMs,
+      nextInMs: Math.max(0, nextPollMs - (yield* monotonicMs))
+    }
   })
   // Forked, so that a page that closes does not interrupt the poll.
   const sampler: Sampler = Effect.flatMap(monotonicMs, (nowMs) =>
@@ -50,6 +57,7 @@ export const makeSampler = Effect.fnUntraced(function* (
 const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const atMs = yield* Clock.currentTimeMillis
   let error: string | undefined
+  /** Turns a failure into `undefined`, and keeps the first error message. */
   const orUndefined = Effect.catch(({ message }: Error) =>
     Effect.sync(() => void (error ??= message))
   )

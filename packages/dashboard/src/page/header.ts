@@ -58,6 +58,7 @@ const barHeights = { ok: 4, warning: 11, critical: 20, unknown: 0 }
 
 export const keyFigures = (status: Status) => {
   const { intervalMs, verdictHistory: levels, voters } = status
+  // One SVG path per level, with a bar for each sample. The newest sample is at the right edge.
   const bars = { ok: "", warning: "", critical: "", unknown: "" }
   for (const [index, level] of levels.entries())
     bars[level] += `M${historyLength - levels.length + index} 20h1v-${barHeights[level]}h-1z`
@@ -84,6 +85,7 @@ export const keyFigures = (status: Status) => {
   )
 }
 
+/** The status as plain text, for the clipboard. */
 const reportOf = ({ atMs, events, nodes, verdict }: Status) =>
   [
     `${new Date(atMs).toISOString()} ${verdict.summary} ${verdict.detail}`,

@@ -15,10 +15,13 @@ const compactAtRatio = 0.75
 /** A NATS server that the stream's leader has not heard from for this long counts as failed. */
 const silenceMaxNanos = 3e9
 
+/** The fault tolerance of a stream that is unavailable. */
+const unavailable = -1
+
 export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) => {
   let failures = 0
   let lastIssue: string | undefined
-  const report = Effect.fnUntraced(function* (issue?: string) {
+  const logIfNew = Effect.fnUntraced(function* (issue?: string) {
     if (issue !== undefined && issue !== lastIssue) yield* Effect.logError(issue)
     lastIssue = issue
   })
@@ -27,19 +30,21 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     const info = yield* attempt(() => api.info(log.name))
     const { max_bytes, metadata } = info.config
     if (metadata?.["id"] !== id) {
+      // The stream was replaced, so its entries are lost. This makes all further calls of the log fail.
       state.regress(`the log ${id}`, `a new stream ${log.name}`)
-      return -1
+      return unavailable
     }
     yield* Effect.matchEffect(requireSettings(info.config, log), {
-      onSuccess: () => report(),
-      onFailure: ({ issue }) => report(issue)
+      onSuccess: () => logIfNew(),
+      onFailure: ({ issue }) => logIfNew(issue)
     })
+    // Records the committed index. The index of an entry is `offset` plus its sequence number in the stream.
     state.observe(offset + info.state.last_seq)
     if (max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio) yield* state.full.open
     return faultToleranceOf(info)
   }).pipe(
     Effect.catch(({ message }) =>
-      Effect.as(report(`cannot reach the stream ${log.name}: ${message}`), -1)
+      Effect.as(logIfNew(`cannot reach the stream ${log.name}: ${message}`), unavailable)
     )
   )
 
@@ -62,8 +67,9 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
   }
 }
 
+/** The number of live followers beyond those that the leader needs for a majority. */
 const faultToleranceOf = ({ cluster, config }: StreamInfo) => {
-  if (config.num_replicas > 1 && !cluster?.leader) return -1
+  if (config.num_replicas > 1 && !cluster?.leader) return unavailable
   const followers = (cluster?.replicas ?? []).filter(
     ({ active, offline }) => !offline && active > 0 && active < silenceMaxNanos
   )

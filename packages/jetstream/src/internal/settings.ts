@@ -75,6 +75,7 @@ const authOptionsOf = (url: URL | undefined) => {
 export const isSupportedVersion = (version: string): boolean =>
   version.localeCompare("2.14", "en", { numeric: true }) >= 0
 
+/** Returns one message for each reason why the server cannot keep the log. */
 export const serverIssues = ({
   max_payload,
   version
@@ -112,6 +113,7 @@ const fixedSettings = {
 const normalize = (value: unknown) =>
   !value || value === -1 || value === "default" ? "off" : value
 
+/** Returns one message for each setting of an existing stream that differs unsafely from `wanted`. */
 export const streamIssues = (found: Partial<StreamConfig>, wanted: Partial<StreamConfig>) => {
   const issues = Object.entries(fixedSettings).flatMap(([setting, consequence]) => {
     const [actual, expected] = [found, wanted].map((config) =>

@@ -15,6 +15,7 @@ export const layer = (key: KeyFile.Key): Layer.Layer<never> =>
   key._tag === "Cloud" ? Layer.succeed(CloudKeys, make(key)) : Layer.empty
 
 export const make = (key: KeyFile.CloudKey): CloudKeys => {
+  // While the cloud key is rotated, there are two signing keys, each with its CA certificate (authority).
   const authorities = key.signers.map(KeyFile.authority)
   return {
     sealing: Arr.map(key.signers, deriveEncryptionKey),

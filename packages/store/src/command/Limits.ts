@@ -63,7 +63,8 @@ export const filterClausesMax = 200
 /** Values of `$in`, `$nin` and `$all`. @category configuration */
 export const filterListMax = 1000
 /**
- * Code units of the folded operand of `$contains`. With a longer one, a search can take quadratic time.
+ * Code units of the operand of `$contains`, after case and accents are removed (`text/fold.ts`). With a
+ * longer one, a search can take quadratic time.
  *
  * @category configuration
  */

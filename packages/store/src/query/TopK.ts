@@ -23,10 +23,11 @@ interface Entry {
 export class TopK {
   private readonly sort: Sort.Sort
   private readonly limit: number
+  /** Where the previous page ended. A position holds the sort values and the id of a document. */
   private readonly after: Position | undefined
   /** The size of `after`, for estimating the cost of a comparison with it. */
   private readonly afterBytes: number
-  private readonly order: (a: Entry, b: Entry) => number
+  private readonly compareEntries: (a: Entry, b: Entry) => number
   private buffer: Array<Entry> = []
   /** The documents with long sort values: sorted, and at most `limit`. */
   private readonly longEntries: Array<Entry> = []
@@ -39,7 +40,7 @@ export class TopK {
     this.limit = limit
     this.after = after
     this.afterBytes = after === undefined ? 0 : KeyText.of(after.values).length
-    this.order = (a, b) => Sort.compare(sort, a.position, b.position)
+    this.compareEntries = (a, b) => Sort.compare(sort, a.position, b.position)
   }
 
   add(stored: Stored): Work.Work<void> {
@@ -50,14 +51,14 @@ export class TopK {
     if (cutoff !== undefined && Sort.compare(sort, position, cutoff) >= 0) return
     this.buffer.push({ position, stored })
     if (this.buffer.length < 2 * limit) return
-    this.buffer = this.buffer.toSorted(this.order).slice(0, limit)
+    this.buffer = this.buffer.toSorted(this.compareEntries).slice(0, limit)
     this.cutoff = this.buffer.at(-1)!.position
   }
 
   /** Returns the kept documents in sort order. There may be more than `limit`. */
   sorted(): Work.Work<ReadonlyArray<Stored>> {
-    const { longEntries, order, buffer } = this
-    if (longEntries.length === 0) return buffer.toSorted(order).map(storedOf)
+    const { longEntries, compareEntries, buffer } = this
+    if (longEntries.length === 0) return buffer.toSorted(compareEntries).map(storedOf)
     const merged = Work.reduce<Entry, void>(buffer, undefined, (_, each) => this.insert(each))
     return Work.andThen(merged, () => longEntries.map(storedOf))
   }

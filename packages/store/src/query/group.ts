@@ -1,6 +1,8 @@
 /**
  * Runs an aggregation (hash aggregation): one pass over the matching documents fills a table of groups,
  * which are then sorted. Memory grows with the groups, not with the documents, and has a limit.
+ *
+ * The generators count their cost with `Work.spend`, and yield so that the node can do other work in between.
  */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
@@ -57,7 +59,7 @@ export const group = Work.fn(function* (
 
   const { sort } = grouping
   const edit = Tree.makeEdit()
-  const wanted = skip + (limit ?? Infinity)
+  const rowsMax = skip + (limit ?? Infinity)
   let sorted = Tree.empty<OrderKey.OrderKey, Row>((a, b) => OrderKey.compare(sort, a, b))
   let { memoryBytes } = table
   for (const each of table.groups) {
@@ -67,7 +69,7 @@ export const group = Work.fn(function* (
     memoryBytes += OrderKey.size(key)
     if (memoryBytes > memoryMaxBytes) return memoryExceeded
     sorted = Tree.set(sorted, key, row, edit)
-    if (sorted.size > wanted) sorted = Tree.remove(sorted, OrderKey.last(sorted), edit)
+    if (sorted.size > rowsMax) sorted = Tree.remove(sorted, OrderKey.last(sorted), edit)
   }
   return takeRows(sorted, skip)
 })
@@ -92,6 +94,7 @@ interface Group {
 class GroupTable {
   readonly groups: Array<Group> = []
   memoryBytes = 0
+  /** One map per type (`rank`), because values of different types can have the same key. */
   private readonly byType: Array<Map<unknown, Group> | undefined> = []
 
   getOrAdd(id: Value, fields: Grouping["fields"]): Group {
@@ -129,6 +132,7 @@ function* accumulate(
     if (matched > Limits.sortMax && access.index?.multi === true)
       return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
     const { bytes, document } = matches.value
+    // An id has at most `groupPathsMax` values from the document, so a small document needs no check.
     const mayBeTooLong = bytes * groupPathsMax > positionMaxBytes
     Work.spend(bytes)
     for (const id of idsOf(document)) {

@@ -4,7 +4,8 @@
  *
  * The filter is tested on the document before and after each change, to decide whether the document entered
  * the watched set, changed in it or left it. Applying the events after a position to the set at that
- * position yields the current set (ST16).
+ * position yields the current set (ST16). A position is a log index and `op`, the number of a change within
+ * that entry.
  *
  * **Gotchas**
  *
@@ -121,12 +122,13 @@ export const readInSteps = Work.fn(function* (
   limits: ReadLimits
 ): Work.Steps<ReadResult> {
   const found = Tree.get(state.collections, watcher.collection)
-  const current = found?.uid === watcher.uid ? found : undefined
+  // A collection with the same name but another `uid` was created after the watched one was dropped.
+  const watched = found?.uid === watcher.uid ? found : undefined
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
   if (WatchPosition.isBefore(from, ring.oldest)) {
-    if (current === undefined) return { _tag: "Dropped", seen: [] }
+    if (watched === undefined) return { _tag: "Dropped", seen: [] }
     // If the collection has not changed since `from`, the evicted changes were in other collections.
-    return current.version < from.index
+    return watched.version < from.index
       ? { _tag: "Seen", seen: [], next: end, done: true }
       : { _tag: "Forgotten" }
   }
@@ -141,6 +143,7 @@ export const readInSteps = Work.fn(function* (
     let kind = classifyInSteps(watcher, change)
     if (Work.isPaused(kind)) {
       kind = yield* Work.wait<Kind | undefined>(kind)
+      // The ring may have evicted changes during the pause, which shifts the offsets.
       if (WatchPosition.isBefore(change, ring.oldest)) return endBefore(change, seen)
       at = ring.find(change)
     }
@@ -150,7 +153,7 @@ export const readInSteps = Work.fn(function* (
     if (seen.length > 0 && bytes > limits.bytesMax) return endBefore(change, seen)
     seen.push({ kind, change, next: positionAfter(ring, at, watcher) })
   }
-  if (current === undefined) return { _tag: "Dropped", seen }
+  if (watched === undefined) return { _tag: "Dropped", seen }
   return { _tag: "Seen", seen, next: end, done: true }
 })
 
@@ -180,8 +183,8 @@ const positionAfter = (
   watcher: Watcher
 ): WatchPosition.WatchPosition => {
   const { index } = ring.at(at)
-  for (let after = at + 1; after < ring.length; after += 1) {
-    const change = ring.at(after)
+  for (let next = at + 1; next < ring.length; next += 1) {
+    const change = ring.at(next)
     if (change.index !== index) break
     if (isInWatchedCollection(change, watcher)) return { index, op: change.op }
   }

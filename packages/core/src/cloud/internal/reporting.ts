@@ -48,10 +48,10 @@ export const startReporting = Effect.fnUntraced(function* (
 
   /** Returns one effect for each recipient, without running it. */
   const prepareSends = (send: Send) =>
-    Effect.flatMap(recipients, (includes) => {
-      if (includes === "all") return prepareSendsToAll(send)
+    Effect.flatMap(recipients, (isRecipient) => {
+      if (isRecipient === "all") return prepareSendsToAll(send)
       const connected = Array.from(pool.connected().values())
-      return Effect.succeed(connected.filter(({ node }) => includes(node)).map(send))
+      return Effect.succeed(connected.filter(({ node }) => isRecipient(node)).map(send))
     })
 
   /** Covers every connected node, and every other known address, which is dialled first. */
@@ -104,6 +104,7 @@ export const startReporting = Effect.fnUntraced(function* (
   )
   const scheduler = Context.get(context, UpdateScheduler)
   const isLargeCloud = () => SubscriptionRef.getUnsafe(table.nodes).size > fullMeshMax
+  // Samples the load in the background, so that the scheduler can report a change early.
   yield* Effect.flatMap(report.load, (load) =>
     Effect.andThen(
       // In a large cloud, load changes wait for the regular report, once a second.

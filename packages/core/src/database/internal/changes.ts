@@ -1,6 +1,9 @@
 /**
  * Buffers this node's recent changes, and wakes the watches that wait for new ones. A change wakes only the
  * watches whose filters may match it (LI14).
+ *
+ * Matching must not block the event loop. So it counts its cost with `Work.spend`, and yields when the budget
+ * of a step is used up. `pacer.ts` resumes it.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -34,7 +37,7 @@ interface Waiter {
 }
 
 /** The watches that wait for a change of one collection. */
-interface Group {
+interface WatchGroup {
   readonly uid: LogIndex
   readonly waiting: WatcherIndex<Waiter>
   /** The first change not yet matched against the waiting watches, if any. */
@@ -42,6 +45,7 @@ interface Group {
 }
 
 export interface Changes {
+  /** The buffer. When it is full, it evicts the oldest changes. */
   readonly ring: ChangeRing
   readonly pacer: Pacer.Pacer
   /** Adds all changes of the entry at `index`, in order. */
@@ -66,10 +70,10 @@ export const make = Effect.fnUntraced(function* ({
   const pacer = yield* Pacer.make
   const fork = yield* FiberSet.makeRuntime()
   const ring = new ChangeRing({ bytesMax, changesMax, footprintMax })
-  const groups = new Map<LogIndex, Group>()
+  const groups = new Map<LogIndex, WatchGroup>()
   let stopped: Unavailable | undefined
 
-  const forkMatching = (dirty: ReadonlyArray<Group>) => {
+  const forkMatching = (dirty: ReadonlyArray<WatchGroup>) => {
     for (const group of dirty) fork(pacer.run(() => wakeMatching(ring, group)))
   }
 
@@ -77,7 +81,7 @@ export const make = Effect.fnUntraced(function* ({
    * Returns whether the waiter was still waiting. Advances the watch past the changes that did not match, so
    * that their eviction cannot fail it.
    */
-  const removeWaiter = (group: Group, waiter: Waiter): boolean => {
+  const removeWaiter = (group: WatchGroup, waiter: Waiter): boolean => {
     if (!group.waiting.delete(waiter)) return false
     if (group.waiting.size === 0) groups.delete(group.uid)
     waiter.watch.position = WatchPosition.later(waiter.watch.position, group.unchecked ?? ring.end)
@@ -91,7 +95,7 @@ export const make = Effect.fnUntraced(function* ({
       ring.push(index, changes)
       if (groups.size === 0) return
       // Mark all groups before waking any watch, because a woken watch may end the wait of another.
-      const dirty: Array<Group> = []
+      const dirty: Array<WatchGroup> = []
       for (const { op, uid } of changes) {
         const group = groups.get(uid)
         if (group === undefined || group.unchecked !== undefined) continue
@@ -129,7 +133,7 @@ export const make = Effect.fnUntraced(function* ({
 })
 
 /** Matches the group's unchecked changes against its watches, including changes pushed meanwhile. */
-const wakeMatching = Work.fn(function* (ring: ChangeRing, group: Group): Work.Steps<void> {
+const wakeMatching = Work.fn(function* (ring: ChangeRing, group: WatchGroup): Work.Steps<void> {
   const { uid, waiting } = group
   while (group.unchecked !== undefined && waiting.size > 0) {
     const { oldest } = ring
@@ -149,6 +153,7 @@ const wakeMatching = Work.fn(function* (ring: ChangeRing, group: Group): Work.St
   group.unchecked = undefined
 })
 
+/** Wakes the watches that `change` may match. Dropping the collection concerns all of them. */
 function* wakeFor(
   change: Change | Dropped,
   next: WatchPosition.WatchPosition,

@@ -1,4 +1,7 @@
-/** Implements `CollectionWrites` on untyped `Documents`. */
+/**
+ * Implements a typed collection's updates, replacements and deletes. Each builds its operation with the
+ * schema, executes it on the untyped `Documents`, and decodes the documents that it returns.
+ */
 import * as Effect from "effect/Effect"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
@@ -35,8 +38,8 @@ export const make = <S extends DocumentSchema, E>(
           document: found[0]?.document
         }))
   // TypeScript cannot resolve the result type, which depends on the option `returning`.
-  const decodeResult = <E2>(write: Effect.Effect<Written, E2>) =>
-    Effect.flatMap(write, decodeFound) as never
+  const decodeResult = <E2>(result: Effect.Effect<Written, E2>) =>
+    Effect.flatMap(result, decodeFound) as never
   const write = (...args: Parameters<typeof execute>) => decodeResult(execute(...args))
   const findAndModify = (...args: Parameters<typeof execute>) =>
     Effect.flatMap(execute(...args), ({ found }) =>

@@ -10,19 +10,23 @@ import { isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { declarationName, representationOf } from "../../rpc/codec/Shape.ts"
 
-/** Undefined if filters cannot express a rule, as for a custom check. */
+/** Empty if there is nothing to check. Undefined if filters cannot express a rule, as for a custom check. */
 type Constraints = ReadonlyArray<Constraint> | undefined
 
-interface Change {
+interface FieldChange {
   readonly operator: keyof Operators
   readonly path: string
   readonly operand?: Value
 }
 
-/** The caller must itself validate an upserted document, and the operands of `set`, `push` and `addToSet`. */
+/**
+ * Returns the filters that the updated document must match, or `undefined` if filters cannot enforce the
+ * schema. The caller must itself validate an upserted document, and the operands of `set`, `push` and
+ * `addToSet`.
+ */
 export const constraintsOf = (document: SchemaAST.AST, update: Operators): Constraints => {
   if (update.rename !== undefined) return undefined
-  const changes = operatorNames.flatMap((operator): ReadonlyArray<Change> => {
+  const changes = operatorNames.flatMap((operator): ReadonlyArray<FieldChange> => {
     if (operator === "unset") return update.unset?.map((path) => ({ operator, path })) ?? []
     if (operator === "setOnInsert" || update[operator] === undefined) return []
     return Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
@@ -36,19 +40,22 @@ const constraintsMax = 100
 const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
   parts.every((part) => part !== undefined) ? parts.flat() : undefined
 
-const isRemoval = ({ operator }: Change) =>
+const isRemoval = ({ operator }: FieldChange) =>
   operator === "unset" || operator === "pull" || operator === "pop"
 
-/** `ast` is the schema after `depth` segments of the path. `mayBeMissing`: that field may not exist. */
+/**
+ * Descends along the path of `change`. `ast` is the schema of the value at the first `depth` segments, and
+ * `mayBeMissing` says whether a valid document can lack that value.
+ */
 const constraintsAt = (
   ast: SchemaAST.AST,
-  change: Change,
+  change: FieldChange,
   depth: number,
   mayBeMissing: boolean
 ): Constraints => {
   const segments = change.path.split(".")
   const name = segments[depth]
-  if (name === undefined) return ofField(ast, change, mayBeMissing)
+  if (name === undefined) return fieldConstraints(ast, change, mayBeMissing)
   const parent = unwrap(ast)
   if (!isUnchecked(parent)) return undefined
   if (isAnyOrUnknown(parent)) return []
@@ -101,7 +108,12 @@ const sharedField = ({ types }: SchemaAST.Union, name: string): SchemaAST.AST | 
   return fields.every((field) => field === fields[0]) ? fields[0] : undefined
 }
 
-const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Constraints => {
+/** The constraints for the field at the end of the path, whose schema is `ast`. */
+const fieldConstraints = (
+  ast: SchemaAST.AST,
+  change: FieldChange,
+  mayBeMissing: boolean
+): Constraints => {
   const { operand, operator } = change
   if (operator === "set") return []
   if (operator === "unset") return isOptional(ast) ? [] : undefined
@@ -114,15 +126,15 @@ const ofField = (ast: SchemaAST.AST, change: Change, mayBeMissing: boolean): Con
   if (isTransformed(field) || hasEncodingChecks(field)) return undefined
   if (operator === "inc" || operator === "mul" || isMinOrMax)
     return field._tag === "Number" && typeof operand === "number"
-      ? combine(checks.map((check) => ofNumberCheck(check, change)))
+      ? combine(checks.map((check) => numberConstraints(check, change)))
       : undefined
   if (!isList(field) || (checks.length > 0 && mayBeMissing && isRemoval(change))) return undefined
-  return combine(checks.map((check) => ofLengthCheck(check, change)))
+  return combine(checks.map((check) => lengthConstraints(check, change)))
 }
 
-const ofNumberCheck = (
+const numberConstraints = (
   { issue, name, settings }: Check,
-  { operand, path }: Change
+  { operand, path }: FieldChange
 ): Constraints => {
   // The store refuses a result that is not finite, or that leaves the safe integers.
   if (name === "isFinite") return []
@@ -145,9 +157,13 @@ const ofNumberCheck = (
   )
 }
 
-const ofLengthCheck = ({ issue, name, settings }: Check, { path }: Change): Constraints => {
+const lengthConstraints = (
+  { issue, name, settings }: Check,
+  { path }: FieldChange
+): Constraints => {
   if (!/^is(Min|Max|Between)Length$/.test(name)) return undefined
   const { maximum, minimum = 0, maxLength = maximum, minLength = minimum } = settings
+  // An array has at least n elements if index n - 1 exists, and at most n if index n does not.
   const filter = {
     ...(minLength !== 0 && { [`${path}.${Number(minLength) - 1}`]: { $exists: true } }),
     ...(maxLength !== undefined && { [`${path}.${maxLength}`]: { $exists: false } })
@@ -155,7 +171,7 @@ const ofLengthCheck = ({ issue, name, settings }: Check, { path }: Change): Cons
   return [constraint(path, issue, filter)]
 }
 
-/** The limit that the schema `Constraint` sets. */
+/** The schema `Constraint` limits `path` and `issue` to this length. */
 const errorTextMaxLength = 256
 
 const constraint = (path: string, issue: string, filter: Fields): Constraint => ({
@@ -209,7 +225,7 @@ const isPlainDate = (ast: SchemaAST.AST): boolean => {
 const isUnchecked = (ast: SchemaAST.AST) =>
   ast.checks === undefined && !isTransformed(ast) && !hasEncodingChecks(ast)
 
-/** A default for decoding does not count, since it leaves a stored value as it is. */
+/** Whether decoding changes the value. A default does not count, since it leaves a stored value as it is. */
 const isTransformed = ({ encoding }: SchemaAST.AST): boolean => {
   if (encoding === undefined) return false
   const [{ to, transformation }] = encoding

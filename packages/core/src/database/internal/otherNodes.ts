@@ -6,7 +6,10 @@ import type { Reservation } from "./transaction/protocol.ts"
 export interface OtherNodes {
   /** The nodes that keep the cloud from enabling the latest command language, each with the reason. */
   readonly outdated: Effect.Effect<ReadonlyArray<string>>
-  /** Makes the reservation on the leader. Returns false if this node leads, or reaches no leader. */
+  /**
+   * Requests a transaction's advisory lock (reservation) on the leader. Returns false if this node leads, or
+   * reaches no leader.
+   */
   readonly reserveOnLeader: (reservation: Reservation) => Effect.Effect<boolean>
 }
 

@@ -205,32 +205,32 @@ const decodeCursor = Schema.decodeUnknownResult(EncodedCursor)
  * Detects a cursor that was altered or comes from another cloud. It need not be cryptographic: a forged
  * cursor only starts the read at another position, which the caller may do anyway.
  */
-const checksumOf = (cluster: string, rest: { readonly [field: string]: Value }) => {
-  const canonical = Canonical.of(rest)
+const checksumOf = (cluster: string, fields: { readonly [field: string]: Value }) => {
+  const canonical = Canonical.of(fields)
   return Fingerprint.of(`${cluster} ${canonical._tag === "Canonical" ? canonical.text : ""}`)
 }
 
 export const encode = (cluster: string, { pin, resume }: Cursor): string => {
   const { position, query, uid } = resume
-  const rest = {
+  const fields = {
     uid,
     query,
     id: position.id,
     values: position.values,
     ...(pin !== undefined && { home: pin.home, pin: pin.id })
   }
-  return Base64Url.encode(Packed.encode({ ...rest, check: checksumOf(cluster, rest) }))
+  return Base64Url.encode(Packed.encode({ ...fields, check: checksumOf(cluster, fields) }))
 }
 
 /** Returns `undefined` if the string is not a cursor of this cloud. */
 export const decode = (cluster: string, text: string): Cursor | undefined => {
   const bytes = Base64Url.decode(text)
   const value = bytes._tag === "Success" ? Packed.decode(bytes.success) : undefined
-  const stored = value?._tag === "Value" ? decodeCursor(value.value) : undefined
-  if (stored?._tag !== "Success") return undefined
-  const { check, ...rest } = stored.success
-  if (check !== checksumOf(cluster, rest)) return undefined
-  const { home, id, pin, query, uid, values } = rest
+  const parsed = value?._tag === "Value" ? decodeCursor(value.value) : undefined
+  if (parsed?._tag !== "Success") return undefined
+  const { check, ...fields } = parsed.success
+  if (check !== checksumOf(cluster, fields)) return undefined
+  const { home, id, pin, query, uid, values } = fields
   return {
     resume: { uid, query, position: { values, id } },
     ...(home !== undefined && pin !== undefined && { pin: { home, id: pin } })

@@ -63,7 +63,7 @@ export const make = Effect.fnUntraced(function* (
   const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, 1 + (yield* Random.next) / 2)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
-  /** Another node requested the last snapshot, and also needs the entries after it: the log's tail. */
+  /** Whether another node requested a snapshot, and may still need the entries after it: the log's tail. */
   let isTailNeeded = false
   /** The index through which the log was last compacted because it was full. */
   let freedThrough = start
@@ -72,7 +72,10 @@ export const make = Effect.fnUntraced(function* (
   /** Since the last snapshot: the bytes of entries, and of the disk pages that they occupy. */
   let loggedBytes = 0
   let diskBytes = 0
-  /** The applied index at the last compaction or snapshot, which may predate a restart. */
+  /**
+   * The applied index at the last compaction or snapshot, or the index of the snapshot that was restored. The
+   * next compaction discards the entries up to it.
+   */
   let checkpoint = start
 
   const resetCounters = (index: LogIndex): void => {
@@ -80,6 +83,10 @@ export const make = Effect.fnUntraced(function* (
     checkpoint = index
   }
 
+  /**
+   * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
+   * another snapshot is being written.
+   */
   const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
     Effect.gen(function* () {
       writingIndex = state.index
@@ -94,7 +101,7 @@ export const make = Effect.fnUntraced(function* (
       Effect.forkIn(scope, { startImmediately: true })
     )
 
-  const compact = (state: State) => {
+  const compactInMemory = (state: State) => {
     if (writingIndex !== undefined) return
     log.forget?.(checkpoint)
     checkpoint = state.index
@@ -125,9 +132,10 @@ export const make = Effect.fnUntraced(function* (
       diskBytes += Math.max(bytes, pageBytes)
       if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes))
         return takeSnapshot(state, checkpoint)
+      // Compaction is due after twice the database's size (8 to 24 MiB), or after `compactAfterBytes`.
       if (appliedBytes < Math.min(compactAfterBytes, thresholdBytes(state, 8, 24))) return undefined
       if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
-      compact(state)
+      compactInMemory(state)
       return undefined
     },
     whenFull: (state: Effect.Effect<State>): Effect.Effect<never> =>
@@ -142,7 +150,8 @@ export const make = Effect.fnUntraced(function* (
 })
 
 const makeSnapshotTrigger = (compactAfterBytes: number, jitter: number) => {
-  // A restart loads all entries since the last snapshot, so their limit scales with memory too (LI29).
+  // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
+  // `compactAfterBytes`, which scales with the available memory (LI29).
   const loggedMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
   return (state: State, loggedBytes: number, diskBytes: number) =>
     loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, loggedMaxMiB), state.bytes / 2) ||
@@ -155,6 +164,7 @@ const writeAndCompact = Effect.fnUntraced(function* (
   state: State,
   through: LogIndex
 ) {
+  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
   const header = { cluster: log.info.cluster, term: 0, members: [] }
   const { index } = yield* log.snapshots.write(state.index, encode(state, header))
   yield* log.trim(through)

@@ -35,13 +35,13 @@ export const make = <S extends DocumentSchema>(
     _tag: string,
     fields: object,
     options: object | undefined,
-    names: ReadonlyArray<string>
+    optionNames: ReadonlyArray<string>
   ) =>
     ({
       _tag,
       collection,
       ...fields,
-      ...pickDefined(options, names),
+      ...pickDefined(options, optionNames),
       ...pickDefined(options, alwaysForwardedOptions)
     }) as never
   const checked = (update: Update) => enforceSchema(update, schema, codec) as never
@@ -80,8 +80,8 @@ export const make = <S extends DocumentSchema>(
         return ReplaceDocument.operation(collection, encoded, changes, options)
       }),
     delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
-    // Language 1 allows one `DeleteDocuments` in a batch, but language 2 any number with a limit of 1. An
-    // empty `sort` keeps the default order, and marks the command as language 2.
+    // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with
+    // a limit of 1. An empty `sort` keeps the default order, and marks the command as language 2.
     deleteOne: (filter, options) =>
       deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
     deleteAll
@@ -116,15 +116,15 @@ const operatorsOf = (changes: object): Operators => {
     : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }
 
-/** Leaves anything but a duration as it is, for the store to accept or refuse. */
+/** Converts a duration to milliseconds. Leaves any other value for the store to accept or refuse. */
 const toMillis = (offset: Value): Value => {
   const duration = Option.getOrUndefined(Duration.fromInput(offset as Duration.Input))
   if (duration === undefined) return offset
   // Effect reads NaN, a date and an object of unknown units as zero.
-  return Duration.isZero(duration) && !spellsZero(offset) ? offset : Duration.toMillis(duration)
+  return Duration.isZero(duration) && !isExplicitZero(offset) ? offset : Duration.toMillis(duration)
 }
 
-const spellsZero = (offset: unknown): boolean => {
+const isExplicitZero = (offset: unknown): boolean => {
   if (typeof offset !== "object" || Duration.isDuration(offset)) return !Number.isNaN(offset)
   const amounts = Object.values(offset!)
   return amounts.length > 0 && amounts.every((amount) => amount === 0)
@@ -154,11 +154,11 @@ const enforceSchema = Effect.fnUntraced(function* (
     // If the update fails here, leave it to the store to reject it with the full error.
     if (added._tag === "Updated") yield* codec.check(added.document)
   }
-  const mayAddByFilter = update._tag === "UpdateDocuments" && update.upsert === true
+  const isUpsertByFilter = update._tag === "UpdateDocuments" && update.upsert === true
   // Constraints assume that the stored document fits the current schema. One that still needs an upgrade (a
   // migration on read) does not, and neither does the new document of an upsert by filter.
   const constraints =
-    codec.hasUpgrades || mayAddByFilter ? undefined : constraintsOf(schema.ast, update)
+    codec.hasUpgrades || isUpsertByFilter ? undefined : constraintsOf(schema.ast, update)
   if (constraints === undefined) return withValidator(update, codec)
   for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
     const elements = operand === undefined ? [] : elementsOf(operand)

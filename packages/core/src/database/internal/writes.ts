@@ -4,7 +4,7 @@
  *
  * Every write carries an idempotency key or a sequence number in a session, so that retries take effect
  * once. A remote caller can use only its own keys and sessions, and cannot write to Distri's own collections
- * (`systemCollections.ts`).
+ * (`systemCollections.ts`). A ticket is the session and the sequence number of one write.
  */
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -72,7 +72,8 @@ export const make = Effect.fnUntraced(function* (
   const write = makeWrite(random, propose, pacer)
 
   const inSession = WriteSession.make((timeout) => open(undefined, timeout, "local"))
-  // The caller has no key with which to retry on another node, so the write is treated as local.
+  // A write without a key goes into this node's own session, or gets a random key if it gets no ticket.
+  // Its caller cannot retry it on another node, so it is treated as local.
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
     inSession(timeout, (ticket, remaining) =>
       ticket === undefined
@@ -88,6 +89,7 @@ export const make = Effect.fnUntraced(function* (
       const refused = caller === "remote" ? systemWriteError(operation) : undefined
       if (refused !== undefined) return refuse(refused)
       if (key === undefined) return writeWithoutKey(operation, timeout)
+      // A key of the form `session/ID/SEQ` retries a write of a session.
       const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
       return Effect.flatMap(CurrentRequest, (request) =>
@@ -126,16 +128,14 @@ const makeExecuteAll =
         )
       )
       return Effect.flatMap(parsing, () => {
+        // The cache saves decoding the commands again when this node applies them.
         for (const each of parsed)
           if (Result.isSuccess(each)) replica.cacheDecoded(each.success.data, each.success.command)
         return Propose.proposeValid(propose, parsed, timeout)
       })
     })
 
-/**
- * Validates and proposes one write, identified by an idempotency key or a ticket (session and sequence
- * number).
- */
+/** Validates and proposes one write, identified by an idempotency key or a ticket. */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
   propose: Propose.Propose,

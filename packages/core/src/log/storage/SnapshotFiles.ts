@@ -140,6 +140,7 @@ const readFooter = Effect.fnUntraced(function* (file: DiskFile) {
   return Layout.decodeFooter(yield* file.readAt(at, Layout.footerBytes), size)
 })
 
+/** Streams the data from `offset` to its size `bytes`. Both count data only, without the checksums. */
 const readChunks = (file: DiskFile, reference: string, bytes: number, offset: number) =>
   Stream.paginate(
     offset,
@@ -217,13 +218,13 @@ const writeChunks = Effect.fnUntraced(function* <E>(
   const chunk = new Uint8Array(Layout.checksumBytes + Layout.chunkBytes)
   let filled = Layout.checksumBytes
   let index = 0
-  let at = 0
+  let fileOffset = 0
 
   const flush = Effect.fnUntraced(function* () {
     const contents = chunk.subarray(0, filled)
     Layout.writeChunkChecksum(contents, index)
-    yield* file.writeAt(at, contents)
-    at += filled
+    yield* file.writeAt(fileOffset, contents)
+    fileOffset += filled
     index += 1
     filled = Layout.checksumBytes
     if (index % unsyncedChunksMax === 0) yield* file.sync
@@ -243,8 +244,11 @@ const writeChunks = Effect.fnUntraced(function* <E>(
     })
   )
   if (filled > Layout.checksumBytes) yield* flush()
-  const footer = { bytes: at - Layout.checksumBytes * index, digest: Layout.hex(hash.digest()) }
-  yield* Effect.mapError(file.writeAt(at, Layout.encodeFooter(footer)), toWriteError)
+  const footer = {
+    bytes: fileOffset - Layout.checksumBytes * index,
+    digest: Layout.hex(hash.digest())
+  }
+  yield* Effect.mapError(file.writeAt(fileOffset, Layout.encodeFooter(footer)), toWriteError)
   return footer
 })
 

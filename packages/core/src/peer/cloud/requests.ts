@@ -1,6 +1,8 @@
 /**
  * The node-side handlers for a viewer's request for a grant. An open request expires after 30 days, and a
  * denied one after 7; the stored field `until` holds that time. A denial does not block a new request.
+ *
+ * `transaction` runs a handler again if another write came between its reads and its `commit`.
  */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../rpc/Service.ts"

@@ -75,7 +75,10 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         Effect.scoped
       ),
 
-    /** Lists the files whose content id is not in `used`, in deletion order: `.json` before `.dst`. */
+    /**
+     * Lists the files whose content id is not in `used`. `disk.list` sorts by name, so the reversed list is
+     * in deletion order: `.json` before `.dst`.
+     */
     listUnused: (used: ReadonlySet<string>) =>
       Effect.map(disk.list(directory), (names) =>
         names

@@ -1,4 +1,9 @@
-/** The owner's side of a peer: publishes its resources, grants views of them, and serves their files. */
+/**
+ * The owner's side of a peer: publishes its resources, grants views of them, and serves their files.
+ *
+ * Errors name the methods of `Peer` that these functions implement: `publishInfo`, `grantResource` and
+ * `updatePermissions`.
+ */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -193,6 +198,10 @@ export const readChunk = Effect.fnUntraced(function* (
 
 const isConflict = (error: unknown) => error instanceof Protocol.Conflict
 
+/**
+ * Runs a read-modify-write again if the cloud rejects it because of a concurrent change. When the retries are
+ * used up, fails with `Overloaded`.
+ */
 const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
   Effect.retry(write, {
     while: isConflict,

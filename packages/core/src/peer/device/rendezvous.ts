@@ -101,6 +101,7 @@ export const make = Effect.fnUntraced(function* ({
       addresses: remoteAddresses,
       relay
     }: Pick<ConnectRequest, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
+      // Dials the relay, unless a direct connection is established first.
       const relayed = Effect.timeoutOrElse(connected.await, {
         duration: direct && remoteAddresses.length > 0 ? relayDelay : 0,
         orElse: () => dialRelay(attempt, relay)

@@ -83,7 +83,10 @@ export class RequestTable {
     this.#entries.set(id, { ...request, body: noBytes, fiber: undefined, interruption: undefined })
   }
 
-  /** `receivedMs` is when the body was complete, by default now. */
+  /**
+   * Supplies the request's body. `Admission` then decides when the handler starts. `receivedMs` is when the
+   * body was complete, by default now.
+   */
   start(id: number, body: Uint8Array, receivedMs?: number): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
@@ -214,6 +217,7 @@ export class RequestTable {
     this.execute(Admission.finish(state, id, ok, endedMs, replyBytes))
     const finalResponse = this.#finalResponse(id, entry, response)
     if (span !== undefined) telemetry.endSpan(span, finalResponse)
+    // The statistics leave out internal and monitoring calls (`always`), long polls (`waits`) and streams.
     if (!endpoint.options.always && !endpoint.options.waits && !endpoint.streamKind)
       telemetry.record(endpoint.name, startedMs, endedMs, finalResponse)
     const sendReply =
@@ -294,7 +298,7 @@ export interface Caller extends Principal {
 
 /**
  * Decides on a request from its head alone. Returns the id of the accepted request, or the refusal. After a
- * schema mismatch, `body` may hold the node's encoded `Shape`.
+ * schema mismatch, `body` may hold a description of the node's schemas (an encoded `Shape`).
  */
 export type Admit = (
   caller: Caller,
@@ -357,7 +361,8 @@ export const makeAdmit = (options: {
     }
     const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
-    // With raw bytes or the tolerant encoding, the caller sends its stream kind as the fingerprint.
+    // An untyped call, or one in the tolerant encoding (for schemas that differ), needs no equal schemas. In
+    // place of the fingerprint it sends its `streamKind`, which says which directions are streams.
     if (callerFingerprint !== endpoint.fingerprint && callerFingerprint !== endpoint.streamKind) {
       const refused = refuse(mismatchError(endpoint, head.target))
       return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused

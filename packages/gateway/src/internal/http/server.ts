@@ -20,6 +20,7 @@ const serverOptions = {
   connectionsCheckingInterval: 5000,
   // Longer than the 60 s of common load balancers, which would otherwise reuse a closing connection.
   keepAliveTimeout: 75_000,
+  // The dispatcher checks the Host header, except for health probes.
   requireHostHeader: false,
   // Some clients offer HTTP/2 with an Upgrade header on ordinary requests.
   shouldUpgradeCallback: ({ url }: http.IncomingMessage) => url === webSocketPath
@@ -49,7 +50,8 @@ export const listen = Effect.fnUntraced(function* (
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
     const fibers = connections.get(request.socket) ?? track(request.socket)
     const exchange = new Exchange(request, response, resources)
-    const fiber = fork(dispatch(exchange, ++running > limits.requestsMax))
+    const isOverLimit = ++running > limits.requestsMax
+    const fiber = fork(dispatch(exchange, isOverLimit))
     fibers.push(fiber)
     fiber.addObserver(() => {
       running--

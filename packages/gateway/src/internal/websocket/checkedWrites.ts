@@ -22,9 +22,9 @@ export type CheckedWrites = ReturnType<typeof make>
 
 export const make = (client: Client["Service"], { auth, collections }: Settings) => {
   const exposed = new Map(
-    collections.map((one) => [
-      one.collection,
-      { schema: one.document, rebuild: rebuilder(client, one) }
+    collections.map((definition) => [
+      definition.collection,
+      { schema: definition.document, rebuild: rebuilder(client, definition) }
     ])
   )
 
@@ -44,6 +44,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   const checkOne = Effect.fnUntraced(function* (operation: Operation, user: User) {
     const name = "collection" in operation ? operation.collection : ""
     yield* authorize(user, "write", name)
+    // The result of any other write can reveal the contents of a stored document.
     if (operation._tag !== "AddDocument") yield* authorize(user, "read", name)
     return yield* exposed.get(name)!.rebuild(operation)
   })
@@ -56,11 +57,12 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   })
 
   /**
-   * Only the client can run a transaction again after a conflict, so the gateway makes one attempt: it checks
-   * the documents of a dry run, and commits if the outcome is still the same.
+   * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
+   * conflict, so the gateway makes one attempt: it checks the documents of a dry run, and commits if the
+   * outcome is still the same.
    */
   const commit = Effect.fnUntraced(function* (write: typeof Batch.Type, options: CallOptions) {
-    // `isReserved` keeps the dry run from waiting for the reservations of other transactions.
+    // `isReserved` keeps the dry run from waiting for the advisory locks of other transactions.
     const outcome = yield* Effect.result(client.call(Preview, { write, isReserved: true }))
     const { hash = 0, written = [] } = outcome._tag === "Success" ? outcome.success : {}
     const invalid = written.find(
@@ -69,10 +71,10 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     )
     // If the dry run failed or is invalid, send the hash 0, which matches no outcome. The write then cannot
     // take effect, but a retry of an already committed write still gets its stored result.
-    const committed = client.documents.execute({ ...write, previewed: invalid ? 0 : hash }, options)
-    if (invalid === undefined) return yield* committed
+    const execution = client.documents.execute({ ...write, previewed: invalid ? 0 : hash }, options)
+    if (invalid === undefined) return yield* execution
     const issue = `"${String(invalid.document["_id"])}" would not fit the schema of "${invalid.collection}"`
-    return yield* Effect.catchTag(committed, "InvalidCommand", () =>
+    return yield* Effect.catchTag(execution, "InvalidCommand", () =>
       Effect.fail(new InvalidDocument({ path: "", issue }))
     )
   })
@@ -87,6 +89,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   return { denial, authorize, check, write }
 }
 
+/** Returns a function that validates one operation against the schema, and builds an update anew from it. */
 const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
   const { add, update, updateAll } = client.collection(definition).operations
   const decodeNew = strictDecoder<object>(newDocumentSchema(definition.document))

@@ -17,15 +17,15 @@ export const fullMeshMax = 7
  */
 const rendezvousCount = 3
 /**
- * The subset may be unreachable or outdated, so while there is no leader the other addresses are added in
- * rotation, `perRotation` of them per interval of this length. Polling all of them at once would add load to
- * nodes that may be silent from overload.
+ * The subset may be unreachable or outdated. So while there is no leader, it also includes `perRotation`
+ * other addresses, and moves on to the next ones after each interval of this length. Polling all of them at
+ * once would add load to nodes that may be silent from overload.
  */
 const rotationMs = 3000
 const perRotation = 2
 /**
- * The longer interval, used while the subset replies: its nodes are probably about to elect a leader or found
- * the cloud.
+ * The longer interval, used while the subset replies: its nodes are probably about to elect a leader or
+ * bootstrap the cloud.
  */
 const slowRotationMs = 20_000
 
@@ -64,8 +64,8 @@ export const leaderAddresses = ({ nodeByAddress, leader, log }: PollState): Read
   log === undefined || leader === undefined ? [] : addressesOf(nodeByAddress, [leader])
 
 /**
- * The addresses of the members, the likely bootstrap node and a few others. Empty in a cloud of up to `fullMeshMax`
- * nodes, which skips this stage.
+ * The addresses of the members (voters and learners), the likely bootstrap node and a few others. Empty in a
+ * cloud of up to `fullMeshMax` nodes, which skips this stage.
  */
 export const subset = (state: PollState): ReadonlyArray<string> => {
   const { replies, nodeByAddress, members } = state
@@ -92,6 +92,7 @@ const addressesInRotation = (
   sorted: ReadonlyArray<string>
 ) => {
   const rotation = Math.floor(silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs) - 1
+  // The first interval adds no addresses.
   if (rotation < 0) return []
   const offset = Array.from(nodeByAddress.values()).filter((node) => node < nodeOf(id)).length
   const from = (offset + rotation * perRotation) % sorted.length
@@ -99,7 +100,7 @@ const addressesInRotation = (
 }
 
 /**
- * Whether a responder has the log, or would found the cloud instead of this node because its name sorts
+ * Whether a responder has the log, or would bootstrap the cloud instead of this node because its name sorts
  * earlier.
  */
 export const areRepliesSufficient = (
