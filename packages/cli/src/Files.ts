@@ -22,7 +22,7 @@ export const nameOf = (file: string) => (file === "-" ? "standard input" : file)
 
 const statOf = (file: string) => Effect.promise(() => stat(file).catch(() => undefined))
 
-/** The size of a regular file. */
+/** The size of `file` in bytes. Undefined unless it is a regular file. */
 export const sizeOf = (file: string) =>
   Effect.map(statOf(file), (found) => (found?.isFile() ? found.size : undefined))
 
@@ -98,13 +98,14 @@ export const writeTo = Effect.fnUntraced(function* <A, E, R>(
   if (existing && !force)
     return yield* unusable(`${file} exists; choose another name, or overwrite it with --force`)
 
+  // If `file` is a symbolic link, replaces its target and keeps the link.
   const target = existing ? yield* attempt(() => realpath(file)) : file
-  const part = `${target}.${crypto.randomUUID()}.part`
-  yield* Effect.addFinalizer(() => Effect.ignore(attempt(() => rm(part))))
-  const handle = yield* openScoped(part, "wx")
+  const tempFile = `${target}.${crypto.randomUUID()}.part`
+  yield* Effect.addFinalizer(() => Effect.ignore(attempt(() => rm(tempFile))))
+  const handle = yield* openScoped(tempFile, "wx")
   const result = yield* use((data) => attempt(() => handle.appendFile(data)))
   yield* attempt(() => handle.sync())
-  yield* attempt(() => rename(part, target))
+  yield* attempt(() => rename(tempFile, target))
   // Makes the rename durable. Windows cannot sync a folder.
   yield* Effect.ignore(
     Effect.flatMap(openScoped(path.dirname(target), "r"), (folder) => attempt(() => folder.sync()))

@@ -12,7 +12,10 @@ export const JsonFlag = GlobalFlag.Setting("json")({
   flag: booleanFlag("json", "Prints results and errors as JSON, one value per line")
 })
 
-/** Prints a result: `text`, or `value` with `--json`. A command whose stdout carries data passes `warn`. */
+/**
+ * Prints a result: `value` as JSON if `--json` is set, otherwise `text`. A command whose stdout carries data
+ * passes `warn` as `output`, which prints to stderr.
+ */
 export const report = (value: unknown, text: string, output = print) =>
   Effect.flatMap(JsonFlag, (json) => output(json ? stringify(value) : text))
 
@@ -22,7 +25,7 @@ export const note = (text: string) => report({ note: text }, sanitize(text), war
 /** The heading of each column, and its cell for an item. */
 export type Columns<A> = Record<string, (item: A) => string | number>
 
-/** Prints a table, or one line per item with `--json`. */
+/** Prints a table. If `--json` is set, prints one line of JSON per item instead. */
 export const reportAll = Effect.fnUntraced(function* <A>(
   items: ReadonlyArray<A>,
   columns: Columns<A>
@@ -35,10 +38,11 @@ export const reportAll = Effect.fnUntraced(function* <A>(
 
 /** Aligns quantities to the right, and other text to the left. */
 export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string => {
-  const padded = Object.entries(columns).map(([heading, cellOf]) => {
+  const paddedColumns = Object.entries(columns).map(([heading, cellOf]) => {
     const cells = items
       .map(cellOf)
       .map((cell) => (typeof cell === "number" ? formatNumber(cell) : sanitize(cell)))
+    // A quantity is a number with an optional unit, such as `1,024 kB`, or `-` for none.
     const isQuantity = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
     const width = Math.max(heading.length, ...cells.map(displayWidth))
     return [heading, ...cells].map((cell) => {
@@ -46,9 +50,9 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
       return isQuantity ? padding + cell : cell + padding
     })
   })
-  return padded[0]!
+  return paddedColumns[0]!
     .map((_, row) =>
-      padded
+      paddedColumns
         .map((cells) => cells[row])
         .join("  ")
         .trimEnd()
@@ -90,12 +94,14 @@ export const notFound = (kind: string, name: string, known: ReadonlyArray<string
 
 /** The Levenshtein distance. */
 const editDistance = (a: string, b: string): number => {
-  let above = Array.from({ length: b.length + 1 }, (_, at) => at)
+  let previousRow = Array.from({ length: b.length + 1 }, (_, at) => at)
   for (let i = 0; i < a.length; i += 1) {
     const row = [i + 1]
     for (let j = 0; j < b.length; j += 1)
-      row.push(Math.min(row[j]! + 1, above[j + 1]! + 1, above[j]! + (a[i] === b[j] ? 0 : 1)))
-    above = row
+      row.push(
+        Math.min(row[j]! + 1, previousRow[j + 1]! + 1, previousRow[j]! + (a[i] === b[j] ? 0 : 1))
+      )
+    previousRow = row
   }
-  return above[b.length]!
+  return previousRow[b.length]!
 }

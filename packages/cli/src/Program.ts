@@ -22,7 +22,7 @@ import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import type { Readable, Writable } from "node:stream"
 
-/** An error that the user can fix. `issue` explains how. */
+/** A user error, such as a wrong argument or an unreadable input. `issue` explains how to fix it. */
 export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
   issue: Schema.String
 }) {
@@ -35,8 +35,9 @@ export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
 export const unusable = (issue: string) => Effect.fail(new Unusable({ issue }))
 
 /**
- * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C.
- * It is called at exit, because only the command knows whether the interruption was its normal end.
+ * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C;
+ * the default is that of shells, 128 + SIGINT. It is called at exit, because only the command knows whether
+ * the interruption was its normal end.
  */
 export const run = <Name extends string, Input, E, R extends PlatformServices, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,

@@ -45,15 +45,16 @@ class TimerWheel {
   }
 }
 
+/** A placeholder for `Waiter.slot`, until `add` sets it. */
 const noSlot = new Set<Waiter>()
 
 /** One timer per clock, because each simulated process has its own clock. */
 const timers = new WeakMap<Clock.Clock, TimerWheel>()
 
 /**
- * Completes up to 500 ms after the monotonic time `dueAtMs()`. The caller may always postpone the due time.
- * An earlier due time must be at least 2.5 s ahead, because the timer may not call `dueAtMs` again for that
- * long.
+ * Completes up to 500 ms after the monotonic time `dueAtMs()`. The timer calls `dueAtMs` repeatedly, so its
+ * result may change during the sleep. It may always become later. If it becomes earlier, it must still be at
+ * least 2.5 s in the future, because that much time can pass between two calls.
  */
 export const coarseSleepUntil = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>

@@ -16,8 +16,9 @@ export interface LogView {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   readonly commit: LogIndex
-  /** The last entry that `take` returned in `commits`. */
+  /** The last committed entry that `Raft.take` has handed to the application, in `Output.commits`. */
   readonly handedOut: LogIndex
+  /** The last entry that the application has reported as applied. */
   readonly applied: LogIndex
   /** The last entry that the local disk is known to hold. */
   readonly durable: LogIndex

@@ -34,6 +34,7 @@ const startNode = async (name: string, followers: ReadonlyArray<number>): Promis
 export const connect: Contender["connect"] = async (port) => {
   const socket = await dial(port)
   const nextKey = makeKeyGenerator()
+  /** The `resolve` functions of the writes: one array per unanswered line, and one for the next line. */
   const sent: Array<ReadonlyArray<() => void>> = []
   let unsent: Array<() => void> = []
   let count = 0

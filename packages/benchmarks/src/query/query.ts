@@ -1,4 +1,4 @@
-/** Benchmarks aggregation, skip, text search and live queries by the size of the collection. */
+/** Benchmarks aggregation, skip, text search and live queries, for collections of several sizes. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { sizes, usPerOperation } from "../database/database.ts"
 import { cpu } from "../metrics.ts"

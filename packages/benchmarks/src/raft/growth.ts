@@ -1,6 +1,7 @@
 /**
  * Measures how the cost of an entry grows with the length of the log (`retained`), or with the number of
- * unreachable followers (`silent`). `load.inFlight` carries that length or number, not a concurrency.
+ * unreachable followers (`silent`). The parameter `by` of this module's URL selects which. `load.inFlight`
+ * carries that length or number, not a concurrency.
  */
 import type { Load, Run } from "../Benchmark.ts"
 import { Cluster } from "./Cluster.ts"

@@ -52,6 +52,7 @@ export const exportCommand = Command.make(
         return page
       })
     )
+    // A progress display would mix with the documents on the terminal.
     const isTerminal = out === "-" && (yield* StandardStreams).stdout.isTTY
     const documents = isTerminal ? found : Progress.ofItems(found, "exporting", total)
     const text =

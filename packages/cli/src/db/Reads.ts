@@ -120,6 +120,7 @@ export const watch = Command.make(
         if (json) return toStdout(`${stringify(event)}\n`)
         if (event.kind === "ready") return note(`watching ${collection}`)
         if (event.kind === "initial") return toStdout(`stored   ${stringify(event.document)}\n`)
+        // Shows the cause, except for an update after which the document no longer matches the filter.
         const label = event.kind === "left" && event.cause === "updated" ? "left" : event.cause
         return toStdout(
           `${label.padEnd(8)} ${stringify(event.after ?? event.before ?? { _id: event.id })}\n`

@@ -91,8 +91,8 @@ const requireLoopback = (address: Address.Address) =>
 
 /** One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. */
 const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
-  const { isProven, listen } = yield* Transport
-  if (isProven) return yield* unusable("distri dev runs without a key; unset DISTRI_KEY")
+  const { isProven: hasKey, listen } = yield* Transport
+  if (hasKey) return yield* unusable("distri dev runs without a key; unset DISTRI_KEY")
   const given = yield* Effect.fromResult(Address.list((yield* AddressFlag) ?? "127.0.0.1:7400"))
   const length = count ?? (given.length > 1 ? given.length : 3)
   if (length > nodesMax)
@@ -118,7 +118,10 @@ const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   return addresses
 })
 
-/** Each node count has its own folder: a smaller cloud might lack a quorum of a larger one's voters. */
+/**
+ * Each node count has its own folder. If fewer nodes restarted on the data of a larger cloud, they might not
+ * be a quorum of its voters.
+ */
 const makeDataFolder = (count: number) =>
   Effect.try({
     try: () => {
@@ -139,7 +142,7 @@ const makeLog = Effect.gen(function* () {
     )
 })
 
-/** Each probe has a new client, because a client backs off after failed dials. */
+/** Polls until the node is ready. Each poll has a new client, because a client backs off after failures. */
 const awaitReady = (node: Address.Address) =>
   Effect.flatMap(Client, ({ call }) =>
     call(StatsService, undefined, { node, timeout: "2 seconds" })
@@ -168,7 +171,7 @@ const supervisorOf = (cloud: LocalCloud, compileError: () => string | undefined)
       )
   })
 
-/** A missing browser is not an error: the URL has been printed. */
+/** Opens the dashboard in a browser. A missing browser is not an error, because the URL has been printed. */
 const openWhenStarted = Effect.fnUntraced(function* (url: string, { nodes }: LocalCloud) {
   while (nodes.some(({ state }) => state === "starting")) yield* Effect.sleep("200 millis")
   const { platform } = process

@@ -10,7 +10,7 @@ import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../
 import { note, notFound } from "../Output.ts"
 import { type Unusable, unusable } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { filled, openTable, type Row } from "./csvTable.ts"
+import { filled as countFilledCells, openTable, type Row } from "./csvTable.ts"
 import {
   ColumnProfile,
   type Parser,
@@ -54,7 +54,7 @@ export const csvFlags = {
 
 type Options = Command.Command.Config.Infer<typeof csvFlags>
 
-/** `firstChunk` is the beginning of `text`. */
+/** Returns the documents of `text`, which is read more than once. `firstChunk` is its beginning. */
 export const fromCsv = Effect.fnUntraced(function* (
   text: Text,
   firstChunk: string,
@@ -91,24 +91,24 @@ export const fromCsv = Effect.fnUntraced(function* (
       `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
     )
 
-  // An unambiguous column implies a flag, such as `--decimal comma`, for the ambiguous ones.
+  // If only one parser fits a column, its flag (such as `--decimal comma`) also decides ambiguous columns.
   const impliedFlags = new Set(
     columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
   )
-  const typed = yield* Effect.forEach(columns, ({ profile, ...column }) => {
+  const typedColumns = yield* Effect.forEach(columns, ({ profile, ...column }) => {
     const parser = profile.resolve(impliedFlags, delimiter)
     return typeof parser === "string" ? unusable(parser) : Effect.succeed({ ...column, parser })
   })
-  // If every column is text, a header cannot be told from a row of data.
-  if (title !== undefined && typed.every(({ parser }) => parser.type === "string"))
+  // `title` is a skipped row above the header. If every column is text, it may be the real header.
+  if (title !== undefined && typedColumns.every(({ parser }) => parser.type === "string"))
     return yield* unusable(
       `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
     )
   yield* note(
-    `columns in line ${header.line}: ${typed.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
+    `columns in line ${header.line}: ${typedColumns.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
   )
   return Stream.mapArrayEffect(rows, (batch) =>
-    Effect.forEach(batch, (row) => toDocument(row, typed))
+    Effect.forEach(batch, (row) => toDocument(row, typedColumns))
   )
 })
 
@@ -119,9 +119,9 @@ const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cel
  * has no totals or footnotes.
  */
 const footerTest = (header: Row) => {
-  const width = filled(header)
+  const width = countFilledCells(header)
   const isExport = header.cells.includes("_id")
-  const isFootnote = (row: Row) => width > 2 && filled(row) === 1
+  const isFootnote = (row: Row) => width > 2 && countFilledCells(row) === 1
   return (row: Row) => row.cells.length < width || (!isExport && (isTotal(row) || isFootnote(row)))
 }
 
@@ -138,10 +138,13 @@ const readHeader = Effect.fnUntraced(function* (
     return name === "" ? [] : [{ at, name, path: pathOf(name), type: type as Type | undefined }]
   })
   const names = headings.map(({ name }) => name)
-  const value = names.find((name) => parsersFor({}).some(({ parse }) => parse(name) !== undefined))
-  if (value !== undefined && options.headerLine === undefined && !names.includes("_id"))
+  // A heading that parses as a number, a date or another value suggests that the file has no header.
+  const dataLikeName = names.find((name) =>
+    parsersFor({}).some(({ parse }) => parse(name) !== undefined)
+  )
+  if (dataLikeName !== undefined && options.headerLine === undefined && !names.includes("_id"))
     return yield* unusable(
-      `line ${line} has "${value}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
+      `line ${line} has "${dataLikeName}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
     )
   const repeated = names.find((name, at) => names.indexOf(name) < at)
   if (repeated !== undefined)

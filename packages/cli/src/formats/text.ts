@@ -9,9 +9,13 @@ import { Unusable, unusable } from "../Program.ts"
 
 export type Text = Stream.Stream<string, Unusable>
 
-/** Returns the text, and its first chunk (`start`) to detect the format. Reads `bytes` more than once. */
+/**
+ * Returns the text, and its first chunk (`start`), from which the caller detects the format. Reads `bytes`
+ * more than once.
+ */
 export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: string) {
-  const plain = (yield* firstBytes(bytes)).startsWith("\x1f\x8b") ? gunzip(bytes) : bytes
+  const isGzip = (yield* firstBytes(bytes)).startsWith("\x1f\x8b")
+  const plain = isGzip ? gunzip(bytes) : bytes
   const first = yield* firstBytes(plain)
   // The magic numbers of zip (also .xlsx) and of .xls.
   if (first.startsWith("PK\x03\x04") || first.startsWith("\xd0\xcf\x11\xe0"))
@@ -59,6 +63,7 @@ export const decode = (bytes: Bytes, encoding: string): Text =>
       })
   }).pipe(
     Effect.map((decoder) =>
+      // The final `undefined` flushes the decoder, which fails if the input ends inside a character.
       Stream.mapEffect(Stream.concat(bytes, Stream.make(undefined)), (chunk) =>
         Effect.try({
           try: () => decoder.decode(chunk, { stream: chunk !== undefined }),

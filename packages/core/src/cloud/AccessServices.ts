@@ -28,7 +28,10 @@ import * as Service from "../rpc/Service.ts"
 /** The name of the collection. Each refused name is a document id. */
 export const denyListCollection = `${systemPrefix}refused`
 
-/** Created at startup, because clients may later exhaust the limit on collections. */
+/**
+ * The deny list as a typed collection. A node creates it at startup, because clients may later exhaust the
+ * limit on collections.
+ */
 export class DenyListEntries extends Collection.make(denyListCollection, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
@@ -141,8 +144,8 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
                 },
                 { timeout }
               )
-              // A node persists the commit index only with the next entry. The second write is that entry, so
-              // a node that restarts without a quorum still knows that the first was committed.
+              // Writes twice, because a node persists the commit index only with the next entry. After the
+              // second write, a node that restarts without a quorum knows that the first was committed.
               yield* Effect.andThen(write, write)
             },
             Effect.tapErrorTag("Unavailable", redirectUnavailable)

@@ -17,18 +17,18 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import { Halt } from "../Halt.ts"
-import * as Schedule from "./pure/UpdateSchedule.ts"
+import * as UpdateSchedule from "./pure/UpdateSchedule.ts"
 import { UpdateInfo } from "../rpc/UpdateInfo.ts"
 
 const broadcastTimeout = "1 second"
 
 /**
- * An event that may trigger a report.
+ * A change in this node's load, services or state, which may trigger a report.
  *
  * @category models
  * @since 0.1.0
  */
-export type Signal = Schedule.Signal
+export type Signal = UpdateSchedule.Signal
 
 /**
  * @category services
@@ -58,17 +58,17 @@ export class UpdateScheduler extends Context.Service<
         const halt = yield* Halt
         const wake = yield* Latch.make()
         const urgent = yield* Latch.make()
-        let state = Schedule.initial
+        let state = UpdateSchedule.initial
 
         const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
         const sendReport = Effect.gen(function* () {
-          const needsReport = Schedule.needsReport(state)
-          state = Schedule.recordReportStart(state, yield* nowMs)
+          const needsReport = UpdateSchedule.needsReport(state)
+          state = UpdateSchedule.recordReportStart(state, yield* nowMs)
           if (!needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat))
             return
           const info = yield* options.current
-          const withCollections = Schedule.needsCollections(state, info)
+          const withCollections = UpdateSchedule.needsCollections(state, info)
           const isSent = yield* options
             .broadcast(withCollections ? info : UpdateInfo.withoutCollections(info))
             .pipe(
@@ -79,14 +79,16 @@ export class UpdateScheduler extends Context.Service<
                 orElse: () => Effect.succeed(false)
               })
             )
-          state = isSent ? Schedule.recordSent(state, info) : Schedule.recordInterrupted(state)
+          state = isSent
+            ? UpdateSchedule.recordSent(state, info)
+            : UpdateSchedule.recordInterrupted(state)
         })
 
         yield* Effect.gen(function* () {
           // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
           yield* urgent.close
-          const waitMs = Schedule.dueAtMs(state) - (yield* nowMs)
+          const waitMs = UpdateSchedule.dueAtMs(state) - (yield* nowMs)
           if (waitMs <= 0) return yield* sendReport
           yield* Effect.timeoutOption(wake.await, waitMs)
         }).pipe(Effect.forever({ disableYield: true }), halt.guard, Effect.forkScoped)
@@ -94,11 +96,11 @@ export class UpdateScheduler extends Context.Service<
         return UpdateScheduler.of({
           signal: (signal) =>
             Effect.suspend(() => {
-              const dueAtMs = Schedule.dueAtMs(state)
-              state = Schedule.recordSignal(state, signal)
+              const dueAtMs = UpdateSchedule.dueAtMs(state)
+              state = UpdateSchedule.recordSignal(state, signal)
               if (state.urgency === "now") return Effect.andThen(wake.open, urgent.open)
               // Most signals do not change the due time, and need not wake the fiber.
-              return Schedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
+              return UpdateSchedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
             })
         })
       })

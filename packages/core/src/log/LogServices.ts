@@ -2,8 +2,10 @@
  * The internal RPC services through which other nodes use this node's log. The handlers call `LogMember`.
  *
  * Each request carries the cloud's name (`cluster`) and, once the caller knows it, the random id that the
- * log got when the cloud was bootstrapped (`log`). Replies carry the log id too. A node therefore never mistakes
- * the log of another cloud, or of a recreated cloud, for its own.
+ * log got when the cloud was bootstrapped (`log`). Replies carry the log id too. A node therefore never
+ * mistakes the log of another cloud, or of a recreated cloud, for its own.
+ *
+ * The names of the services and of their fields are a wire format.
  */
 import { next, start } from "@distri/store/value/LogIndex"
 import * as Duration from "effect/Duration"
@@ -169,8 +171,8 @@ export class ReadSnapshot extends Service.make("ReadSnapshot", {
     snapshot: Schema.optionalKey(SnapshotRef),
     offset: Schema.Natural,
     /**
-     * The caller's id, if it is a member that is catching up. The leader then knows that the download is
-     * advancing.
+     * The caller's id, if it is a member that is catching up. Each such request keeps the leader's snapshot
+     * transfer to that member from timing out.
      */
     member: Schema.optionalKey(MemberId)
   }),
@@ -230,6 +232,7 @@ export class LogServices extends RpcGroup.make(
         }),
         ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
           const logId = yield* checkLog(request)
+          // `start` is the index before the first entry, so a read from `start` begins at the first entry.
           const batch = yield* Stream.runHead(
             Stream.chunks(local.entries(from > start ? from : next(start)))
           ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))

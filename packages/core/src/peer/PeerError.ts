@@ -3,6 +3,8 @@
  *
  * A peer enrols (joins a cloud) with an invite, a single-use token. An owner publishes resources (named
  * byte arrays) in the cloud's catalog. A view is one counted access to a resource.
+ *
+ * Services return many of these errors, so their tags and fields are a wire format.
  */
 import * as Schema from "effect/Schema"
 import { sanitize } from "./pure/sanitize.ts"
@@ -130,7 +132,7 @@ export class NoSuchResource extends Schema.TaggedError<NoSuchResource>()("NoSuch
 }
 
 /**
- * There is no request to deny.
+ * The owner tried to deny a request for views that the viewer has not made.
  *
  * @category errors
  * @since 0.1.0
@@ -300,14 +302,13 @@ export class IdentityMismatch extends Schema.TaggedError<IdentityMismatch>()("Id
 }
 
 /**
- * All attempts to connect to the peer failed. `tried` lists each route (`way`) and why it failed.
+ * All attempts to connect to the peer failed. `tried` lists each route (`way`) and why it failed (`why`).
  *
  * @category errors
  * @since 0.1.0
  */
 export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("PeerUnreachable", {
   peer: Schema.String,
-  /** Each route (`way`), and the reason why it failed. Programs read these names. */
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {

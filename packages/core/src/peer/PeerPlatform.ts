@@ -38,7 +38,7 @@ export class PeerKeys extends Context.Service<
     readonly cloud: string
     /** The Ed25519 private key. */
     readonly signing: Secret
-    /** The X25519 private key. */
+    /** The X25519 private key, for key agreement. */
     readonly exchange: Secret
     /** Installs a new credential from `CloudKeys.certify`, so that the peer survives a cloud key rotation. */
     readonly renewed: (credential: string) => Effect.Effect<void>
@@ -75,8 +75,8 @@ export class PeerTransport extends Context.Service<
  */
 export interface CloudKeys {
   /**
-   * The master keys that encrypt the data keys of `Vault`. There is one for each cloud key, so several during
-   * a rotation.
+   * The master keys (key-encryption keys) of `cloud/Vault.ts`, which encrypts the shares of grants. There is
+   * one for each cloud key, so several during a rotation.
    */
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
   /**

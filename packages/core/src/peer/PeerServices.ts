@@ -1,6 +1,6 @@
 /**
- * The node-side services for peers: a directory of peers and resources, view counting, and a relay for
- * peers that cannot dial each other.
+ * The node-side services for peers: a directory of peers and resources, the counting of views (accesses to a
+ * resource), and a relay for peers that cannot dial each other.
  *
  * ```ts
  * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(
@@ -75,10 +75,11 @@ const Handlers = Services.toLayer(
       "distri/CreateGrant": createGrant,
       "distri/ChangeGrant": changeGrant,
       "distri/TakeView": (view) => Effect.andThen(checkViewRate, takeView(view)),
-      "distri/ConnectPeer": (call) => Effect.andThen(checkConnectRate, connectPeer(call)),
+      "distri/ConnectPeer": (request) => Effect.andThen(checkConnectRate, connectPeer(request)),
       "distri/AnswerPeer": answerPeer,
       "distri/FollowRequests": (poll) => limitPolls(followRequests(poll)),
       "distri/FollowGrants": (poll) => limitPolls(followGrants(poll)),
+      // Here, a call is another peer's request to connect.
       "distri/FollowCalls": (poll) => limitPolls(followCalls(poll))
     })
   })

@@ -2,7 +2,8 @@
  * The schemas of the records that the cloud stores for peers: catalog entries, requests and grants.
  *
  * Their strings come from untrusted peers. The schemas reject names that could act as paths, and any
- * terminal control characters. Both the node and the reading peer validate them.
+ * terminal control characters. Both the node and the reading peer validate them. The fields are a wire
+ * format.
  */
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Effect from "effect/Effect"

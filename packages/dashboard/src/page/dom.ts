@@ -21,6 +21,7 @@ export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<Vie
   children
 })
 
+/** The key by which `patch` matches a DOM node to a view: its tag with its `key` prop, or its position. */
 const keys = new WeakMap<Node, string>()
 
 const create = (tag: string) =>
@@ -40,6 +41,7 @@ const update = (element: Element, { children, props }: VirtualElement) => {
   patch(element, children)
 }
 
+/** Makes the children of `parent` match `views`. Reuses the nodes whose keys match. */
 const patch = (parent: Element, views: ReadonlyArray<View>) => {
   const unused = new Map(Array.from(parent.childNodes, (node) => [keys.get(node), node]))
   const nodes = views.flatMap((view, index) => {

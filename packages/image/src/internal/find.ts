@@ -2,8 +2,9 @@
  * Extracts encrypted content (the "body") from the low bits of an untrusted picture's samples (colour bytes).
  * `pure/CoverSize.ts` describes the layout.
  *
- * Declared sizes are checked before allocating: an incompressible body cannot be longer than its file, and a
- * PNG cannot expand beyond deflate's best ratio (IM7). Only the rows that carry data are decoded.
+ * Declared sizes are checked before allocating (IM7). An encrypted body does not compress, so it cannot be
+ * longer than its file, and a PNG cannot expand beyond deflate's best ratio. Only the rows that carry data
+ * are decoded.
  */
 import type { SealedBody } from "@distri/core/peer/Envelope"
 import { HeaderDamaged, NotDistri } from "@distri/core/peer/Envelope"
@@ -20,6 +21,7 @@ import * as Vips from "./vips.ts"
 /** The largest file that `Carrier.find` reads, and therefore the largest that `Carrier.hide` writes. */
 export const fileMaxBytes = 128 * 1024 * 1024
 
+/** The memory that is reserved for decoding a picture (`admission.ts`). */
 const reservedBytesPerPixel = 4
 const deflateRatioMax = 1032
 const losslessFormats = ["png", "webp"]
@@ -41,6 +43,7 @@ export const extractBody = Effect.fnUntraced(function* (
   )
   if (header._tag !== "EnvelopeHeader") return yield* header
   const { bits, bodyBytes, sealId } = header
+  // Only narrows the type: the check above has rejected 0, which means that the body is not in a picture.
   if (bits === 0) return yield* new HeaderDamaged()
   yield* reserve(2 * bodyBytes)
   const samples = yield* decodeFirstSamples(file, size, CoverSize.samplesFor(bodyBytes, bits))

@@ -1,8 +1,9 @@
 /**
- * Elects the leader of the nodes with a lease in the state stream (JS4).
+ * Elects a leader among the nodes, with a lease in a compare-and-set register of `streams.ts` (JS4).
  *
- * Every node reads the lease once a second. The leader renews it, and adds what it has learned about the log
- * stream. A node takes over a lease that it has seen unchanged for `leaseMs`, so no clocks are compared.
+ * Every node reads the lease once a second. The leader renews it, and stores the log's commit index and fault
+ * tolerance in it, for the other nodes. A node takes over a lease that it has seen unchanged for `leaseMs`,
+ * so no clocks are compared.
  */
 import type { EngineNode, EngineStatus } from "@distri/core/log/LogEngine"
 import { Address } from "@distri/core/transport/Address"
@@ -37,6 +38,7 @@ export const start = Effect.fnUntraced(function* (
   const { get, swap } = register(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
   const lock = yield* Semaphore.make(1)
+  /** The latest revision of the lease that this node has read, and when it first read that revision. */
   let seen = { revision: -1, sinceMs: 0 }
   let renewedAtMs = -Infinity
   let hasResigned = false
@@ -61,13 +63,14 @@ export const start = Effect.fnUntraced(function* (
     lease = renewed
     renewedAtMs = startMs
   }).pipe(
+    // The compare-and-set lost to another write.
     Effect.catchIf(
       ({ code }) => code === codes.wrongLastSequence || code === codes.concurrentWrite,
       () => read
     ),
     // During an outage the leader cannot renew either, so restart the expiry timer at the next read.
     Effect.tapError(() => Effect.sync(() => (seen.revision = -1))),
-    Effect.matchEffect(monitor),
+    Effect.matchEffect({ onFailure: monitor.onFailure, onSuccess: monitor.onSuccess }),
     lock.withPermits(1)
   )
 

@@ -3,6 +3,7 @@
  * neither write to nor read from a stream that was deleted and created again (JS5).
  *
  * ```
+ * stream         subjects after the prefix      contents
  * STREAM         log.command, log.internal      one message per entry, republished to live.*
  * STREAM_state   state.lease, state.manifest    the last message of each subject
  *                state.chunk.SNAPSHOT.N
@@ -16,7 +17,10 @@ import * as Schema from "effect/Schema"
 import { attempt, codes, type Connection } from "./connection.ts"
 import { refuse, type Settings, streamIssues } from "./settings.ts"
 
-/** The metadata of both streams. The index of an entry is `offset` plus its sequence number. */
+/**
+ * The metadata of both streams; a stored format. The index of an entry is `offset` plus its sequence number.
+ * `offset` is 0, unless the log was restored from a backup: then it is the backup's version.
+ */
 const Identity = Schema.Struct({
   format: Schema.Literal("distri/1"),
   id: LogId,
@@ -35,7 +39,9 @@ export const newIdentity = (id: string, cluster: string, offset = 0): Identity =
 type Config = Partial<StreamConfig> & { readonly name: string }
 
 export interface Streams extends Connection, Identity {
+  /** The common start of all subjects. */
   readonly prefix: string
+  /** The configuration that the log stream must have. `state` is the same for the state stream. */
   readonly log: Config
   readonly state: Config
 }

@@ -1,5 +1,6 @@
 /**
- * Appends entries. JetStream has no linearizable read, so a barrier appends an empty entry too.
+ * Appends entries to the log stream, and implements the barrier. JetStream has no linearizable read, so a
+ * barrier appends an empty entry and returns its index.
  *
  * Messages have no `Nats-Msg-Id`: the same id may be appended again (RL8), and the database skips duplicates.
  */
@@ -56,21 +57,24 @@ export const make = Effect.fnUntraced(function* (
     id: string,
     timeoutMs: number
   ) {
+    // Fails if the log is closed or has lost entries.
     yield* state.running
     if (data.length > entryMaxBytes)
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
     if (!connectionState.isConnected) return yield* state.unavailable()
-    const { commit } = state
+    const commitBefore = state.commit
     const { seq } = yield* attemptWhileConnected(connectionState, () => {
       pendingBytes += entryBytes(data)
+      // `retries` counts all attempts, so 1 means that the NATS client never publishes twice.
       return client
         .publish(`${prefix}.log.${kind}`, data, { timeout: timeoutMs, retries: 1 })
         .finally(() => (pendingBytes -= entryBytes(data)))
     }).pipe(Effect.mapError((error) => toAppendError(error, id)))
     const index = (offset + seq) as LogIndex
-    if (index <= commit) {
-      state.regress(`at least ${commit} entries`, `${index - 1}`)
+    // If the new entry got an index that was already committed, the stream has lost entries (JS5).
+    if (index <= commitBefore) {
+      state.regress(`at least ${commitBefore} entries`, `${index - 1}`)
       return yield* new Ambiguous({ id })
     }
     state.observe(index)
@@ -85,14 +89,14 @@ export const make = Effect.fnUntraced(function* (
       Math.max(1, Math.min(Duration.toMillis(deadline), requestTimeoutMs))
     ).pipe(inFlight.withPermits(1))
 
-  const appendMarker = Effect.mapError(
+  const appendEmptyEntry = Effect.mapError(
     publish("internal", new Uint8Array(), "", requestTimeoutMs),
     (error) => {
       if (error._tag === "Overloaded") return new Unavailable({ reason: "StorageFull" })
       return error._tag === "Unavailable" ? error : state.unavailable()
     }
   )
-  return { append, barrier: Effect.andThen(state.running, yield* coalesce(appendMarker)) }
+  return { append, barrier: Effect.andThen(state.running, yield* coalesce(appendEmptyEntry)) }
 })
 
 /** Lets callers share runs of `self`. Each gets the result of a run that began after its call (JS3). */

@@ -14,8 +14,9 @@ import * as vm from "node:vm"
 import { findOldSpaceLimitBytes } from "./processLimits.ts"
 
 /**
- * The fractions of each limit at which no headroom is left. Both are below 0.85, where a node starts to shed
- * load, so writes that grow the database are rejected before other requests.
+ * The fractions of each limit at which the headroom is zero, and the database rejects writes that grow it.
+ * Both are below 0.85, where a node starts to shed load (`heapRatioMax`), so such writes are rejected before
+ * other requests.
  */
 const heapSafeRatio = 0.7
 const containerSafeRatio = 0.8
@@ -33,6 +34,7 @@ export const make = Effect.fnUntraced(function* (
     flags,
     containerBytes
   )
+  /** Each major GC replaces this object, which is how callers of `spare` detect a new measurement. */
   let headroom = { bytes: Infinity }
   let lastGcMs = 0
 
@@ -48,6 +50,7 @@ export const make = Effect.fnUntraced(function* (
   })
 
   const memory: Memory = {
+    // A node expects as much memory outside the heap as in it, so the heap gets half of the container.
     heapBytes: Math.min(oldSpaceLimitBytes, containerBytes / 2),
     spare: () => headroom,
     collect: () => {

@@ -24,8 +24,8 @@ const handshakeTimeout = "5 seconds"
 const handshakesPerTickMax = 16
 
 /**
- * This many connections over `connectionsMax` still get a handshake and a clean close. Further ones are
- * destroyed.
+ * A listener that is at `connectionsMax` still completes the handshake of this many more connections, so that
+ * it can close them cleanly. It destroys any further socket without a handshake.
  */
 const excessConnectionsMax = 64
 
@@ -175,9 +175,9 @@ const handshakeRecordType = 22
 /**
  * A fatal `protocol_version` alert, sent to a remote end that does not use TLS. OpenSSL would send nothing.
  */
-const alert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
+const protocolVersionAlert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
 
-/** Waits until a handshake has begun. Until then a connection costs no more than its socket. */
+/** Waits for the first byte of a handshake, so that a silent connection allocates no TLS state. */
 const awaitClientHello = (rawSocket: net.Socket) =>
   Effect.callback<void, TlsHandshakeFailed>((resume) => {
     const fail = (message: string) => resume(Effect.fail(new TlsHandshakeFailed({ message })))
@@ -188,7 +188,7 @@ const awaitClientHello = (rawSocket: net.Socket) =>
       rawSocket.off("readable", onReadable)
       rawSocket.unshift(firstChunk)
       if (firstChunk[0] === handshakeRecordType) return resume(Effect.void)
-      rawSocket.write(alert)
+      rawSocket.write(protocolVersionAlert)
       fail("it speaks no TLS: it has no key (DISTRI_KEY), or is another program")
     }
     const onClose = () => fail("it was cut before its handshake")

@@ -2,7 +2,8 @@
  * Handles proposals of commands (Raft §5.3) and of membership changes (Ongaro's dissertation, §4.1). Only a
  * leader accepts them.
  *
- * The calling code identifies each proposal by a `token`.
+ * The application identifies each proposal by a number, its `token`. The outbox reports under that token
+ * whether the proposal was appended or refused.
  */
 import { entryBytes, entryHeaderBytes, type Entry } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
@@ -17,6 +18,7 @@ import { broadcastAppend } from "./send.ts"
 
 /** Returns the reason to reject a proposal of this size, if there is one. */
 const refusalReason = (state: State, bytes: number): RefusalReason | undefined => {
+  // The tracker has no progress for a leader that has been removed from the configuration.
   if (state.role !== "leader" || state.tracker.get(state.id) === undefined) return "NotLeader"
   if (state.transferee !== undefined) return "Transferring"
   if (state.uncommittedBytes + bytes > state.config.uncommittedMaxBytes) return "Overloaded"
@@ -80,8 +82,9 @@ export const proposeChange = (
 }
 
 /**
- * With `autoLeave`, proposes to leave an applied joint configuration (see `membership/Configuration.ts`),
- * unless a leadership transfer is in progress.
+ * If the applied configuration is joint and has `autoLeave` set (see `membership/Configuration.ts`), proposes
+ * the empty change that leaves it. Does nothing if a proposal would be refused, as during a leadership
+ * transfer.
  */
 export const proposeLeaveJoint = (state: State): void => {
   if (!state.configuration.autoLeave || state.pendingConfIndex > state.log.applied) return

@@ -43,6 +43,7 @@ export class Search<State, Input, Output> {
   private stateId: number
   /** The number of required operations that are not placed yet. */
   private remainingCount: number
+  /** The `remainingCount` of `longestOrder`. */
   private remainingOfLongest: number
 
   /** The placed operations in order, and the state before each. */
@@ -113,6 +114,7 @@ export class Search<State, Input, Output> {
 
   /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
   private tryPlace(index: number): boolean {
+    // Reads are never a choice: `placeReads` has placed each one that the model allows here.
     if (this.readOnlyFlags[index] === 1) return false
     const nextState = this.stepModel(this.state, index)
     if (nextState === impossible) return false
@@ -128,8 +130,9 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Whether the last placed operation could equally be omitted or follow operation `index`. If both are
-   * optional, only the one called later is postponed; otherwise both orders would be pruned.
+   * Whether the last placed operation is optional, and the same state results if it is omitted or placed
+   * after operation `index`. If both operations are optional, only the one that was called later may be
+   * postponed, or else the search would prune both orders.
    */
   private isLastRedundant(index: number, nextStateId: number): boolean {
     const last = this.order.at(-1)

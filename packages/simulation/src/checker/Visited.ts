@@ -79,6 +79,7 @@ export class Visited {
     return true
   }
 
+  /** Two words of `stateId`, two of `lowWord`, the words from `lowWord` to `highWord`, the optional words. */
   private key(stateId: number): string {
     const { keyBuffer, bitset } = this
     keyBuffer[0] = stateId

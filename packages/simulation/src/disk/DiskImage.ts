@@ -45,6 +45,7 @@ export class DiskImage {
   /** Simulates a power loss: ends all processes and discards a random part of the unsynced data. */
   crash(random: Random): void {
     this.endProcesses()
+    // The probability that an unsynced change survives. Choosing 0 and 1 often covers the extremes.
     const keepRatio = random.pick([0, 1, random.next()])
     this.directoryEntries.crash(random, keepRatio)
   }

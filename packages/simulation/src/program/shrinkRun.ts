@@ -39,13 +39,15 @@ const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
 }
 
 /**
- * `simulate` alone cannot detect these: a fiber woken from outside the simulation ("Stray") shows only after
- * it returns, and nondeterminism (SIM1) only in a second run.
+ * One call of `simulate` cannot detect a violation of these rules. A fiber that is woken from outside the
+ * simulation ("Stray") shows only after the call has returned, and nondeterminism (SIM1) only in a second
+ * run.
  */
 const unshrinkableRules = ["Stray", "SIM1"]
 
 /**
- * Searches upwards from 1: short runs are fast, and the result of a long run does not predict shorter ones.
+ * Searches upwards from 1 round, because short runs are fast. Bisection would not work: a run that passes
+ * does not show that all shorter runs pass.
  */
 const shrinkRounds: Shrinker<FailingRun> = (failing, stillFails) => {
   for (let roundCount = 1; roundCount < failing.rounds; roundCount = Math.ceil(roundCount * 1.5)) {

@@ -21,6 +21,7 @@ export class Random {
     this.a = murmurFinalize(hash)
     this.b = murmurFinalize(hash + 0x9e3779b9)
     this.c = murmurFinalize(hash ^ seed)
+    // Discards the first outputs, to mix the state.
     for (let round = 0; round < 12; round++) this.uint32()
   }
 

@@ -18,9 +18,12 @@ import { hashOfWrites, runRead } from "./conflicts.ts"
 import * as Draft from "./Draft.ts"
 
 /**
- * With a read, `found` has its documents. Otherwise `written` has each document that the write would add or
- * update. `hash` identifies this outcome; see `conflicts.ts`. For a read with `count`, `hash` is the count.
- * This is a wire format.
+ * The outcome of a dry run. This is a wire format.
+ *
+ * - `found`: the documents that the read returns. Empty without a read.
+ * - `written`: each document that the write would add or update. Empty with a read.
+ * - `hash`: identifies the outcome, so that the commit can detect a conflict (`conflicts.ts`). For a read
+ *   with `count`, it is the count.
  *
  * @category schemas
  */

@@ -9,10 +9,14 @@ import type { Document, Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Sort from "./Sort.ts"
 
-/** The `KeyText` of each sort value, then that of `_id`. @category models */
+/** Each sort value, and then `_id`, as a string that sorts like the value (`KeyText`). @category models */
 export type OrderKey = ReadonlyArray<string>
 
-/** `bytes` is the size of `document`, whose `_id` may be any value. @category constructors */
+/**
+ * The key of `document`, whose size is `bytes`. Unlike that of a stored document, its `_id` may be any value.
+ *
+ * @category constructors
+ */
 export const of = (sort: Sort.Sort, document: Fields, bytes: number): Work.Work<OrderKey> =>
   Work.andThen(Sort.positionOf(sort, { bytes, document: document as Document }), ({ id, values }) =>
     Work.map([...values, id], (value) => {
@@ -34,7 +38,7 @@ export const compare = ({ idSign, keys }: Sort.Sort, a: OrderKey, b: OrderKey): 
 /** An upper bound on the bytes of a key's strings. @category getters */
 export const size = (key: OrderKey): number => key.reduce((sum, text) => sum + 2 * text.length, 0)
 
-/** The last key of a tree that is not empty. @category getters */
+/** The last key of `tree`, which must not be empty. @category getters */
 export const last = <V>(tree: Tree.Tree<OrderKey, V>): OrderKey => {
   const scan = Tree.scan(tree, { reverse: true })
   scan.next()

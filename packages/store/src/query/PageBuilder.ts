@@ -17,6 +17,7 @@ export const positionMaxBytes = 64 * 1024
 
 /** @category models */
 export class PageBuilder {
+  /** The prepared query, and the collection that it reads. */
   private readonly located: Located
   private readonly limit: number
   private readonly found: Array<Page["found"][number]> = []
@@ -31,8 +32,8 @@ export class PageBuilder {
   }
 
   /**
-   * Returns false if the page is full. The first document always fits: `pageMaxBytes` exceeds
-   * `documentMaxBytes`.
+   * Adds or skips the next matching document. Returns false, without adding it, if the page is full. The
+   * first document always fits: `pageMaxBytes` exceeds `documentMaxBytes`.
    */
   add(stored: Stored): boolean {
     if (this.toSkip > 0) {
@@ -41,7 +42,7 @@ export class PageBuilder {
     }
     if (this.found.length === this.limit) return false
     const { project } = this.located.prepared
-    // Projecting the document traverses it, and so does encoding the reply.
+    // Charges the time slice (`Work.ts`) for traversing the document: to project it, or to encode the reply.
     Work.spend(stored.bytes)
     const document = project === undefined ? stored.document : project(stored.document)
     const bytes = project === undefined ? stored.bytes : jsonBytes(document)

@@ -2,10 +2,11 @@
  * Defines the index paths that serve text search. Each is a field's path with one more segment.
  *
  * - `name.$folded` holds the text without case and accents (`fold.ts`). `$startsWith` is a range scan on it.
- * - `name.$suffixes` holds the start of each suffix of the folded text, like a suffix array. Every substring
- *   is a prefix of some suffix, so `$contains` is a range scan on it.
+ * - `name.$suffixes` holds the first characters of each suffix of the folded text, like a suffix array. Every
+ *   substring is a prefix of some suffix, so `$contains` is a range scan on it.
  *
- * No field name begins with `$`, so these paths need no new field in a command or a snapshot.
+ * No field name begins with `$`, so the path alone identifies a text index. Commands and snapshots store it
+ * like any other index path.
  */
 import { indexEntriesMax } from "../command/Limits.ts"
 import type { Value } from "../value/Value.ts"

@@ -3,7 +3,7 @@
  *
  * The format is `w1.<uid>.<index>.<op>.<collection>.<log>`, with numbers in base 36. The watch resumes at
  * change number `op` of log entry `index`. The token also identifies the collection and the log, so that a
- * token from another collection or log can be rejected.
+ * token from another collection or log can be rejected. Consumers store tokens, so this is a stored format.
  */
 import { start, type LogIndex } from "../value/LogIndex.ts"
 import { isName, isWellFormed } from "../value/Text.ts"
@@ -28,19 +28,19 @@ export const encode = ({ collection, log, place, uid }: Token): string =>
 export const decode = (text: string): Token | undefined => {
   if (text.length > tokenLengthMax) return undefined
   const parts = text.split(".")
-  const [prefix, uid, index, op, collection] = parts
+  const [prefix, uidText, indexText, opText, collection] = parts
   // The log's id may contain dots.
   const log = parts.slice(5).join(".")
   if (prefix !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
-  const [created, at, change] = [parseBase36(uid), parseBase36(index), parseBase36(op)]
-  if (created === undefined || at === undefined || change === undefined) return undefined
-  // A position cannot precede the creation of its collection.
-  if (created === start || at < created) return undefined
+  const [uid, index, op] = [parseBase36(uidText), parseBase36(indexText), parseBase36(opText)]
+  if (uid === undefined || index === undefined || op === undefined) return undefined
+  // No entry has the index `start`, and a position cannot precede the creation of its collection.
+  if (uid === start || index < uid) return undefined
   return {
     log,
     collection,
-    uid: created as LogIndex,
-    place: { index: at as LogIndex, op: change }
+    uid: uid as LogIndex,
+    place: { index: index as LogIndex, op }
   }
 }
 

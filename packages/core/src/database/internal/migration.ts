@@ -59,15 +59,15 @@ export const migrate = <E>(
     const { found, next } = yield* read({ collection }, { cursor })
     const outcomes = yield* Effect.forEach(found, migrateOrWarn, { concurrency: "unbounded" })
     const countOf = (outcome: string) => outcomes.filter((each) => each === outcome).length
-    const after: MigrationProgress = {
+    const nextProgress: MigrationProgress = {
       total: progress.total,
       scanned: progress.scanned + found.length,
       rewritten: progress.rewritten + countOf("rewritten"),
       undecodable: progress.undecodable + countOf("undecodable")
     }
     return [
-      [after],
-      next === undefined ? Option.none() : Option.some({ cursor: next, progress: after })
+      [nextProgress],
+      next === undefined ? Option.none() : Option.some({ cursor: next, progress: nextProgress })
     ] as const
   })
 

@@ -47,8 +47,9 @@ export interface Reads
 }
 
 /**
- * `home` is this node's address. A snapshot cursor includes it, because only this node keeps the state that
- * the cursor reads (see `snapshotCursors.ts`).
+ * All pages of a snapshot cursor come from one version of the state, which this node retains ("pins") for the
+ * cursor. Only this node can serve them, so the cursor includes `home`, this node's address (see
+ * `snapshotCursors.ts`).
  */
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
@@ -74,9 +75,11 @@ export const make = Effect.fnUntraced(function* (
     query: Query,
     options: PageOptions = {}
   ): Effect.fn.Return<SnapshotPage, ReadError> {
-    const { cursor: text, limit = pageDefault, mode = "live", skip } = options
-    const cursor = text === undefined ? undefined : SnapshotCursors.decode(cluster, text)
-    if (text !== undefined && cursor === undefined) return yield* reject({ _tag: "CursorInvalid" })
+    const { cursor: cursorText, limit = pageDefault, mode = "live", skip } = options
+    const cursor =
+      cursorText === undefined ? undefined : SnapshotCursors.decode(cluster, cursorText)
+    if (cursorText !== undefined && cursor === undefined)
+      return yield* reject({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))

@@ -1,4 +1,4 @@
-/** Implements `TypedQueries` on untyped `Documents`. */
+/** Implements `aggregate`, `distinct` and `live` of a typed collection, on untyped `Documents`. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
@@ -13,7 +13,7 @@ import type { TypedQueries } from "../TypedQueries.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
 
 /** Applies the `onUndecodable` policy to documents that do not match the schema. */
-type Report = (
+type HandleUndecodable = (
   errors: ReadonlyArray<DocumentDecodeError>,
   policy: OnUndecodable | undefined
 ) => Effect.Effect<void, DocumentDecodeError>
@@ -23,7 +23,7 @@ export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
   collection: string,
   codec: DocumentCodec<S["Type"]>,
-  report: Report
+  handleUndecodable: HandleUndecodable
 ): TypedQueries<S, E> => ({
   aggregate: (aggregation: object, options) =>
     (documents.aggregate?.({ ...aggregation, collection }, options) ??
@@ -34,28 +34,32 @@ export const make = <S extends DocumentSchema, E>(
   live: (query: object = {}, { onUndecodable, ...options } = {}) =>
     documents
       .live?.({ ...query, collection }, options)
-      .pipe(Stream.mapEffect(makeDecodeResult(codec, report, onUndecodable))) ??
+      .pipe(Stream.mapEffect(makeDecodeResult(codec, handleUndecodable, onUndecodable))) ??
     Stream.fromEffect(unsupported("live"))
 })
 
 /** Decodes a live query's results. An unchanged document is decoded once, and stays the same object. */
-const makeDecodeResult = <D>(codec: DocumentCodec<D>, report: Report, policy?: OnUndecodable) => {
+const makeDecodeResult = <D>(
+  codec: DocumentCodec<D>,
+  handleUndecodable: HandleUndecodable,
+  policy?: OnUndecodable
+) => {
   const cache = new WeakMap<Found, Result.Result<Found<D>, DocumentDecodeError>>()
   return Effect.fnUntraced(function* (result: LiveResult) {
     const found: Array<Found<D>> = []
     const undecodable: Array<DocumentDecodeError> = []
-    const unreported: Array<DocumentDecodeError> = []
+    const newlyUndecodable: Array<DocumentDecodeError> = []
     for (const stored of result.found) {
       let decoded = cache.get(stored)
       if (decoded === undefined) {
         decoded = yield* Effect.result(codec.decode(stored))
         cache.set(stored, decoded)
-        if (Result.isFailure(decoded)) unreported.push(decoded.failure)
+        if (Result.isFailure(decoded)) newlyUndecodable.push(decoded.failure)
       }
       if (Result.isSuccess(decoded)) found.push(decoded.success)
       else undecodable.push(decoded.failure)
     }
-    if (unreported.length > 0) yield* report(unreported, policy)
+    if (newlyUndecodable.length > 0) yield* handleUndecodable(newlyUndecodable, policy)
     return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }
   })
 }

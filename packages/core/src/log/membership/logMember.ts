@@ -30,6 +30,7 @@ interface Options {
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
   readonly transport: RaftTransport["Service"]
+  /** Decides which nodes are members. */
   readonly autopilot: Autopilot
   /** Whether every known address refuses connections. */
   readonly isIsolated: () => boolean
@@ -65,6 +66,7 @@ export const make = (options: Options): LogMember["Service"] => {
   }
 }
 
+/** The leader's node name: from Raft if this node is a member and knows it, otherwise from discovery. */
 const leaderOf = ({
   raftNode,
   discovery
@@ -74,6 +76,7 @@ const leaderOf = ({
   return raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
 }
 
+/** Handles a frame from the node `from`. Drops the messages in it that name another node as their sender. */
 const receive = (
   raftNode: RaftNode | undefined,
   from: string,
@@ -89,6 +92,7 @@ const receive = (
   return undefined
 }
 
+/** Answers a `JoinLog` request, and tells the autopilot whether the caller is leaving or could join. */
 const join = (options: Options, request: JoinRequest): JoinResponse => {
   const { raftNode, durability, discovery, id, transport, autopilot } = options
   const current = raftNode()

@@ -62,6 +62,7 @@ export interface NodeLoad {
 
 /** The statistics of one service at one node. */
 export interface ServiceStats {
+  /** Outlier detection, as in Envoy: placement avoids a node that keeps failing. */
   readonly outlier: Outlier.Outlier
   overloadedUntilMs: number
   /** The mean handler time, as reported at `meanAtMs`. */
@@ -180,7 +181,10 @@ export const recordLoad = (
 export const ownInFlight = (state: State, node: NodeId): number =>
   state.loads.get(node)?.ownInFlight ?? 0
 
-/** Requests running or queued at the node, from its latest report. Undefined if that report is stale. */
+/**
+ * Requests running or queued at the node, from its last reply or its last `UpdateInfo`, whichever is newer.
+ * Undefined if that report is stale.
+ */
 export const reportedRequests = (
   state: State,
   view: NodeView,
@@ -250,6 +254,7 @@ const ensureLoad = (state: State, node: NodeId): NodeLoad => {
       ownInFlight: 0,
       reportedRequests: 0,
       reportedAtMs: Number.NEGATIVE_INFINITY,
+      // An approximation of the current time, so that the next `prune` keeps the new record.
       usedAtMs: state.prunedAtMs
     }
     state.loads.set(node, nodeLoad)

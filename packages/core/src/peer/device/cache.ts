@@ -2,9 +2,9 @@
  * A disk cache of the sealed (encrypted) files downloaded from other peers, limited to `cacheBytesMax`.
  *
  * File names are hashes that this peer computes, never strings from another peer (PE9). A download is a
- * `.part` file until its hash matches the `contentId` in the grant (`Terms`), and is then renamed to `.dst`.
- * The hash is checked again at each use, so nothing here needs an fsync. The file `order` lists the names
- * from least to most recently used.
+ * `.part` file until its SHA-256 matches the `contentId` in the grant (`Terms`). It is then renamed to
+ * `.dst`, the extension of an envelope. The SHA-256 is checked again at each use, so nothing here needs an
+ * fsync. The file `order` lists the names from least to most recently used.
  */
 import * as Effect from "effect/Effect"
 import { Disk, type DiskFile } from "../../log/storage/Disk.ts"

@@ -81,6 +81,7 @@ const connect = Effect.fnUntraced(function* (
   const firstConnection = yield* Deferred.make<PeerConnection>()
   const released = Latch.makeUnsafe(false)
   yield* Effect.addFinalizer(() => released.open)
+  /** Runs for each route that connects. Returning closes the connection, so only the first one waits. */
   const onConnection = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
     const name = rawConnection.proof?._tag === "Client" ? rawConnection.proof.name : peer
     const connection = yield* ClientConnection.openToPeer(rawConnection, name, replyMaxBytes)
@@ -89,34 +90,36 @@ const connect = Effect.fnUntraced(function* (
   }, Effect.scoped)
 
   const failureByRoute = new Map<string, string>()
-  let name: string = peer
-  let failedRelay: Address | undefined
+  /** For the error message: the peer's id, until the cloud has reported its name. */
+  let peerName: string = peer
+  let previousRelay: Address | undefined
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    // The id of this attempt, by which both peers recognize its connections. Not a write session.
     const session = yield* randomId
     const dial = yield* register({ session, peer, side: "caller", onConnection })
     const signalReply: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
       session,
       to: peer,
       addresses: addresses(),
-      avoid: failedRelay
+      avoid: previousRelay
     })
-    name = signalReply.name
+    peerName = signalReply.name
     if (signalReply.answer === null) {
       failureByRoute.set("through the cloud", "it did not answer")
       break
     }
-    failedRelay = signalReply.answer.relay
-    const failures = yield* Effect.forkScoped(dial(signalReply.answer))
+    previousRelay = signalReply.answer.relay
+    const dialFiber = yield* Effect.forkScoped(dial(signalReply.answer))
     // Wait before giving up: the other peer may have dialled this one, with its handshake still to come.
-    const failed = Effect.tap(Fiber.join(failures), () => Effect.sleep("1 second"))
-    const outcome = yield* Effect.race(Deferred.await(firstConnection), failed)
+    const dialFailures = Effect.tap(Fiber.join(dialFiber), () => Effect.sleep("1 second"))
+    const outcome = yield* Effect.race(Deferred.await(firstConnection), dialFailures)
     if ("connection" in outcome) return outcome
     for (const { way: route, why: reason } of outcome) failureByRoute.set(route, reason)
-    // This peer has used up its slots at the relay, so it releases its other relayed connections.
+    // If this peer has used up its slots at the relay, it releases its other relayed connections.
     if (outcome.some(({ why: reason }) => reason === relayLimitReason)) yield* invalidateRelayed
   }
   return yield* new PeerUnreachable({
-    peer: name,
+    peer: peerName,
     tried: Array.from(failureByRoute, ([route, reason]) => ({ way: route, why: reason }))
   })
 })
@@ -202,11 +205,11 @@ const sendWithReconnect = Effect.fnUntraced(function* (
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
-  let started = false
+  let hasConnected = false
   type RoundTrip = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
   const attempt = (isLast: boolean): Effect.Effect<RoundTrip, unknown, Scope.Scope> =>
     Effect.flatMap(get(peer), (peerConnection) => {
-      started = true
+      hasConnected = true
       return sendNegotiatingEncoding(peerConnection, service, payload, {
         remainingMs: timeoutMs,
         onOpen
@@ -228,7 +231,8 @@ const sendWithReconnect = Effect.fnUntraced(function* (
   }
   return yield* Effect.timeoutOrElse(attempt(false), {
     duration: timeoutMs,
-    orElse: () => Effect.fail(new DeadlineExceeded({ service: service._tag, started }))
+    orElse: () =>
+      Effect.fail(new DeadlineExceeded({ service: service._tag, started: hasConnected }))
   })
 })
 

@@ -47,8 +47,11 @@ export const download = Effect.fnUntraced(function* (
   /** The network route to the owner. It stays `local` if the partial file is already complete. */
   let route: Viewed["path"] = "local"
 
-  /** Downloads over one connection. Fails with `TransferFailed` if a retry on a new connection may help. */
-  const append = Effect.fnUntraced(function* (partialFile: DiskFile, from: number) {
+  /** Fails with `TransferFailed` if a retry on a new connection may help. */
+  const appendOverOneConnection = Effect.fnUntraced(function* (
+    partialFile: DiskFile,
+    from: number
+  ) {
     const peerConnection = yield* connections.get(owner)
     route = peerConnection.path
     const report = (received: number) =>
@@ -70,7 +73,7 @@ export const download = Effect.fnUntraced(function* (
     let emptyAttempts = 0
     for (let from = yield* partialFile.size; from < total; from = yield* partialFile.size) {
       const failure = yield* Effect.catchTag(
-        append(partialFile, from),
+        appendOverOneConnection(partialFile, from),
         "TransferFailed",
         Effect.succeed
       )
@@ -85,11 +88,12 @@ export const download = Effect.fnUntraced(function* (
     }
   })
 
-  const fetch = cache.fill(terms, (partialFile) =>
+  // If the owner reports damage, the file stays incomplete, and `cache.fill` finds that its hash is wrong.
+  const tryDownload = cache.fill(terms, (partialFile) =>
     Effect.catchTag(downloadRemainder(partialFile), "ContentDamaged", () => Effect.void)
   )
   // `cache.fill` discards a file with a wrong hash, so the second try starts from the first byte.
-  const file = (yield* fetch) ?? (yield* fetch)
+  const file = (yield* tryDownload) ?? (yield* tryDownload)
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path: route }
 })
 
@@ -99,7 +103,7 @@ const streamChunks = (
   { signed, terms }: Pick<Download, "signed" | "terms">,
   from: number
 ) => {
-  let size = chunkMinBytes
+  let chunkBytes = chunkMinBytes
   const fetchChunk = Effect.fnUntraced(function* (range: { offset: number; length: number }) {
     const [elapsed, bytes] = yield* callOnConnection(
       peerConnection,
@@ -115,12 +119,13 @@ const streamChunks = (
       Effect.timed
     )
     if (bytes.length !== range.length) return yield* new ContentDamaged({ resource: terms.name })
+    // Aims at `chunkTargetMs` for the next chunk, but at most quadruples the size.
     const targetBytes = bytes.length * Math.min(4, chunkTargetMs / Duration.toMillis(elapsed))
-    size = Math.min(Math.max(Math.floor(targetBytes), chunkMinBytes), chunkMaxBytes)
+    chunkBytes = Math.min(Math.max(Math.floor(targetBytes), chunkMinBytes), chunkMaxBytes)
     return { bytes, offset: range.offset }
   })
   const ranges = Stream.unfold(from, (offset) => {
-    const length = Math.min(size, terms.bytes - offset)
+    const length = Math.min(chunkBytes, terms.bytes - offset)
     return Effect.succeed(length > 0 ? ([{ offset, length }, offset + length] as const) : undefined)
   })
   // Failures are emitted in order too, so that the chunks before a failed one are kept.

@@ -1,5 +1,6 @@
 /**
- * The state machine of a grant's view quota: how a view, or a change by the owner, updates it.
+ * The state machine of a grant's view quota: how a view (one access to the resource), or a change by the
+ * owner, updates it.
  *
  * ```
  *   active --> exhausted | revoked | expired

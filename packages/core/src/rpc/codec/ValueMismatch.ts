@@ -47,12 +47,16 @@ export const mismatchOf = (
   })
 }
 
-/** A string may be a secret, so it is quoted only if the reader expects one of a few literals. */
+/**
+ * Describes a received value for an error message. A string may be a secret, so it is quoted only if the
+ * reader expects a string literal.
+ */
 const describeValue = (value: unknown, readerType: string): string => {
   if (value === undefined) return "nothing"
   if (typeof value === "string")
     return readerType.startsWith('"') ? JSON.stringify(value) : "string"
   if (typeof value !== "object" || value === null) return String(value)
+  // For an object, shows its discriminant: the first field of the expected type, or else `_tag`.
   const tagKey = /^\{ (\w+):/.exec(readerType)?.[1] ?? "_tag"
   if (Predicate.hasProperty(value, tagKey) && typeof value[tagKey] === "string")
     return `{ ${tagKey}: ${JSON.stringify(value[tagKey])} }`

@@ -136,6 +136,7 @@ export class Writer {
   finish(): Uint8Array {
     if (this.#block.length > 0) this.#writeBlocks()
     const message = new Uint8Array(this.#bytes.buffer, this.#start, this.#position - this.#start)
+    // A buffer that grew beyond a slab belongs to this message alone.
     if (this.#bytes.length > slabBytes) this.#replaceBuffer(new Uint8Array(0))
     this.#start = this.#position
     return message
@@ -156,7 +157,7 @@ export class Writer {
     this.#blocks = []
   }
 
-  /** Copies a short ASCII block in a loop. For any other block `i !== length`, and the encoder writes it. */
+  /** Copies a short ASCII block in a loop. The encoder writes any other block. */
   #writeBlock(block: string): void {
     const { length } = block
     if (length > inPlaceLengthMax) {
@@ -167,6 +168,7 @@ export class Writer {
     }
     const position = this.#reserve(3 * length + blockTrailerBytesMax)
     const bytes = this.#bytes
+    // `i` ends at `length` only if the loop has copied the whole block. A long block skips the loop.
     let i = length <= loopWriteLengthMax ? 0 : length + 1
     for (; i < length; i++) {
       const code = block.charCodeAt(i)
@@ -179,6 +181,7 @@ export class Writer {
     )
   }
 
+  /** Writes the block's byte length after it, with the tag last. */
   #endBlock(from: number, length: number): void {
     const to = from + length
     if (length < uint16Tag) {

@@ -6,9 +6,9 @@
  *   admit ------+--> uploading --> queued ------+--> running --> replying --> released
  *
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a bulkhead, its own FIFO queue and
- * concurrency limit, so one service cannot starve another. An expired request never starts. The counters of
- * Stats live here because this state machine checks that they add up (CL21). A service with the option
- * `always` is exempt from load shedding; all others are sheddable.
+ * concurrency limit, so one service cannot starve another. An expired request never starts. The counters that
+ * the service `Stats` reports live here, because this state machine checks that they add up (CL21). A service
+ * with the option `always` is exempt from load shedding, and is not counted; all others are "sheddable".
  *
  * **Gotchas**
  *
@@ -74,6 +74,7 @@ export const admit = (state: State, arrival: Arrival): Decision => {
   }
   if (bulkhead.isSheddable) {
     state.counters.accepted++
+    // A request counts as queued during its upload too.
     state.queued++
     state.heldBytes += arrival.bytes
   }
@@ -216,8 +217,9 @@ export const open = (state: State): void => {
 }
 
 /**
- * Stops accepting requests, and fails queued requests and long polls with `Draining` (CL18). Services with
- * the `always` option keep running, because other nodes need them until shutdown.
+ * Stops accepting requests, and fails queued requests and long polls with `Draining` (CL18). They count as
+ * `handedBack`, because the caller retries them on another node. Services with the `always` option keep
+ * running, because other nodes need them until shutdown.
  */
 export const drain = (state: State): ReadonlyArray<Command> => {
   state.mode = "draining"
@@ -225,12 +227,8 @@ export const drain = (state: State): ReadonlyArray<Command> => {
   for (const request of state.requests.values()) {
     if (!request.bulkhead.isSheddable || request.phase === "replying") continue
     if (request.phase === "running") {
-      if (
-        !request.bulkhead.isLongLived ||
-        request.bulkhead.isStream ||
-        request.forcedOutcome !== undefined
-      )
-        continue
+      const isLongPoll = request.bulkhead.isLongLived && !request.bulkhead.isStream
+      if (!isLongPoll || request.forcedOutcome !== undefined) continue
       request.forcedOutcome = "handedBack"
       commands.push({ _tag: "Interrupt", id: request.id, reason: "draining" })
       continue
@@ -267,7 +265,7 @@ export const stop = (state: State): ReadonlyArray<Command> => {
 
 const noCommands: ReadonlyArray<Command> = []
 
-/** An exponentially weighted moving average. A mean of 0 has no samples yet. */
+/** An exponentially weighted moving average of about 20 samples. A mean of 0 has no samples yet. */
 const movingAverage = (meanMs: number, sampleMs: number): number =>
   meanMs === 0 ? sampleMs : meanMs + (sampleMs - meanMs) / 20
 
@@ -344,6 +342,7 @@ export interface Arrival {
   /** The time until the caller's deadline. */
   readonly remainingMs: number
   readonly nowMs: number
+  /** The used fraction of the process's memory limit. */
   readonly heapRatio: number
   readonly eventLoopP99Ms: number
 }
@@ -397,13 +396,13 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   const maxBytes = Math.min(limits.bodyBytesMax, bulkhead.bodyBytesMax)
   if (arrival.bytes > maxBytes) return { _tag: "Refused", reason: "BodyTooLarge", maxBytes }
   if (arrival.remainingMs <= 0) return { _tag: "Refused", reason: "DeadlineExceeded" }
-  const waitMs = (bulkhead.queue.length * bulkhead.meanMs) / bulkhead.concurrency
+  const expectedWaitMs = (bulkhead.queue.length * bulkhead.meanMs) / bulkhead.concurrency
   const overloaded = (reason: Overloaded["reason"]): Decision => ({
     _tag: "Overloaded",
     reason,
     retryAfterMs: bulkhead.isLongLived
       ? longPollRetryMs
-      : Math.min(Math.max(waitMs, retryMinMs), retryMaxMs)
+      : Math.min(Math.max(expectedWaitMs, retryMinMs), retryMaxMs)
   })
   const usage = usageOf(state, bulkhead, arrival.connection)
   const { bytes, requests } = usage
@@ -413,9 +412,11 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   ) {
     return overloaded("connection")
   }
+  // The database limits its own memory, so its services are admitted when the heap is nearly full.
+  const isDatabaseService = bulkhead.decodingBytesMax !== undefined
   if (
     !hasMemoryForBody(state, usage, arrival.bytes) ||
-    (arrival.heapRatio > limits.heapRatioMax && bulkhead.decodingBytesMax === undefined)
+    (arrival.heapRatio > limits.heapRatioMax && !isDatabaseService)
   ) {
     return overloaded("memory")
   }
@@ -426,5 +427,5 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   if ((mustWait && bulkhead.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
     return overloaded("queue")
   }
-  return waitMs > arrival.remainingMs ? overloaded("deadline") : accepted
+  return expectedWaitMs > arrival.remainingMs ? overloaded("deadline") : accepted
 }

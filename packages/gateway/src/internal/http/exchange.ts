@@ -33,7 +33,7 @@ export class Exchange {
   readonly path: string
   readonly search: string
   user = anonymous
-  /** Authenticates and authorizes the request again. */
+  /** Authenticates and authorizes the request again. The dispatcher sets it, and `holdOpen` repeats it. */
   recheck: Effect.Effect<unknown, Problem> = Effect.void
 
   readonly #resources: Resources
@@ -54,7 +54,10 @@ export class Exchange {
     return this.request.headers[name] as string | undefined
   }
 
-  /** The body counts towards `bufferBytesMax` until `release`. After a failure, Node.js discards the rest. */
+  /**
+   * Reads the whole request body, which counts towards `bufferBytesMax` until `release` is called. If the
+   * body exceeds a limit, Node.js discards the rest of it.
+   */
   readBody(): Effect.Effect<Uint8Array, Problem> {
     const { request, response } = this
     const resources = this.#resources
@@ -78,6 +81,7 @@ export class Exchange {
         resume(this.#bodyBytes > bodyBytesMax ? tooLarge(bodyBytesMax) : atLimit("bufferBytesMax"))
       }
       request.on("data", onData).on("end", onEnd)
+      // A client that sent `Expect: 100-continue` waits for this before it sends the body.
       if (request.headers.expect !== undefined) response.writeContinue()
     })
   }
@@ -113,7 +117,10 @@ export class Exchange {
     })
   }
 
-  /** If the status is already sent, ends an event stream with a `problem` event, or aborts the response. */
+  /**
+   * Sends an error response. If the status is already sent, ends an event stream that has no unsent data with
+   * a `problem` event, and aborts any other response.
+   */
   sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
     if (!this.response.headersSent) return this.send(status, problemType, json, headers)
     return Effect.sync(() => {
@@ -125,7 +132,7 @@ export class Exchange {
 
   /**
    * Sends `items` as fast as the client reads them. The status is sent with the first item, so a stream that
-   * fails before it gets an error status.
+   * fails before its first item still gets an error status.
    */
   sendStream<E>(
     type: string,
@@ -133,23 +140,24 @@ export class Exchange {
   ): Effect.Effect<void, E | Problem> {
     const { response } = this
     this.#streamType = type
-    const start = () =>
+    const ensureHead = () =>
       response.headersSent
         ? response
         : // The last header tells nginx not to buffer the stream.
           this.#writeHead(200, ["content-type", type, "x-accel-buffering", "no"])
     const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
     const sendAll = Stream.runForEachArray(source, (batch) => {
-      start()
+      ensureHead()
       return this.#write(type === eventsType ? batch.join("") : Buffer.concat(batch as never))
     })
+    // A line that starts with a colon is a comment in Server-Sent Events.
     const heartbeat = Effect.sync(() => {
-      if (type === eventsType && response.writableLength === 0) start().write(":\n\n")
+      if (type === eventsType && response.writableLength === 0) ensureHead().write(":\n\n")
     }).pipe(Effect.delay(heartbeatInterval), Effect.forever)
     const failOnDrain = Effect.andThen(this.#resources.draining.await, Effect.fail(shuttingDown))
     return Effect.map(
       this.holdOpen(Effect.raceAllFirst([sendAll, heartbeat, failOnDrain])),
-      () => void start().end()
+      () => void ensureHead().end()
     )
   }
 

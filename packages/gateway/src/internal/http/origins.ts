@@ -2,7 +2,8 @@
  * Keeps pages of other sites from using the gateway through a visitor's browser (GW4).
  *
  * Such a page either sends its own `Origin`, or points its own host name at the gateway (DNS rebinding) and
- * so sends a foreign `Host`. An IP address cannot be rebound.
+ * so sends a foreign `Host`. An IP address or `localhost` cannot be rebound, so such a `Host` is
+ * always allowed.
  */
 import type { Settings } from "../settings.ts"
 import type { Exchange } from "./exchange.ts"

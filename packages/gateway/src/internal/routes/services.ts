@@ -1,4 +1,7 @@
-/** Serves `POST /call/NAME`. Request and response are JSON, or bytes where the schema is `Uint8Array`. */
+/**
+ * Serves `POST /call/NAME`. Request and response are JSON, or bytes where the schema is `Uint8Array`. A
+ * result that is a stream of JSON items is sent as Server-Sent Events, and closed by an `end` event.
+ */
 import type { Client } from "@distri/core/client/Client"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
@@ -15,12 +18,12 @@ import type { ApiRoute, Content } from "../http/route.ts"
 
 export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
   const name = service._tag
-  const { error, input, output, payload, success } = Parts.of(service)
+  const { error, input: inputItem, output: outputItem, payload, success } = Parts.of(service)
   const { bytes, repeat } = Service.optionsOf(service)
   const { decode } = JsonCodec.fromSchemas(payload, success)
   const errors = errorsByStatus(error)
-  const result = output ? contentOf(output, eventsType) : contentOf(success)
-  const respond = (output ? streamResponder : resultResponder)(
+  const result = outputItem ? contentOf(outputItem, eventsType) : contentOf(success)
+  const respond = (outputItem ? streamResponder : resultResponder)(
     client,
     service,
     failureMapper(errors)
@@ -32,7 +35,7 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
     path: `/call/${name.split("/").map(encodeURIComponent).join("/")}`,
     permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
-      if (input) return Effect.fail(new Problem(501, needsWebSocket))
+      if (inputItem) return Effect.fail(new Problem(501, needsWebSocket))
       // The service's `bytes` option decodes a binary body, as for `Client.sendDataWithParams`.
       const isBytes = isOctetStream(exchange.header("content-type"))
       const query = new URLSearchParams(exchange.search)
@@ -45,7 +48,7 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
     operation: {
       id: name,
       tag: "services",
-      summary: input ? needsWebSocket : `Call ${name}`,
+      summary: inputItem ? needsWebSocket : `Call ${name}`,
       headers: { ...timeoutHeader, ...(repeat === "keyed" && keyHeader) },
       body: contentOf(payload),
       responses: {
@@ -65,6 +68,7 @@ const unexpectedQuery = badRequest(
   `a call takes its payload in the body; the only query parameter is param, with Content-Type: ${bytesType}`
 )
 
+/** The content type and schema of a body. Undefined if there is no body. */
 const contentOf = (schema: Schema.Top, type = jsonType): Content | undefined => {
   if (JsonCodec.isBytes(schema)) return { type: bytesType }
   return JsonCodec.isVoid(schema) && type === jsonType ? undefined : { type, schema }
@@ -81,7 +85,7 @@ const jsonEncoder = (schema: Schema.Top) => {
 type Responder = (
   client: Client["Service"],
   service: Service.Any,
-  fail: (error: unknown) => Effect.Effect<never, Failure>
+  onFailure: (error: unknown) => Effect.Effect<never, Failure>
 ) => ApiRoute["handle"]
 
 const resultResponder: Responder = (client, service, onFailure) => {
@@ -104,10 +108,13 @@ const resultResponder: Responder = (client, service, onFailure) => {
     )
 }
 
-/** Exact only for a byte stream. Items of other types go to `toEvent`, which takes `unknown`. */
+/**
+ * The item type is correct only for a byte stream. The cast is safe for other streams too, because their
+ * items go only to `toEvent`, which takes `unknown`.
+ */
 type Items = Stream.Stream<Uint8Array, unknown>
 
-const streamResponder: Responder = (client, service, fail) => {
+const streamResponder: Responder = (client, service, onFailure) => {
   const item = Parts.of(service).output!
   const toJson = jsonEncoder(item)
   const toEvent = (value: unknown) =>
@@ -115,7 +122,7 @@ const streamResponder: Responder = (client, service, fail) => {
   return Effect.fnUntraced(function* (exchange, payload) {
     const options = yield* callOptions(exchange)
     const items = (client.stream(service as Service.AnyStreaming, payload, options) as Items).pipe(
-      Stream.catch((error) => Stream.fromEffect(fail(error)))
+      Stream.catch((error) => Stream.fromEffect(onFailure(error)))
     )
     if (JsonCodec.isBytes(item)) return yield* exchange.sendStream(bytesType, items)
     const events = Stream.mapArrayEffect(items, (batch) => Effect.forEach(batch, toEvent))
@@ -142,6 +149,7 @@ const errorsByStatus = (error: Schema.Top) => {
   return Array.from(members, ([status, schemas]) => ({ status, schema: Schema.Union(schemas) }))
 }
 
+/** Turns a typed error of the service into a `Problem` with its status. A `CallError` passes unchanged. */
 const failureMapper =
   (errors: ReturnType<typeof errorsByStatus>) =>
   (error: unknown): Effect.Effect<never, Failure> => {

@@ -32,25 +32,25 @@ export const atomicBatches: Invariant = {
     return (_, event) => {
       if (!("node" in event)) return undefined
       const { nodeIndex, name, raft, disk } = event.node
-      const validStates = (boundaries[nodeIndex] ??= [])
+      const nodeBoundaries = (boundaries[nodeIndex] ??= [])
       if (event._tag === "OutputTaken") {
         const { persist } = event.output
         if (persist === undefined || raft === undefined) return undefined
-        validStates.push(boundaryAfter(persist, raft.log))
+        nodeBoundaries.push(boundaryAfter(persist, raft.log))
         return persist.entries.length > 0 && persist.hardState.commit !== raft.log.commit
           ? `${name} writes entries up to ${raft.log.lastIndex} with commit ${persist.hardState.commit}, but its commit index is ${raft.log.commit}`
           : undefined
       }
       if (event._tag === "Synced") {
-        while (validStates.length > 0 && validStates[0]!.batch < event.batch.batch)
-          validStates.shift()
+        while (nodeBoundaries.length > 0 && nodeBoundaries[0]!.batch < event.batch.batch)
+          nodeBoundaries.shift()
         return undefined
       }
-      // After a disk loss, the new disk need not match any batch.
+      // The node has restarted or lost its disk. A new disk need not match any batch.
       const isAtBoundary =
         event._tag === "DiskLost" ||
-        validStates.length === 0 ||
-        validStates.some((boundary) => matchesBoundary(disk, boundary))
+        nodeBoundaries.length === 0 ||
+        nodeBoundaries.some((boundary) => matchesBoundary(disk, boundary))
       boundaries[nodeIndex] = [currentBoundary(disk)]
       return isAtBoundary
         ? undefined

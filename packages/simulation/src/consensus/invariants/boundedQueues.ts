@@ -35,6 +35,7 @@ const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): strin
 }
 
 const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
+  // The last message may start just below the byte limit, and so exceed it by the size of one message.
   const overshootBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headerMaxBytes)
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)

@@ -84,6 +84,7 @@ export class Requests {
     for (const { token, index } of reads) this.onReadIndex(token, index)
   }
 
+  /** `result` is undefined if the entry has none, as for a duplicate of an old write. That gets no reply. */
   onApplied(entry: Entry, result: number | undefined): void {
     const waiters = this.waiters.get(entry.index)
     if (waiters !== undefined) {

@@ -1,4 +1,10 @@
-/** Executes the writes that have a validator (`validators.ts`), outside a transaction. */
+/**
+ * Executes the writes that have a validator (`validators.ts`), outside a transaction.
+ *
+ * A validator is application code that checks the documents that an update produces. The writer gets those
+ * documents from a preview (a dry run). The commit carries the preview's hash, and the store refuses it with
+ * a conflict if the outcome has changed since.
+ */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -21,12 +27,16 @@ import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "./protocol.ts"
 import { findPendingUpgrades, validate } from "./validators.ts"
 
-/** Lock striping: writes to one document take turns, to avoid conflicts. Also bounds writes in flight. */
+/**
+ * The number of striped locks. Writes to one document take the same lock, so they do not conflict with each
+ * other. The number also bounds the writes in flight.
+ */
 const lockCount = 128
 
 /**
- * No preview has this hash, so a write that carries it cannot take effect. The store returns the result that
- * it has for the write's idempotency key, if any. Otherwise it returns the write's refusal, or a conflict.
+ * No preview has this hash, so a write that carries it cannot take effect. Such a write only asks the store
+ * for its verdict: the stored result of the write's idempotency key if there is one, otherwise the write's
+ * refusal, or else a conflict.
  */
 const noMatchHash = 0
 
@@ -37,7 +47,8 @@ const isRefusal = Schema.is(Refusal)
  *
  * - A document has an earlier schema: the attempt migrates it, and fails with a conflict to be retried.
  * - The cloud's language has no previews: the write is committed without validation.
- * - The outcome is invalid, but the write has an idempotency key: a stored result takes precedence.
+ * - The outcome is invalid, but the write has an idempotency key: an earlier call with that key may have
+ *   succeeded, and then its stored result is returned.
  */
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
@@ -49,9 +60,9 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     idempotencyKey: string | undefined,
     preview: Attempts.Preview<E>
   ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
-    const commit = (previewed?: number) => (timeout: Duration.Duration) =>
+    const commit = (previewHash?: number) => (timeout: Duration.Duration) =>
       backend.execute(
-        { ...write, ...(previewed !== undefined && { previewed }) },
+        { ...write, ...(previewHash !== undefined && { previewed: previewHash }) },
         { idempotencyKey, timeout }
       )
 
@@ -79,13 +90,13 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   })
 
   return (write: UserOperation, { idempotencyKey, timeout }: WriteOptions = {}) =>
-    Effect.flatMap(withIds(random, write), (withId) => {
-      const refused = Validate.check(withId)
+    Effect.flatMap(withIds(random, write), (writeWithIds) => {
+      const refused = Validate.check(writeWithIds)
       if (refused !== undefined) return refuse(refused)
       const stripe = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
       return Effect.mapError(
-        runAttempts((preview) => prepare(withId, idempotencyKey, preview), timeout, lock),
+        runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), timeout, lock),
         (error) =>
           error instanceof TransactionTimedOut
             ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
