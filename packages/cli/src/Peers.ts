@@ -114,6 +114,7 @@ export const peers = Command.make(
     "Lists the peers of the cloud, with their ids and what they publish. Without --folder it uses DISTRI_KEY, if that is set",
     "distri peers"
   ),
+  // With DISTRI_KEY and without --folder, connects with that key. Otherwise connects as the enrolled peer.
   Command.provide(({ folder }): Layer.Layer<Client, Error, typeof AddressFlag.Identifier> =>
     Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
       ? CloudClient

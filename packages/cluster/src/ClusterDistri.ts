@@ -102,8 +102,8 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
 
   const start = Effect.gen(function* () {
     const { pollStorage } = yield* Sharding
-    const wake = Effect.all([hasWork.await, hasWork.close, pollStorage])
-    yield* Effect.forkScoped(Effect.forever(wake))
+    const pollOnWork = Effect.all([hasWork.await, hasWork.close, pollStorage])
+    yield* Effect.forkScoped(Effect.forever(pollOnWork))
     yield* Effect.raceFirst(registered.await, warnWhileWaiting)
     yield* exposeToHandlers
   })
@@ -125,6 +125,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
         entityMessagePollInterval: "1 second",
         entityReplyPollInterval: "25 millis",
         ...options.sharding,
+        // The host of a runner's address is the node's name. The port is unused.
         runnerAddress: Option.some(RunnerAddress.make((yield* CloudNode).node, 0)),
         shardLockExpiration: leaseMs
       })
@@ -181,7 +182,10 @@ export const provide = Effect.fnUntraced(function* <A, E, R>(
   )
 })
 
-/** A stopping runner interrupts the callers that wait for its replies. */
+/**
+ * Whether another node may succeed: storage was temporarily unavailable, or the handler was interrupted, as
+ * happens when the runner stops.
+ */
 const isCausedByNode = (cause: Cause.Cause<unknown>): boolean => {
   const error = Cause.squash(cause)
   return (

@@ -1,4 +1,7 @@
-/** A node with a dashboard. The client polls like an open page, because a browser would compete for CPU. */
+/**
+ * The request benchmark, against a node that also serves a dashboard. With the URL parameter `page`, the
+ * client polls the dashboard like an open page. A real browser would compete for CPU.
+ */
 import { Client } from "@distri/core/client/Client"
 import { Dashboard } from "@distri/dashboard"
 import * as DistriNode from "@distri/node/DistriNode"

@@ -40,7 +40,7 @@ export const scanFilter = {
   tags: { $in: ["tag-3", "tag-4"] }
 }
 
-/** Returns a pseudo-random integer below the argument. The sequence is the same in every run. */
+/** Returns a pseudo-random integer below the argument (MINSTD). The sequence is the same in every run. */
 export const randomBelow = (() => {
   let seed = 1
   return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound

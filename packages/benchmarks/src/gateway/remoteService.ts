@@ -4,7 +4,9 @@ import { fileURLToPath } from "node:url"
 import { contenderUrl } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"
 
-export const isRemote = (module: string) => new URL(module).searchParams.get("service") === "remote"
+/** Whether the benchmark runs the service in its own process, instead of inside the gateway. */
+export const isRemote = (moduleUrl: string) =>
+  new URL(moduleUrl).searchParams.get("service") === "remote"
 
 /** Resolves with the port on which the server listens. */
 export const startRemote = async (contender: "distri" | "moleculer"): Promise<number> => {

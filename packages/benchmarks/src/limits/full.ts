@@ -67,6 +67,7 @@ const runShape = Effect.fnUntraced(function* (collection: string) {
     Client,
     yield* Layer.build(Client.layer({ seeds }))
   )
+  /** Runs 128 writers until each gets `DatabaseFull`, and returns the number of documents. */
   const fill = Effect.suspend(() =>
     documents.execute(
       { _tag: "AddDocument", collection, document: shapes[collection]!() },

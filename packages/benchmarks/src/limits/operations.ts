@@ -28,6 +28,7 @@ export const runTimes = (
 ) => Effect.forEach(times(count, Number), run, { concurrency, discard: true })
 export const makeFields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
   Object.fromEntries(times(count, (n) => [name(n), 1]))
+/** An `$or` just below the limit on the clauses of a filter. */
 export const largestOrFilter = (clause: (n: number) => Fields) => ({
   $or: times(Limits.filterClausesMax - 2, clause)
 })
@@ -55,6 +56,7 @@ export const makeOperations = (
     execute,
     batch,
     create: (options = {}) => execute({ _tag: "CreateCollection", collection, ...options }),
+    /** Adds `batches` times `size` documents, with the ids "0", "1", and so on. */
     fill: (batches: number, size: number, make: (n: number) => Fields) =>
       runTimes(batches, 4, (batchIndex) =>
         batch(size, (n) => {
@@ -62,6 +64,7 @@ export const makeOperations = (
           return { _tag: "AddDocument", collection, document }
         })
       ),
+    /** Updates the document "0" `count` times, in one batch. */
     update: (count: number, change: object) =>
       batch(count, () => ({ _tag: "UpdateDocument", collection, id: "0", ...change })),
     index: (path: string, unique = false) =>

@@ -9,10 +9,11 @@ export const connect = selectSizedTask(import.meta.url, {
     people.insert([...makePeople(size)])
     people.ensureIndex("age")
     const view = people.addDynamicView("oldest").applySimpleSort("age", true)
-    let age = 100
+    // Each update makes a random person the oldest.
+    let highestAge = 100
     return () => {
-      people.update({ ...people.data[randomBelow(size)]!, age: ++age })
-      if (view.data()[0]?.age !== age) throw new Error("the view missed the update")
+      people.update({ ...people.data[randomBelow(size)]!, age: ++highestAge })
+      if (view.data()[0]?.age !== highestAge) throw new Error("the view missed the update")
     }
   }
 })

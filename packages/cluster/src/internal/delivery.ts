@@ -1,4 +1,9 @@
-/** Keeps the `Inbox` equal to the pending requests in this node's replica, and hands them to the runner. */
+/**
+ * Delivers stored requests to the runner, which is Effect Cluster's host of entities on this node.
+ *
+ * The `Inbox` is an in-memory copy of the pending requests in this node's replica of the database. It also
+ * records which of them were already delivered (claimed).
+ */
 import { Database } from "@distri/core/database/Database"
 import type { WatchPoll } from "@distri/core/database/WatchPoll"
 import { PersistenceError } from "effect/cluster/ClusterError"
@@ -16,7 +21,7 @@ import { entityOf, envelopeOf, type MessageReads } from "./messageReads.ts"
 import { type Delivery, Inbox } from "./pure/Inbox.ts"
 import type { Fence } from "./runnerStorage.ts"
 
-const pending = { collection: Requests.collection, filter: { isPending: true } }
+const pendingQuery = { collection: Requests.collection, filter: { isPending: true } }
 
 export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
   const { documents } = yield* Database
@@ -24,11 +29,12 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
   const synchronize = yield* makeSynchronize(inbox)
   /** Opens when the runner should read again. */
   const hasWork = Latch.makeUnsafe()
-  const timer = yield* FiberHandle.make()
+  const nextDueTimer = yield* FiberHandle.make()
   const interrupts: Array<Delivery> = []
 
-  // Wakes the runner for requests of the shards that it owns; `fence` returns undefined for the others.
-  yield* documents.watch(pending).pipe(
+  // Wakes the runner when a request becomes pending (`entered`) or changes, in a shard that the runner owns.
+  // `fence` returns undefined for other shards.
+  yield* documents.watch(pendingQuery).pipe(
     Stream.runForEach((event) =>
       (event.kind === "entered" || event.kind === "changed") &&
       fence((event.after as Request).shard)
@@ -45,7 +51,8 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
       const entities = options?.addresses && new Set(options.addresses.map(entityOf))
       const claimed = inbox.claim(shards, nowMs, options?.limit ?? Infinity, entities)
       const waitMs = inbox.nextDueMs(shards, nowMs) - nowMs
-      if (waitMs < Infinity) yield* FiberHandle.run(timer, Effect.delay(hasWork.open, waitMs))
+      if (waitMs < Infinity)
+        yield* FiberHandle.run(nextDueTimer, Effect.delay(hasWork.open, waitMs))
       return yield* Effect.forEach([...claimed, ...interrupts.splice(0)], ({ kind, request }) =>
         kind === "Request"
           ? reads.withLastReply(request)
@@ -89,8 +96,10 @@ const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.E
 const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
   const { poll, version } = yield* Database
   const requests = yield* open(Requests)
-  let position: WatchPoll["after"]
+  /** Where the last call stopped reading changes. If undefined, the inbox has to be loaded. */
+  let savedPosition: WatchPoll["after"]
 
+  /** Refills the inbox, and returns the position from which to read changes. */
   const load = Effect.gen(function* () {
     const start = { version: yield* version }
     inbox.clear()
@@ -100,25 +109,25 @@ const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
       ["finishedAt", 1]
     ] as const
     yield* Stream.runForEach(
-      requests.stream({ filter: pending.filter, sort }, { ...local, limit: 1000 }),
+      requests.stream({ filter: pendingQuery.filter, sort }, { ...local, limit: 1000 }),
       ({ document, rev }) => Effect.sync(() => inbox.put(document, rev))
     )
     return start
   })
 
   return Effect.gen(function* () {
-    let after = position ?? (yield* load)
+    let position = savedPosition ?? (yield* load)
     // After a failure, the next call loads everything again.
-    position = undefined
+    savedPosition = undefined
     while (true) {
-      const { events, token } = yield* poll({ ...pending, after })
+      const { events, token } = yield* poll({ ...pendingQuery, after: position })
       for (const event of events)
         if (event.kind === "left") inbox.remove(event.id)
         else inbox.put(event.after as Request, event.version)
-      after = token
+      position = token
       if (events.length === 0) break
     }
-    position = after
+    savedPosition = position
   }).pipe(
     Effect.retry({ while: ({ _tag }) => _tag === "ResumeExpired" }),
     retryTransient,

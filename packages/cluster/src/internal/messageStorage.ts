@@ -1,6 +1,9 @@
 /**
- * Implements Effect Cluster's `MessageStorage` for one runner. The writes are here, and the other operations
- * are in `messageReads.ts` and `delivery.ts`.
+ * Implements Effect Cluster's `MessageStorage` for one runner (the host of entities on a node). The writes
+ * are here, and the other operations are in `messageReads.ts` and `delivery.ts`.
+ *
+ * Each request and each reply is one document. `collections.ts` defines their fields, a stored format. A
+ * reply is either a `Chunk` of a stream, or the final result (`WithExit`).
  */
 import { Database } from "@distri/core/database/Database"
 import type { Found } from "@distri/core/database/Documents"
@@ -66,18 +69,24 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckR
   })
 
   // Replaces an oversized reply with the error, or Effect would rerun the handler forever (WF6).
-  const refuse = Effect.fnUntraced(function* (reply: Reply.Reply<any>, defect: MessageTooLarge) {
+  const failOversizedReply = Effect.fnUntraced(function* (
+    reply: Reply.Reply<any>,
+    defect: MessageTooLarge
+  ) {
     const { id, requestId } = reply
     yield* Transaction.discard
     yield* base.saveReply(Reply.ReplyWithContext.fromDefect({ id, requestId, defect }))
     if (reply._tag === "WithExit") return
+    // The reply was a chunk, so the handler is still running and has to be interrupted.
     yield* Effect.forEach(yield* Effect.orDie(reads.getAll([requestId])), delivery.interrupt)
   })
   const storage = MessageStorage.MessageStorage.of({
     ...base,
     saveReply: (reply) =>
       Effect.catchDefect(base.saveReply(reply), (defect) =>
-        defect instanceof MessageTooLarge ? refuse(reply.reply, defect) : Effect.die(defect)
+        defect instanceof MessageTooLarge
+          ? failOversizedReply(reply.reply, defect)
+          : Effect.die(defect)
       )
   })
   return { storage, hasWork: delivery.hasWork }
@@ -87,7 +96,10 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckR
 const toPersistenceError = <A, E>(effect: Effect.Effect<A, E>) =>
   Effect.mapError(effect, (cause) => new PersistenceError({ cause }))
 
-/** An update that preserves the request's position in its mailbox. */
+/**
+ * Builds an update of a request. Requests are delivered in the order of `position`, which defaults to the
+ * document's revision. An update changes the revision, so `min` stores the original one as `position`.
+ */
 const updateOf = (
   { document, rev }: Found<Request>,
   changes: Pick<typeof UpdateDocument.Type, "set" | "unset" | "if">
@@ -106,6 +118,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (
   const { documents } = yield* Database
   const { collection } = Requests
 
+  /** Finds the request that this one duplicates, in the database or among the transaction's writes. */
   const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
     if (key === null) return (yield* reads.getAll([request._id]))[0]
     for (const each of (yield* Transaction.collected) ?? [])
@@ -130,16 +143,17 @@ const makeSaveRequest = Effect.fnUntraced(function* (
       deliverAt: deliverAt ?? 0,
       isPending: true
     }
-    // The insert detects a duplicate. If storage is full or a transaction defers the insert, read first.
-    const room = yield* Effect.result(checkRoom)
-    let readsFirst = room._tag === "Failure" || (yield* Transaction.collected) !== undefined
+    // Normally the insert detects a duplicate, and a second iteration reads the original. If storage is full
+    // or a transaction defers the insert, the first iteration already reads.
+    const quotaCheck = yield* Effect.result(checkRoom)
+    let readsFirst = quotaCheck._tag === "Failure" || (yield* Transaction.collected) !== undefined
     for (; ; readsFirst = true) {
       const original = readsFirst ? yield* findOriginal(document, key) : undefined
       if (original !== undefined) {
         const lastReceivedReply = yield* reads.lastReplyOf(original)
         return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
       }
-      yield* Effect.fromResult(room)
+      yield* Effect.fromResult(quotaCheck)
       const added = yield* Effect.result(
         Transaction.write(documents, [{ _tag: "AddDocument", collection, document }])
       )
@@ -167,6 +181,7 @@ const makeSaveControl = Effect.gen(function* () {
     const { sequence } = chunk.value.document
     yield* update({
       set: { ack: { id, replyId, sequence } },
+      // Applies only if the chunk was sent, and no later chunk has been acknowledged.
       if: { sent: { $gte: sequence }, "ack.sequence": { $not: { $gt: sequence } } }
     })
   }, toPersistenceError)
@@ -182,8 +197,10 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
     if (Option.isNone(request)) return yield* Transaction.discard
     const { entityType, shard } = request.value.document
     const text = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
-    const guards = fence(shard)
-    if (guards === undefined) return yield* new ShardLost({ shard })
+    // These operations make the batch fail if this runner no longer owns the shard (WF3).
+    const fencingChecks = fence(shard)
+    if (fencingChecks === undefined) return yield* new ShardLost({ shard })
+    // The final reply sorts after all chunks.
     const sequence = reply._tag === "Chunk" ? reply.sequence : Number.MAX_SAFE_INTEGER
     const document = { _id: id, request: requestId, sequence, reply: text }
     const add = { _tag: "AddDocument", collection: Replies.collection, document } as const
@@ -193,7 +210,7 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
         if: { isPending: true, sent: { $not: { $gte: sequence } } }
       })
       // A chunk bypasses the transaction, because the handler waits for its acknowledgement.
-      yield* documents.execute({ _tag: "Batch", operations: [...guards, advance, add] })
+      yield* documents.execute({ _tag: "Batch", operations: [...fencingChecks, advance, add] })
     } else {
       const finishedAt = Snowflake.timestamp(Snowflake.Snowflake(id))
       const finish = updateOf(request.value, {
@@ -201,7 +218,7 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
         unset: ["interrupt"],
         if: { isPending: true }
       })
-      yield* Transaction.write(documents, [...guards, finish, add])
+      yield* Transaction.write(documents, [...fencingChecks, finish, add])
     }
   }, toPersistenceError)
 })
@@ -222,16 +239,23 @@ const makeDeletes = Effect.gen(function* () {
   const { documents } = yield* Database
   const requests = yield* open(Requests)
 
-  const clearReplies = Effect.fnUntraced(function* (id: string, expected: string | undefined) {
+  /**
+   * Deletes the replies of a request and makes it pending again. With `expectedReplyId`, does so only if
+   * that is still the last reply.
+   */
+  const clearReplies = Effect.fnUntraced(function* (
+    id: string,
+    expectedReplyId: string | undefined
+  ) {
     const request = yield* requests.get(id)
     if (Option.isNone(request)) return
     const unset = ["lastReply", "sent", "ack", "finishedAt"]
     const reopen = updateOf(request.value, {
       set: { isPending: true },
       // An interrupt that followed the expected reply is meant for the next run.
-      ...(expected === undefined
+      ...(expectedReplyId === undefined
         ? { unset: [...unset, "interrupt"] }
-        : { unset, if: { lastReply: expected } })
+        : { unset, if: { lastReply: expectedReplyId } })
     })
     const operations = [reopen, deleteReplies([id])]
     yield* ignoreObsolete(documents.execute({ _tag: "Batch", operations }))

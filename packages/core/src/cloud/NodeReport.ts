@@ -44,7 +44,9 @@ export class StatsSource extends Context.Service<
   static readonly layer = Layer.effect(StatsSource, Deferred.make<Effect.Effect<Detailed>>())
 }
 
-const readSource = Effect.flatMap(StatsSource, (source) => Effect.flatten(Deferred.await(source)))
+const readDetailedStats = Effect.flatMap(StatsSource, (source) =>
+  Effect.flatten(Deferred.await(source))
+)
 
 /**
  * The handlers of Stats and DetailedStats.
@@ -53,8 +55,8 @@ const readSource = Effect.flatMap(StatsSource, (source) => Effect.flatten(Deferr
  * @since 0.1.0
  */
 export const layerStats = Layer.merge(
-  StatsService.toLayer(() => Effect.map(readSource, ({ stats }) => stats)),
-  DetailedStats.toLayer(() => readSource)
+  StatsService.toLayer(() => Effect.map(readDetailedStats, ({ stats }) => stats)),
+  DetailedStats.toLayer(() => readDetailedStats)
 )
 
 /** Returns what the Stats handlers reply to the current caller. @category combinators */
@@ -80,8 +82,8 @@ export const statsForCaller = (
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
-    // An anonymous caller is local: a node that authenticates callers rejects anonymous Stats calls, and any
-    // other node listens on loopback only.
+    // An anonymous caller must be on this machine: a node that authenticates callers rejects anonymous Stats
+    // calls, and a node that does not authenticate listens on loopback only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
     return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
   })
@@ -158,7 +160,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const tracker = yield* makeStateTracker
   const { address, incarnation, node } = options.self
-  const identity = {
+  const nodeFields = {
     node,
     address,
     incarnation,
@@ -168,6 +170,7 @@ export const make = Effect.fnUntraced(function* (options: {
 
   const load = Effect.map(processLoad.sample, (sample): LoadInfo => {
     const { queued, running, longLived } = server.requestStats()
+    // Long polls and streams (`longLived`) do not count as load.
     return { ...sample, inFlight: running - longLived, queued }
   })
   const placementInputs = { state: tracker.state, load, log: member.status }
@@ -178,7 +181,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const current = Effect.gen(function* () {
     const { digest, log, ...rest } = yield* readStatus
     return UpdateInfo.truncated({
-      ...identity,
+      ...nodeFields,
       ...rest,
       seq: seq++,
       role: log.role,
@@ -199,7 +202,7 @@ export const make = Effect.fnUntraced(function* (options: {
     const { counters, longLived: _, ...requestStats } = server.requestStats()
     const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     return new Stats({
-      ...identity,
+      ...nodeFields,
       ...(yield* Effect.map(readStatus, ({ digest, log, ...rest }) => ({
         ...rest,
         ...digest,

@@ -61,16 +61,18 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
         target.execute({ _tag: "Batch", operations }, { timeout })
       )
       if (result._tag === "Success") {
+        // `matched` counts the upserts that found a document.
         counts.replaced += result.success.matched
         counts.added += pending.length - result.success.matched
         break
       }
-      const [added, error] = [processed(), result.failure]
+      const added = processed()
+      const error = result.failure
       if (!isBatchRefused(error)) return yield* new AddAllFailed<E>({ added, reason: error })
       const { reason } = error
       const position = added + batch.indexOf(pending[error.position]!)
-      const isSameId = reason._tag === "DuplicateKey" && reason.index === "_id"
-      if (onConflict !== "keep" || !isSameId)
+      const isDuplicateId = reason._tag === "DuplicateKey" && reason.index === "_id"
+      if (onConflict !== "keep" || !isDuplicateId)
         return yield* new AddAllFailed<E>({ added, position, reason })
       // The id occurs twice in the batch, or another writer has just added it.
       pending.splice(error.position, 1)

@@ -42,7 +42,10 @@ export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
   success: packed(Schema.Array(Schema.Union([WrittenV2, WriteError])))
 }) {}
 
-/** These requests mostly wait for other transactions, which must not queue behind them. */
+/**
+ * These requests mostly wait for other transactions to finish. The concurrency is high, so that the requests
+ * of those transactions do not queue behind the waiting ones.
+ */
 const transactionOptions = { ...writeOptions, repeat: "read", concurrency: 10_000 } as const
 
 /** Serves a read inside a transaction, or the dry run of one of its writes. @category protocols */

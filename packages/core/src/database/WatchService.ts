@@ -1,4 +1,7 @@
-/** Defines the long-polling RPC service for remote watches. Its handler is in `DatabaseServices.ts`. */
+/**
+ * Defines the long-polling RPC services for remote watches. Their handlers are in `DatabaseServices.ts` and
+ * `QueryServices.ts`.
+ */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { searchesText } from "@distri/store/filter/Filter"
@@ -11,6 +14,7 @@ import * as Service from "../rpc/Service.ts"
 
 const decodePoll = Schema.decodeUnknownEffect(WatchPoll)
 
+/** Decodes a call made with `Client.sendDataWithParams`. `Watch` describes the parameters. */
 const decodeUntypedPoll = Effect.fnUntraced(function* (
   data: Uint8Array,
   params: ReadonlyArray<string>

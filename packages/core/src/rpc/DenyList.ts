@@ -36,8 +36,8 @@ export class DenyList {
   readonly selfDenied = Latch.makeUnsafe(false)
 
   /**
-   * Whether `name` is denied. `remoteVersion` comes from that node's hello, and overrides entries up to its
-   * version.
+   * Whether `name` is denied. `remoteVersion` comes from that node's hello. If it belongs to this node's log,
+   * an entry that was added at or before that version is ignored (see the header).
    */
   has(name: string, remoteVersion?: LogVersion): boolean {
     const version = this.#deniedAtVersion.get(name)
@@ -46,7 +46,7 @@ export class DenyList {
     return localVersion?.log !== remoteVersion.log || remoteVersion.version < version
   }
 
-  /** The `seen` field for the hello of the local node, `node`. Undefined if the local list denies the node. */
+  /** The `seen` field for the hello of this node, named `node`. Undefined if its own list denies it. */
   versionForHello(node: string): LogVersion | undefined {
     const localVersion = this.localVersion()
     return localVersion === undefined || localVersion.log === "" || this.has(nodeName(node))

@@ -16,6 +16,8 @@ export const columns = [
 ] as const
 
 const rowsMax = 12
+/** The minimum top of each sparkline's scale. */
+const scaleMin = { requests: 10, loopMs: 20 }
 const severity = { ok: 0, warning: 1, unknown: 2, critical: 3 }
 
 let isExpanded = false
@@ -39,11 +41,11 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
   const scales = {
     requests: scaleOf(
       nodes.map(({ history }) => history.requests),
-      10
+      scaleMin.requests
     ),
     loopMs: scaleOf(
       nodes.map(({ history }) => history.loopMs),
-      20
+      scaleMin.loopMs
     )
   }
   return section(
@@ -117,6 +119,7 @@ const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
 const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
   const unhealthy = nodes.filter(({ level }) => level !== "ok").length
   const length = max(nodes.map(({ history }) => history.requests.length))!
+  // Histories differ in length, so they are aligned at their newest sample.
   const highest = (name: keyof NodeRow["history"]) =>
     Array.from(
       { length },

@@ -62,10 +62,11 @@ export const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<strin
   if (Array.isArray(value)) return value.flatMap((item: Value) => undeclaredPaths(item, types))
   if (!isObject(value)) return []
   return Object.entries(value).flatMap(([name, member]) => {
-    const inner = name.startsWith("$") ? types : typesAt(types, name)
-    return inner.length === 0
+    // An operator, such as `$in`, applies to the same value.
+    const memberTypes = name.startsWith("$") ? types : typesAt(types, name)
+    return memberTypes.length === 0
       ? [name]
-      : undeclaredPaths(member, inner)
+      : undeclaredPaths(member, memberTypes)
           .slice(0, 1)
           .map((path) => `${name}.${path}`)
   })

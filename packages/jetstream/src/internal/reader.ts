@@ -1,5 +1,6 @@
 /**
- * Reads entries in order, without a JetStream consumer.
+ * Reads entries in order, without a JetStream consumer. An entry's index is its sequence number in the stream
+ * plus `offset`.
  *
  * The stream republishes each committed message to all nodes, at most once. A reader fetches what it has
  * missed from any NATS server that stores the stream. So the servers keep no state for a reader, and there is
@@ -8,8 +9,8 @@
  * The timestamps of a stream may go back when its leader changes. The time of an entry is therefore the
  * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
  *
- * A stream that has lost its last entries gives their indexes to new ones. So after a gap, a quiet second or a
- * reconnect, a reader checks the last entry that it has delivered before it delivers more (JS5).
+ * A stream that has lost its last entries gives their indexes to new ones (a rollback). So after a gap, a
+ * quiet second or a reconnect, a reader checks its last delivered entry before it delivers more (JS5).
  */
 import {
   Compacted,
@@ -54,6 +55,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   const { connectionState } = streams
   const ensureRunning = Effect.mapError(state.running, (error) => state.regression ?? error)
 
+  /** Where a reader of `from` starts: the newest earlier snapshot, or else the last compacted entry. */
   const positionBefore = Effect.fnUntraced(function* (from: number) {
     for (; ; yield* Effect.sleep(retryDelay)) {
       yield* ensureRunning
@@ -64,7 +66,10 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     }
   })
 
-  /** Finds out why a server lacks a committed entry: compaction (fails), loss (records it), or lag. */
+  /**
+   * Finds out why a server lacks a committed entry. If the entry was compacted, fails with `Compacted`. If it
+   * was lost, calls `state.regress`, which fails all further calls. If the server only lags, does nothing.
+   */
   const diagnoseGap = Effect.fnUntraced(
     function* (index: number) {
       const { api, log, offset } = streams
@@ -78,11 +83,15 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     Effect.catchTag("NatsError", () => Effect.void)
   )
 
+  /**
+   * Returns an effect that reads the next batch each time it runs. It prefers the republished (`live`)
+   * messages, and fetches at the start, after a gap or a reconnect, and when nothing arrives for `pollEvery`.
+   */
   const open = Effect.fnUntraced(function* (from: number) {
     let position: Position = yield* positionBefore(from)
     const live = yield* subscribeToLive(streams, state)
     let mustFetch = true
-    let mustVerify = true
+    let mustCheckRollback = true
     let { epoch } = connectionState
     const arrival = Effect.raceFirst(live.arrival, connectionState.changed)
     return Effect.gen(function* () {
@@ -91,24 +100,24 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
         if (epoch !== connectionState.epoch) {
           // The stream may have lost what arrived before the outage.
           live.clear()
-          mustFetch = mustVerify = true
+          mustFetch = mustCheckRollback = true
           epoch = connectionState.epoch
         }
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
         if (entries.length > 0) mustFetch = false
         else if (mustFetch || live.hasMessages()) {
           const isBehind = state.commit > position.index || live.hasMessages()
-          mustVerify = true
+          mustCheckRollback = true
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
           mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
             yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
         } else mustFetch = yield* Effect.isFailure(Effect.timeout(arrival, pollEvery))
-        if (entries.length > 0 && mustVerify) {
+        if (entries.length > 0 && mustCheckRollback) {
           yield* detectRollback(streams, state, position)
           yield* ensureRunning
-          mustVerify = false
+          mustCheckRollback = false
         }
         if (epoch !== connectionState.epoch) continue
         position = entries.at(-1) ?? position
@@ -121,7 +130,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
 }
 
-/** Records a regression if the stream now holds a later entry at the index of `position`. */
+/** Calls `state.regress` if the stream's entry at `index` is now newer than the one that was read there. */
 const detectRollback = Effect.fnUntraced(function* (
   { api, connectionState, log, offset }: Streams,
   state: LogState,
@@ -196,7 +205,7 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
     arrival: arrived.await,
     clear,
     hasMessages: () => buffer.length > 0,
-    /** Removes a batch from the buffer. It ends before the first gap after `index`. */
+    /** Removes and returns the buffered messages before the first gap after `index`, up to one batch. */
     takeFrom: (index: number) => {
       arrived.closeUnsafe()
       let count = 0

@@ -15,6 +15,7 @@ const maySetFlag =
   process.versions.v8.startsWith("13.6.") &&
   // With the flag, V8 collects continuously once buffers exceed twice the heap limit.
   v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
+  // A setting on the command line takes precedence.
   !process.execArgv.some((argument) => argument.includes(flag))
 
 let bytesUntilThreshold = maySetFlag ? 128 * 1024 * 1024 : Infinity
@@ -27,7 +28,7 @@ export const countReceived = (bytes: number): void => {
   v8.setFlagsFromString(`--${flag}`)
 }
 
-/** Frees the memory of a consumed chunk, unless it is part of a larger buffer. */
+/** Frees a consumed chunk by detaching its buffer, unless the chunk is only a part of that buffer. */
 export const free = ({ buffer, length }: Uint8Array): void => {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0)
 }

@@ -20,7 +20,7 @@ export const findOldSpaceLimitBytes = (
   const configuredBytes =
     (flagValue("max-old-space-size-percentage") / 100) * machineBytes ||
     flagValue("max-old-space-size") * mebibyte
-  // V8 reserves three semi-spaces for the young generation.
+  // V8 reserves three semi-spaces for the young generation. Without that flag, assume just under a tenth.
   const youngBytes = 3 * flagValue("max-semi-space-size") * mebibyte || totalBytes / 11
   return Math.min(totalBytes, configuredBytes || totalBytes - youngBytes)
 }

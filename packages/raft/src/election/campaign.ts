@@ -41,6 +41,7 @@ const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean):
   const { id: from, log, outbox } = state
   const { lastIndex, lastTerm } = log
   const term = tag === "PreVote" ? state.term + 1 : state.term
+  // Tells the voters of a committed membership change that they may have missed (see `Message.ts`).
   const commitFields = commitPosition(state)
   for (const { id: to } of state.tracker.progress) {
     if (!isVoter(state.configuration, to)) continue

@@ -28,11 +28,13 @@ export const onApplied = (state: State, index: LogIndex): void => {
     const entry = log.entry(entryIndex)
     invariant(entry !== undefined, "RA7: an entry is kept until it is applied")
     if (entry.kind === "confChange") applyConfChange(state, entry.data)
+    // The leader's own entries count toward `uncommittedMaxBytes` until they are applied.
     if (entry.term === state.term && state.role === "leader") {
       state.uncommittedBytes -= entryBytes(entry)
     }
   }
   log.appliedTo(index)
+  // Does nothing unless the configuration is joint and ends automatically (`autoLeave`).
   proposeLeaveJoint(state)
 }
 

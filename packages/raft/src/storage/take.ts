@@ -48,6 +48,7 @@ const takeBatch = (state: State): Batch => {
   const dropsCommit = state.injectedBugs.dropCommitFromBatch === true && entries.length > 0
   const hardState = dropsCommit ? { ...current, commit: previous.commit } : current
   state.lastOutputHardState = hardState
+  // The node's messages to itself, such as its own vote, are delivered once this batch is durable.
   state.batchesInFlight.push({ batch, responsesToSelf: outbox.responsesToSelf.take() })
   return {
     batch,

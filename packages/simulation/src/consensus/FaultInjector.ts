@@ -1,6 +1,6 @@
 /**
- * Injects each fault at its scheduled time, and ends all faults for the liveness phase, in which the nodes
- * must recover.
+ * Injects each fault of the Raft simulator at its scheduled time, and ends all faults for the liveness phase,
+ * in which the nodes must recover.
  */
 import type { Cloud } from "./Cloud.ts"
 import type { Fault, Flood, InjectedEvent } from "./Fault.ts"
@@ -67,6 +67,7 @@ export class FaultInjector {
       case "unreachable":
         return node.run(() => this.injectEvent(node, fault))
       default:
+        // A membership change, which the simulated human operator carries out.
         return this.operator.add(fault)
     }
   }
@@ -77,6 +78,7 @@ export class FaultInjector {
     return [...nodes.slice(nodeIndex), ...nodes.slice(0, nodeIndex)].find(({ isUp }) => isUp)
   }
 
+  /** Makes every node in the leader role propose a burst of filler entries. */
   private flood(entries: number): void {
     for (const node of this.cloud.nodes) {
       if (node.raft?.role === "leader") node.run(() => node.requests.proposeFiller(entries))

@@ -12,7 +12,7 @@ export interface Profile {
   readonly tickMs: number
   /** Each tick comes up to this much later. */
   readonly tickJitterMs: number
-  /** The range of the network delay of a message. */
+  /** The network delay of a message is `delayMinMs` plus a random part of up to `delayMaxMs`. */
   readonly delayMinMs: number
   readonly delayMaxMs: number
   readonly lossRatio: number

@@ -7,7 +7,7 @@ import type { Configuration } from "@distri/raft/membership/Configuration"
 import type { Cloud } from "./Cloud.ts"
 import type { Process } from "./Process.ts"
 
-/** True for no `ids`: outside a joint configuration, there are no outgoing voters. */
+/** An empty list counts as a majority, because `votersOutgoing` is empty outside a joint configuration. */
 const hasMajority = (ids: ReadonlyArray<IncarnationId>, isAlive: (id: IncarnationId) => boolean) =>
   ids.length === 0 || 2 * ids.filter(isAlive).length > ids.length
 
@@ -52,7 +52,7 @@ export const latestConfiguration = (cloud: Cloud): Configuration | undefined => 
 
 /**
  * Whether a quorum survives the loss of the disk of `process`. False while a pending membership change could
- * alter the quorum.
+ * alter the quorum. A voter that has already lost its disk does not count: its node now has another id.
  */
 export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
   const configuration = latestConfiguration(cloud)

@@ -1,6 +1,6 @@
 /**
- * Injects each fault at its scheduled time, and ends all faults for the liveness phase, in which the nodes
- * must recover.
+ * Injects each fault into the machines and the network of a simulated program, at its scheduled time. Ends
+ * all faults for the liveness phase, in which the nodes must recover.
  */
 import type * as Context from "effect/Context"
 import type { SimKernel } from "../kernel/SimKernel.ts"
@@ -104,6 +104,7 @@ export class FaultInjector {
     else this.applyToLinks(fault, -1)
   }
 
+  /** Restarts nodes at other addresses. Does nothing if one is down or stopping, or an address is in use. */
   private move({ by, downMs, isKilled, nodes }: Move): void {
     const machines = nodes.map((node) => this.machine(node))
     if (machines.some(({ isTerminating, process }) => isTerminating || process === undefined))

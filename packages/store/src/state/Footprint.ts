@@ -15,7 +15,8 @@ import type { Collection, State } from "./State.ts"
 const pointerBytes = 8
 
 /**
- * The heap size of a document, including its `Stored` record and its tree slot. `isAscii` saves scanning its strings.
+ * The heap size of a document, including its `Stored` record and its tree slot. Pass `isAscii` if all its
+ * strings are known to be ASCII, so that they need not be scanned.
  *
  * @category getters
  */
@@ -39,6 +40,7 @@ export const ofReturned = (result: Result): number => {
 
 const ofValue = (value: Value, isAscii: boolean): number => {
   if (typeof value === "string") return ofString(value, isAscii)
+  // V8 stores a 32-bit integer in the slot itself.
   if (typeof value === "number") return (value | 0) === value ? 0 : 16
   if (typeof value !== "object" || value === null) return 0
   if (Array.isArray(value)) return ofArray(value, isAscii)
@@ -79,7 +81,10 @@ const ofFields = (fields: Fields, isAscii: boolean) => {
   return sum
 }
 
-/** Whether a field name looks like an id or a date, and not like an identifier of a program. */
+/**
+ * Whether a field name looks like data instead of an identifier in code: it is long, begins with a digit, has
+ * several digits, or has a character other than ASCII letters, digits, `_` and `$`.
+ */
 const looksLikeIdOrDate = (name: string): boolean => {
   if (name.length >= 32) return true
   let digits = 0

@@ -25,7 +25,8 @@ export const ofKey = (name: string, storedResult: StoredResult): number =>
 
 /**
  * The sum of all sessions' fingerprints. Sessions change with every write, but the digest is needed at most
- * a few times per second. So the sum is computed on demand, and only for the subtrees that changed.
+ * a few times per second. So the sum is computed on demand, and only for the subtrees that changed. The
+ * computation may pause (`Work.ts`).
  *
  * @category getters
  */

@@ -116,18 +116,18 @@ export class Scan<K, V> {
   }
 }
 
-/** The position of the first key that is not before the range or, with `after`, that is past the range. */
+/** The position of the first key that is not before the range or, with `upper`, that is past the range. */
 const findBoundary = <K>(
   keys: ReadonlyArray<K>,
   compareToRange: RangeComparator<K>,
-  after: boolean
+  upper: boolean
 ): number => {
   let low = 0
   let high = keys.length
   while (low < high) {
     const middle = (low + high) >>> 1
     const order = compareToRange(keys[middle] as K)
-    if (order > 0 || (order === 0 && !after)) high = middle
+    if (order > 0 || (order === 0 && !upper)) high = middle
     else low = middle + 1
   }
   return low

@@ -56,7 +56,8 @@ export const applyChanges = (
   environment: Environment
 ): Work.Work<Updated | OperationRefused> => {
   const context: Context = { language: environment.language, computed: new Map(), issue: undefined }
-  // Computing a value may pause, so it is done before the document is traversed.
+  // A `Compute` change derives its value with a function from `operators.ts`. That may pause, so all such
+  // values are computed before the document is traversed.
   const computation = Work.reduce(changes.computed, context, (_, { compute, path }) => {
     Work.spend(Work.entryCost)
     const current = path.segments.reduce(step, document)
@@ -120,8 +121,9 @@ const increment = (context: Context, value: Value, amount: number): Value | unde
 }
 
 /**
- * Within the range of safe integers, a sum may be rounded, unless that loses the whole increment. A sum
- * beyond that range must not be rounded, and `value` must not be a safe integer.
+ * Whether `inc` accepts the sum. Within the range of safe integers, it accepts rounding, unless that loses
+ * the whole increment. Beyond that range, it accepts only an unrounded sum, and only if `value` was not a
+ * safe integer either: an integer counter cannot grow out of the range.
  */
 const isExact = (value: number, amount: number, sum: number): boolean =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER
@@ -173,12 +175,12 @@ const changeElements = (
 ): ReadonlyArray<Value> => {
   const out = [...items]
   // Apply in index order, so that several appends leave no gap.
-  const steps = [...children].map(([name, change]) => ({
+  const elementChanges = [...children].map(([name, change]) => ({
     name,
     at: parseArrayIndex(name),
     change
   }))
-  for (const { at, change, name } of steps.toSorted((a, b) => a.at - b.at)) {
+  for (const { at, change, name } of elementChanges.toSorted((a, b) => a.at - b.at)) {
     const value =
       at < 0
         ? refuse(context, "a name, where an array has numbers")

@@ -37,7 +37,8 @@ export const servicesIssue = (
     if (builtIn.has(name))
       return `every node has a service ${name} of its own, which would shadow yours; give yours another name`
     const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
-    // Without this check, a mistake such as `access: "nodes"` would admit all clients.
+    // Without `callers`, `access` decides which callers are admitted. Unchecked, a mistake such as
+    // `access: "nodes"` would admit all clients.
     if (!accessKinds.includes(access))
       return `${name} has access "${String(access)}", which is not valid; write callers: "anyone", "clients", "nodes", or a function that returns a reason to reject`
     if (!isCallers(callers))

@@ -95,12 +95,13 @@ const urgencyOf = (state: State, signal: Signal): State["urgency"] => {
   }
 }
 
-/** Whether the load has changed enough to report. Each metric has a floor, so noise near zero is ignored. */
+/** Whether the load has changed enough to report. */
 export const loadChanged = (from: LoadInfo, to: LoadInfo): boolean =>
   differs(from.inFlight + from.queued, to.inFlight + to.queued, 1) ||
   differs(from.eventLoopP99Ms, to.eventLoopP99Ms, 10) ||
   differs(from.heapRatio, to.heapRatio, 0.1)
 
+/** Measures the change relative to `from`, or to `floor` if that is larger, to ignore noise near zero. */
 const differs = (from: number, to: number, floor: number): boolean =>
   Math.abs(to - from) > loadChangeRatioMin * Math.max(from, floor)
 

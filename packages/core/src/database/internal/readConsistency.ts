@@ -1,6 +1,11 @@
 /**
  * Makes a read wait until this node's replica (its copy of the database) is recent enough for the requested
- * `Consistency`.
+ * `Consistency`:
+ *
+ * - `linearizable`: until a new barrier is applied.
+ * - `bounded`: the same, unless the last barrier began at most `maxLag` ago.
+ * - `session`: until the highest version that the caller has seen is applied.
+ * - `local`: does not wait.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -52,17 +57,20 @@ export const make = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */
-  let lastSync = { monotonicMs: -Infinity, wallMs: -Infinity }
+  let lastBarrier = { monotonicMs: -Infinity, wallMs: -Infinity }
   /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
-  const ageMs = () =>
-    Math.max(nowMs() - lastSync.monotonicMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
+  const lastBarrierAgeMs = () =>
+    Math.max(
+      nowMs() - lastBarrier.monotonicMs,
+      clock.currentTimeMillisUnsafe() - lastBarrier.wallMs
+    )
 
   const barrier = Effect.gen(function* () {
     yield* replica.running
     const started = { monotonicMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
     const index = yield* log.barrier
     yield* replica.applied(index)
-    if (started.monotonicMs > lastSync.monotonicMs) lastSync = started
+    if (started.monotonicMs > lastBarrier.monotonicMs) lastBarrier = started
     return index
   })
 
@@ -85,7 +93,8 @@ export const make = Effect.fnUntraced(function* (
    * Fails if the replica has stopped or has never caught up, because what the caller saw elsewhere may then
    * never arrive.
    *
-   * If the caller's log differs from this node's, either may be outdated, and only the leader can decide.
+   * If the caller's log differs from this node's, either may be outdated, and only the leader can decide. A
+   * version of another log means nothing here, and counts as 0. An empty `callerLog` stands for this log.
    */
   const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
     yield* replica.running
@@ -105,7 +114,8 @@ export const make = Effect.fnUntraced(function* (
     if (consistency === "local") return state
     if (consistency === "linearizable") return readLocally === true ? state : undefined
     if (!replica.isRunning()) return undefined
-    if (consistency === "bounded") return ageMs() <= Duration.toMillis(maxLag) ? state : undefined
+    if (consistency === "bounded")
+      return lastBarrierAgeMs() <= Duration.toMillis(maxLag) ? state : undefined
     const isSameLog = logId !== undefined && (callerLog === "" || callerLog === logId)
     return isSameLog && state.index >= seen ? state : undefined
   }
@@ -139,7 +149,7 @@ const awaitVersion = (log: Log, replica: Replica, seen: number) =>
 /** Fails if the leader reports that the log ends before `seen`. Otherwise never completes. */
 const failIfBeyondLog = (log: Log, seen: number) =>
   Effect.orElseSucceed(log.barrier, () => Infinity).pipe(
-    Effect.delay(verifyAfter),
+    Effect.delay(askLeaderDelay),
     Effect.flatMap((last) => (last < seen ? failBehind : Effect.never))
   )
 
@@ -148,11 +158,8 @@ const maxLagDefault = "5 seconds"
 /** The timeout of `confirmLog`. After it, the request should try another node. */
 const confirmTimeout = "1 second"
 
-/**
- * The delay before `failIfBeyondLog` asks the leader. A healthy node catches up within this time, so the
- * leader is rarely asked.
- */
-const verifyAfter = "200 millis"
+/** A healthy node catches up within this time, so `failIfBeyondLog` rarely asks the leader. */
+const askLeaderDelay = "200 millis"
 
 const failBehind = Effect.fail(new Unavailable({ reason: "Behind" }))
 

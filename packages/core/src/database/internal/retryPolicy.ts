@@ -59,7 +59,10 @@ export const retryRejected = <A>(plan: RetryPlan, append: Append<A>, first = app
     Effect.retry(append, { while: isRetryable, schedule: rejectionBackoff(plan.timeoutMs) })
   )
 
-/** Retries `append` after an attempt whose outcome is unknown. */
+/**
+ * Retries `append` after an attempt whose outcome is unknown, on any error and for 90 % of the timeout. If
+ * the caller can try another node, stops once this node has had no leader for `redirectAfterMs`.
+ */
 export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> => {
   const { redirectAfterMs, timeoutMs } = plan
   const backoffFor = (duration: number) => Schedule.upTo(backoff(timeoutMs), { duration })

@@ -55,7 +55,10 @@ export const makeWriteHandlers = ({
   )
 })
 
-/** The idempotency key without the server's per-caller prefix. `OpenSession` uses it as the session id. */
+/**
+ * The idempotency key as the caller sent it (`sent`), without the prefix that the server adds for each
+ * caller. `OpenSession` uses it as the session id.
+ */
 const unprefixedKey = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
 )

@@ -2,8 +2,9 @@
  * Removes a node from the members of the log (its voters and learners) without losing the quorum.
  *
  * The leaving node notifies the other nodes, transfers leadership if it is the leader, and sends `LeaveLog`
- * to the leader, which runs `remove`. A sole voter first waits until `autopilot.ts` has promoted a
- * successor.
+ * to the leader, which runs `remove`. The removal itself is proposed by the autopilot (`autopilot.ts`), which
+ * manages the members on the leader. A sole voter first waits until its autopilot has promoted a successor:
+ * a live learner, or another node that asks to join.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { members } from "@distri/raft/membership/Configuration"
@@ -53,12 +54,12 @@ export const remove = (
     const current = raftNode()
     if (current === undefined || !current.isLeader) return unavailable("NoLeader")
     const { voters } = current.view.configuration
-    const ids = () => memberIdsOf(current, nodeName)
-    if (voters.length === 1 && ids().includes(voters[0]!)) return unavailable("NoQuorum")
-    for (const member of ids()) autopilot.markLeaving(member)
-    return pollUntil(() => ids().length === 0 || !current.isLeader).pipe(
+    const memberIds = () => memberIdsOf(current, nodeName)
+    if (voters.length === 1 && memberIds().includes(voters[0]!)) return unavailable("NoQuorum")
+    for (const member of memberIds()) autopilot.markLeaving(member)
+    return pollUntil(() => memberIds().length === 0 || !current.isLeader).pipe(
       Effect.timeoutOrElse({ duration: removeTimeout, orElse: () => unavailable("NoQuorum") }),
-      Effect.andThen(() => (ids().length === 0 ? Effect.void : unavailable("NoLeader")))
+      Effect.andThen(() => (memberIds().length === 0 ? Effect.void : unavailable("NoLeader")))
     )
   })
 
@@ -84,8 +85,9 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
     const { raftNode, id, setLeaving } = options
     const voters = raftNode()?.view.configuration.voters ?? []
     const isSoleVoter = voters.length === 1 && voters[0] === id
-    const sinceMs = options.nowMs()
+    const leavingSinceMs = options.nowMs()
     setLeaving(true)
+    // This node knows no voters, so it is not a member yet and needs no removal.
     if (voters.length === 0) return announceLeaving(options, true)
     const requestRemoval = Effect.andThen(
       Effect.ignore(transferLeadership(options)),
@@ -98,7 +100,7 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
       })
     )
     return announceLeaving(options, true).pipe(
-      Effect.andThen(isSoleVoter ? replaceSoleVoter(options, sinceMs) : Effect.void),
+      Effect.andThen(isSoleVoter ? replaceSoleVoter(options, leavingSinceMs) : Effect.void),
       Effect.andThen(requestRemoval)
     )
   })
@@ -116,12 +118,15 @@ const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean =>
 }
 
 /** Waits until the autopilot has replaced this node, the sole voter, with another node. */
-const replaceSoleVoter = (options: Options, sinceMs: number): Effect.Effect<void, Unavailable> =>
+const replaceSoleVoter = (
+  options: Options,
+  leavingSinceMs: number
+): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const { raftNode, id, autopilot } = options
     autopilot.markLeaving(id)
     const isMember = () => memberIdsOf(raftNode()!, nodeOf(id)).includes(id)
-    return awaitSuccessor(options, sinceMs).pipe(
+    return awaitSuccessor(options, leavingSinceMs).pipe(
       Effect.andThen(pollUntil(() => !isMember() || !autopilot.hasSuccessor)),
       Effect.timeoutOption(replaceTimeout),
       Effect.andThen(Effect.suspend(() => (isMember() ? unavailable("NoQuorum") : Effect.void)))
@@ -135,14 +140,14 @@ const replaceSoleVoter = (options: Options, sinceMs: number): Effect.Effect<void
  */
 const awaitSuccessor = (
   { durability, isIsolated, transport, autopilot }: Options,
-  sinceMs: number
+  leavingSinceMs: number
 ): Effect.Effect<void> =>
   Effect.flatMap(
     durability === "memory" ? transport.addresses : Effect.succeed([]),
     (addresses) => {
       const areAllStopping = () =>
         addresses.every((address) =>
-          autopilot.isStoppingToo(nodeAt(transport, address) ?? address, sinceMs)
+          autopilot.isStoppingToo(nodeAt(transport, address) ?? address, leavingSinceMs)
         )
       return pollUntil(() => autopilot.hasSuccessor || isIsolated() || areAllStopping())
     }

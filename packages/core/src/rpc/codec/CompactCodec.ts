@@ -27,8 +27,8 @@ export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
   /**
-   * Safe for untrusted bytes: returns a valid value or fails. Only `ZeroCopyBytes` in the value may share memory
-   * with `bytes`.
+   * Safe for untrusted bytes: returns a valid value or fails. Only `ZeroCopyBytes` in the value may share
+   * memory with `bytes`.
    */
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
@@ -66,20 +66,28 @@ export const schemaBinary = (schema: Schema.Top): Codec => {
  */
 export const compact = (schema: Schema.Top): Codec | undefined => compactWith(schema, structLayout)
 
-/** @internal */
+/**
+ * Like `compact`, but lets tests choose between generated and interpreted code for structs.
+ *
+ * @internal
+ */
 export const compactWith = (
   schema: Schema.Top,
   structLayout: StructLayoutFactory
 ): Codec | undefined => {
   const encoded = Schema.toEncoded(schema).ast
-  const layout = CompactLayout.make(encoded, { structLayout: interpreted, checks: "ignored" })
-  if (layout === undefined) return undefined
-  // Unlike the interpreted `layout`, the codec uses generated code. It is built on first use, because doing
-  // so for hundreds of schemas would slow a node's startup.
+  const interpretedLayout = CompactLayout.make(encoded, {
+    structLayout: interpreted,
+    checks: "ignored"
+  })
+  if (interpretedLayout === undefined) return undefined
+  // Except for its fallback, the codec uses generated code. It is built on first use, because generating code
+  // for hundreds of schemas would slow a node's startup.
   let codec: Codec | undefined
   const make = () => {
+    // Undefined if the schema transforms values.
     const checkingLayout = CompactLayout.make(schema.ast, { structLayout, checks: "included" })
-    if (checkingLayout !== undefined) return onePassCodec(schema, layout, checkingLayout)
+    if (checkingLayout !== undefined) return onePassCodec(schema, interpretedLayout, checkingLayout)
     return twoPassCodec(schema, CompactLayout.make(encoded, { structLayout, checks: "ignored" })!)
   }
   return {
@@ -89,8 +97,8 @@ export const compactWith = (
 }
 
 /**
- * Validates and encodes in one pass. On failure, falls back to the schema's own codec, which has precise
- * errors.
+ * Validates a value while writing or reading it: `checkingLayout` also runs the schema's checks. On failure,
+ * falls back to `twoPassCodec`, which has precise errors.
  */
 const onePassCodec = (schema: Schema.Top, layout: Layout, checkingLayout: Layout): Codec => {
   const { decode, encode } = twoPassCodec(schema, layout)

@@ -105,11 +105,11 @@ const typeOf = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
   const encoded = ast.encoding?.at(-1)?.to
   const type = encoded === undefined ? typeWithoutChecks(ast, indexOf) : typeOf(encoded, indexOf)
   const checks = [...(type.checks ?? []), ...(ast.checks ?? []).flatMap(checksOf)]
-  const isParsed = encoded?._tag === "String" && ast._tag !== "String"
+  const isEncodedAsString = encoded?._tag === "String" && ast._tag !== "String"
   return {
     ...type,
     ...(checks.length > 0 && { checks }),
-    ...(isParsed && { decoded: indexOf(SchemaAST.toType(ast)) })
+    ...(isEncodedAsString && { decoded: indexOf(SchemaAST.toType(ast)) })
   }
 }
 
@@ -143,6 +143,7 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
     case "Declaration": {
       const name = declarationName(ast)
       return {
+        // A JSON value, such as `Schema.Json`, may have any type.
         kind: name.endsWith("Json") ? "unknown" : name,
         fields: ast.typeParameters.map(field)
       }

@@ -197,6 +197,7 @@ export class PendingRequests {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     const { request } = entry
+    // A streaming call gets two replies: the first opens the stream, and the second is final.
     const isOpening = request.onOpen !== undefined && entry.stream === undefined
     if (head.refusal === undefined) {
       if (isOpening !== (head.outcome === "open")) return failMalformed("a reply out of order")
@@ -234,6 +235,7 @@ export class PendingRequests {
       Deferred.doneUnsafe(entry.stream.finalReply, Exit.succeed(reply))
   }
 
+  /** With nothing in flight, any request fits, so that one larger than `limits.bytes` is not stuck. */
   #hasCapacity({ bytes }: Entry): boolean {
     const { limits } = this.#options
     return (

@@ -14,10 +14,14 @@ export interface Histogram {
 }
 
 const smallestMs = 0.01
-/** Puts a boundary within 0.5 % of each one that the metrics export: 1, 2.5 and 5 times a power of ten. */
+/**
+ * Exported metrics have bucket boundaries at 1, 2.5 and 5 times a power of ten. With this value, each of them
+ * is within 0.5 % of a boundary here.
+ */
 const bucketsPerDecade = 30
 const bucketCount = 11 * bucketsPerDecade
 
+/** The position of `ms` on the scale of buckets. Bucket `n` holds positions above `n - 1`, up to `n`. */
 const positionOf = (ms: number) => Math.log10(Math.max(ms / smallestMs, 1)) * bucketsPerDecade
 
 export const make = (): Histogram => ({

@@ -1,4 +1,9 @@
-/** Forwards the database requests of WebSocket clients: reads, transactions and writes. */
+/**
+ * Forwards the database requests of WebSocket clients: reads, transactions and writes.
+ *
+ * To these clients the gateway is the only node of the cloud. So where a reply names a node for later
+ * requests, the gateway puts in its own address, `gatewayAddress`.
+ */
 import { UnknownOutcome } from "@distri/core/client/CallError"
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import { WriteError } from "@distri/core/database/DatabaseError"
@@ -46,6 +51,7 @@ export const databaseForwarders = (
   settings: Settings
 ): ReadonlyArray<Forwarder> => {
   const writes = makeCheckedWrites(client, settings)
+  // `Preview` and `Reserve` also have `repeat: "read"`, but `transactionForwarders` handles them.
   const reads = Array.from<Service.Any>(DatabaseServices.requests.values()).filter(
     (service) =>
       Service.optionsOf(service).repeat === "read" && !DatabaseServicesV2.requests.has(service._tag)
@@ -98,7 +104,8 @@ const transactionForwarders = (
   },
   {
     service: Reserve,
-    // A reservation delays other writers, so it covers only what the user may update.
+    // A reservation (an advisory lock) delays other writers, so it covers only what the user may update.
+    // Each key is `collection/id`, or `collection/` for a whole collection.
     forward: ({ keys, leaseMs, transaction }: Service.Payload<typeof Reserve>, user, options) => {
       const allowed = keys.filter((key) => {
         const collection = key.split("/")[0]!
@@ -123,8 +130,9 @@ const isWriteError: (error: unknown) => boolean = Schema.is(WriteError)
 const unknownOutcome = () => Effect.fail(new UnknownOutcome({ service: "a write", node: "a node" }))
 
 /**
- * The session of a client exists only as a prefix of idempotency keys. So it needs no state, works through
- * any gateway, and cannot be used by another user.
+ * The gateway opens no session in the database for a client. It sends each command of the client's session
+ * with an idempotency key made of the user, the session id and the sequence number. So a session needs no
+ * state, works through any gateway, and cannot be used by another user.
  */
 const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
   const write: CheckedWrites["write"] = (...args) =>
@@ -160,11 +168,13 @@ const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
     // A `WriteError` is the result of one command. Any other error fails the whole request.
     const failed = results.filter(Result.isFailure).find(({ failure }) => !isWriteError(failure))
     if (failed === undefined) return results.map(Result.merge)
+    // With several commands, the others may have taken effect.
     return yield* commands.length === 1 ? Effect.fail(failed.failure) : unknownOutcome()
   })
   return [
     {
       service: OpenSession,
+      // The idempotency key of the request becomes the session id.
       forward: (_, __, { idempotencyKey = "" }) => Effect.succeed(idempotencyKey)
     },
     ...[Execute, ExecuteV2].map((service) => ({ service, forward: execute })),

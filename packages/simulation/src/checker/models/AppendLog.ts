@@ -21,7 +21,8 @@ export type Input<Token> =
 export type Output<Token> = ReadonlyArray<Token> | undefined
 
 /**
- * A node of a trie: the empty log, or its parent `before` followed by `token`. Equal logs are the same object.
+ * A node of a trie: the empty log, or its parent `before` followed by `token`. Equal logs are the same
+ * object.
  *
  * @category models
  * @since 0.1.0
@@ -96,6 +97,7 @@ export const model = <Token extends string | number>(): Model<
       const isNext = log.length >= log.longest.length || log.longest[log.length] === input.token
       return isNext ? append(log, input.token) : impossible
     }
+    // The read got no reply, so it fits any state.
     if (outcome === undefined) return log
     return equalsList(log, outcome.value ?? []) ? log : impossible
   },

@@ -54,6 +54,7 @@ export const readBatch = (
       return from >= committed.firstIndex
         ? Effect.succeed(committed.read(from))
         : failCompacted(current)
+    // `hasLeader` is true only for a member, so a replica pulls from a member.
     const target = hasLeader ? undefined : randomMember(options)
     if (target === undefined) {
       const changed = Effect.timeoutOption(
@@ -90,8 +91,8 @@ export const consume = (
       return onEntries(entries)
     }
     /**
-     * The effect that `onEntries` returned. Its entries are not delivered again, so it runs outside the race
-     * with `leaderLost`, which could interrupt it.
+     * The effect that `onEntries` may return, which must finish before the next batch. Its entries are not
+     * delivered again, so it runs outside the race with `leaderLost`, which could interrupt it.
      */
     let pending: ReturnType<EntryHandler<E>>
     const runPending = Effect.suspend(() => {

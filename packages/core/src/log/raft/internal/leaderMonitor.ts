@@ -47,7 +47,10 @@ export class LeaderMonitor {
     return this.failureDetector.onSendFailed(nowMs(), others.indexOf(id))
   }
 
-  /** A follower normally only replies. Without this ping, no send to a dead leader would ever fail. */
+  /**
+   * Pings the leader if its heartbeat is overdue or the connection is down. A follower normally only replies,
+   * so without this ping no send to a dead leader would ever fail.
+   */
   pingIfSilent(nowMs: number): void {
     const leader = this.#remoteLeader
     if (leader === undefined) return
