@@ -22,7 +22,10 @@ export const loopPromise =
     return stopwatch.finish()
   }
 
-/** For synchronous calls. They are timed in batches, because reading the clock takes time too. */
+/**
+ * For synchronous calls, so `inFlight` is ignored. The calls are timed in batches that grow to about 1 ms,
+ * because reading the clock takes time too. The percentiles are those of the batch means.
+ */
 export const loopSync =
   (operation: () => unknown) =>
   async ({ durationMs }: Load): Promise<Run> => {

@@ -1,10 +1,10 @@
 /**
- * Runs the server or the client of a contender (see `Benchmark.ts`):
+ * Runs the server or the client of a contender (a system under test, see `Benchmark.ts`):
  * `node contenderProcess.ts MODULE serve` or `node contenderProcess.ts MODULE connect PORT`.
  *
  * Sends its port to its parent, `harness.ts`, when it is ready. For a `Load` message it performs a run and
  * sends the result. For `usage` it sends the processor time and memory used so far. When the harness exits
- * or a signal arrives, it stops its child programs and exits.
+ * or a signal arrives, it stops the external programs that it started (such as etcd) and exits.
  */
 import type { Contender, Load, Run, Usage } from "./Benchmark.ts"
 import * as Programs from "./programs.ts"
@@ -39,12 +39,12 @@ const readUsage = (): Usage => {
   }
 }
 
-const [module, role, port] = process.argv.slice(2)
+const [moduleUrl, role, port] = process.argv.slice(2)
 // A cloud key in the module's URL turns TLS on.
-const key = new URL(module!).searchParams.get("key")
+const key = new URL(moduleUrl!).searchParams.get("key")
 if (key !== null) process.env["DISTRI_KEY"] = key
 try {
-  const { connect, serve }: Contender = await import(module!)
+  const { connect, serve }: Contender = await import(moduleUrl!)
   const isServer = role === "serve"
   const serverPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
   const runLoad = isServer ? undefined : await connect(Number(port))

@@ -106,12 +106,14 @@ export const call = Command.make(
           ? linesOf(bytes)
           : bytes
     // The branches look alike, but select different overloads.
-    const result: Effect.Effect<Uint8Array, StreamError | Unusable> =
+    const unaryCall: Effect.Effect<Uint8Array, StreamError | Unusable> =
       body instanceof Uint8Array
         ? sendDataWithParams(body, service, params, options)
         : sendDataWithParams(body, service, params, options)
-    // If the service returns a stream, the node rejects this call before it runs. Retry it as a stream.
-    yield* Effect.flatMap(result, (reply) => printReply(reply, false)).pipe(
+    // If the call and the service differ in their streams, the node rejects the call before it runs, with a
+    // `VersionMismatch` about "the kind". `theirs` is the service's kind. If only the output stream is
+    // missing from the call, it is repeated as a stream.
+    yield* Effect.flatMap(unaryCall, (reply) => printReply(reply, false)).pipe(
       Effect.catchIf(
         (error) =>
           error._tag === "VersionMismatch" &&

@@ -162,6 +162,7 @@ const handlers = ImageServices.toLayer(
 
 const sealedOverheadBytes = 60 // header, nonce and tag
 
+/** `contentMaxBytes` is the limit for 2 bits per colour byte, and the limit grows with `bits`. */
 const checkContentSize = (contentBytes: number, { bits = 2, carrier }: HideOptions = {}) => {
   const max =
     carrier === "none" ? replyMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2

@@ -25,6 +25,7 @@ type LeaderMessage = App | Heartbeat | Snap
 const isFromLeader = (message: Message): message is LeaderMessage =>
   message._tag === "App" || message._tag === "Heartbeat" || message._tag === "Snap"
 
+/** Vote and pre-vote requests and responses. Only they carry `commitTerm`. */
 const isVoteMessage = (message: Message): message is Vote | VoteResp => "commitTerm" in message
 
 const isResponse = (message: Message): boolean => {
@@ -93,6 +94,7 @@ const onLowerTerm = (state: State, message: Message): void => {
   } else if (message._tag === "App" || message._tag === "Heartbeat") {
     if (!config.checkQuorum && !config.preVote) return
     const to = message.from
+    // Index 0 acknowledges nothing: the response only carries the term.
     state.outbox.sendAfterPersist({
       _tag: "AppResp",
       from: id,
@@ -134,6 +136,7 @@ const receiveAsFollower = (state: State, message: Message): void => {
       state.leader = message.from
       return onLeaderMessage(state, message)
     case "TimeoutNow":
+      // `true`: this election is a leadership transfer.
       return campaign(state, true)
     case "ReadIndexResp":
       return onReadResponse(state, message)

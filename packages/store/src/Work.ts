@@ -47,7 +47,7 @@ export const shouldYield = (): boolean => budget.left <= 0
 /** @category guards */
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
 
-/** Whether `work` has its result and no pause is due: a hot loop need not `wait`. @category guards */
+/** Whether `work` has its result and no pause is due. A hot loop then skips `wait`. @category guards */
 export const isReady = <A>(work: Work<A>): work is A => !shouldYield() && !isPaused(work)
 
 /** Runs work until it ends or has spent `cost`. @category running */
@@ -81,6 +81,7 @@ export const atomic = <A>(cost: number, run: () => A): Work<A> => {
   spend(cost)
   if (!shouldYield()) return run()
   return new Paused(() => {
+    // The next step has a new budget, so the cost is charged again.
     spend(cost)
     return run()
   })

@@ -2,12 +2,14 @@
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpuByProcess, p99, perSecond } from "../metrics.ts"
 
+const clientAndServerCpu = cpuByProcess.slice(0, 2)
+
 export const dashboard: Benchmark = {
   name: "dashboard",
   title: "Requests to a node that serves an open dashboard page",
   loads: [64],
   warmUpOperations: 100_000,
-  metrics: [perSecond("requests/s"), p99, ...cpuByProcess.slice(0, 2)],
+  metrics: [perSecond("requests/s"), p99, ...clientAndServerCpu],
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri", { page: "open" })],
     ["no page open", contenderUrl(import.meta.url, "distri")],

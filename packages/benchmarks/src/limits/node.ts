@@ -1,5 +1,6 @@
 /**
- * Runs `log/node.ts`, and answers each IPC message with the longest event loop stall since the previous one.
+ * Runs a node (`../log/node.ts`). Answers each IPC message with the longest event loop stall since the
+ * previous message.
  */
 import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 // oxlint-disable-next-line import/no-unassigned-import -- it runs the node

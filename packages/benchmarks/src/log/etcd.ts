@@ -19,19 +19,19 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
   const ports = await freePorts(6)
   const nodes = [0, 1, 2].map((index) => ({
     name: `node-${index}`,
-    client: ports[index]!,
+    clientPort: ports[index]!,
     // etcd calls the other members of its cluster peers.
-    peer: `http://127.0.0.1:${ports[index + 3]}`
+    peerUrl: `http://127.0.0.1:${ports[index + 3]}`
   }))
-  const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",")
-  for (const { client, name, peer } of nodes) {
+  const cluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")
+  for (const { clientPort, name, peerUrl } of nodes) {
     const options = {
       name,
       "data-dir": Programs.makeTempFolder("etcd", storage),
-      "listen-client-urls": `http://127.0.0.1:${client}`,
-      "advertise-client-urls": `http://127.0.0.1:${client}`,
-      "listen-peer-urls": peer,
-      "initial-advertise-peer-urls": peer,
+      "listen-client-urls": `http://127.0.0.1:${clientPort}`,
+      "advertise-client-urls": `http://127.0.0.1:${clientPort}`,
+      "listen-peer-urls": peerUrl,
+      "initial-advertise-peer-urls": peerUrl,
       "initial-cluster": cluster,
       "log-level": "error",
       // By default etcd stops accepting writes at 2 GB.
@@ -40,7 +40,7 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
     const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
     await Programs.start("etcd", args, { name, installHint: "apt-get install etcd-server" })
   }
-  return awaitLeaderPort(nodes.map(({ client }) => client))
+  return awaitLeaderPort(nodes.map(({ clientPort }) => clientPort))
 }
 
 export const version = () => Programs.versionOf("etcd")
@@ -52,7 +52,9 @@ export const connect: Contender["connect"] = async (port) => {
     // In etcd, the range from "\0" to "\0" means all keys.
     const zeroByte = Buffer.from("\0").toString("base64")
     const body = { key: zeroByte, range_end: zeroByte, count_only: true }
-    const { count = 0 } = (await callGateway(port, "kv/range", body)) as { readonly count?: string }
+    const { count = 0 } = (await callJsonGateway(port, "kv/range", body)) as {
+      readonly count?: string
+    }
     return Number(count)
   }
   return loopPromiseWrites(() => put(session, nextKey(), value), {
@@ -71,7 +73,7 @@ export const openSession = async (port: number): Promise<ClientHttp2Session> => 
 const awaitLeaderPort = async (ports: ReadonlyArray<number>): Promise<number> => {
   for (;;) {
     for (const port of ports) {
-      const status = await callGateway(port, "maintenance/status").catch(() => ({}))
+      const status = await callJsonGateway(port, "maintenance/status").catch(() => ({}))
       const { header, leader } = status as Status
       if (header !== undefined && leader === header.member_id) return port
     }
@@ -81,8 +83,8 @@ const awaitLeaderPort = async (ports: ReadonlyArray<number>): Promise<number> =>
 
 /** The leader's name, according to the node at `port`. */
 const leaderSeenBy = async (port: number): Promise<string | undefined> => {
-  const { leader } = (await callGateway(port, "maintenance/status")) as Status
-  const { members } = (await callGateway(port, "cluster/member/list")) as Members
+  const { leader } = (await callJsonGateway(port, "maintenance/status")) as Status
+  const { members } = (await callJsonGateway(port, "cluster/member/list")) as Members
   return members.find(({ ID }) => ID === leader)?.name
 }
 
@@ -95,7 +97,7 @@ interface Status {
   readonly leader?: string
 }
 
-const callGateway = async (port: number, path: string, body: object = {}): Promise<unknown> => {
+const callJsonGateway = async (port: number, path: string, body: object = {}): Promise<unknown> => {
   const url = `http://127.0.0.1:${port}/v3/${path}`
   const response = await fetch(url, { method: "POST", body: JSON.stringify(body) })
   return response.json()
@@ -158,7 +160,8 @@ const decodeField = (message: Buffer, fieldNumber: number): Buffer => {
   while (offset < message.length) {
     const tag = readVarint()
     const valueOrLength = readVarint()
-    if ((tag & 7) === 0) continue
+    const isVarint = (tag & 7) === 0
+    if (isVarint) continue
     if (tag >> 3 === fieldNumber) return message.subarray(offset, offset + valueOrLength)
     offset += valueOrLength
   }

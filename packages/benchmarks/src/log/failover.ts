@@ -23,8 +23,8 @@ const steadyMs = 500
 export const connect: Contender["connect"] = async () => {
   const nodes = [...(await Cloud.start(3, storageOf(import.meta.url)))]
   const client = await Cloud.connect(nodes.map(({ address }) => address))
-  const entries = Cloud.entriesOf(client)
-  await Effect.runPromise(entries.create)
+  const collection = Cloud.entriesOf(client)
+  await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
   let acknowledged = 0
   /** Writes that failed, but may have been applied. */
@@ -33,7 +33,7 @@ export const connect: Contender["connect"] = async () => {
   return async (): Promise<Run> => {
     const leader = await Cloud.leaderOf(client)
     const leaderIndex = nodes.findIndex(({ address }) => address === leader)
-    const writer = startWriting(() => entries.add({ _id: nextKey(), value }))
+    const writer = startWriting(() => collection.add({ _id: nextKey(), value }))
     await sleep(steadyMs)
     const signalMs = performance.now()
     const exited = Programs.kill(nodes[leaderIndex]!.process, signal)
@@ -45,15 +45,17 @@ export const connect: Contender["connect"] = async () => {
     await Cloud.awaitCaughtUp(
       client,
       nodes[leaderIndex],
-      await Effect.runPromise(entries.add({ _id: nextKey(), value }))
+      await Effect.runPromise(collection.add({ _id: nextKey(), value }))
     )
 
+    // The extra write is the one that the restarted node had to catch up with.
     acknowledged += writeStats.written + 1
     inDoubt += writeStats.failed
-    const storedCount = await Effect.runPromise(entries.count())
+    const storedCount = await Effect.runPromise(collection.count())
     if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
       throw new Error(`${storedCount} stored, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
+    // The run reports the outage as the latency of its single operation.
     const seconds = (recoveredMs - signalMs) / 1000
     return {
       operations: 1,

@@ -26,6 +26,7 @@ import { StandardStreams, type Unusable, unusable } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 
+/** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<Located, Unusable>
 
 export const importCommand = Command.make(
@@ -65,15 +66,15 @@ export const importCommand = Command.make(
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* unusable("name a file, or pipe the documents in")
     const isPipe = (yield* Files.sizeOf(file)) === undefined
-    const { start, text } = yield* openText(
+    const { start: prefix, text } = yield* openText(
       isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
       encoding
     )
     // A failed command earlier in a pipe must not look like a successful import.
-    if (start.trim() === "") return yield* unusable(`${Files.nameOf(file)} is empty`)
-    if (start.trimStart().startsWith("```"))
+    if (prefix.trim() === "") return yield* unusable(`${Files.nameOf(file)} is empty`)
+    if (prefix.trimStart().startsWith("```"))
       return yield* unusable("the input is a Markdown code block; remove the lines with ```")
-    const isCsv = format ? format === "csv" : looksLikeCsv(file, start)
+    const isCsv = format ? format === "csv" : looksLikeCsv(file, prefix)
     if (
       !isCsv &&
       Object.values(csv)
@@ -83,9 +84,9 @@ export const importCommand = Command.make(
       return yield* unusable(
         "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
       )
-    const parsed = isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text)
+    const parsed = isCsv ? yield* fromCsv(text, prefix, csv, idField) : fromJson(text)
     const records = Stream.mapArrayEffect(parsed, (batch) =>
-      Effect.forEach(batch, (one) => withId(one, idField))
+      Effect.forEach(batch, (record) => withId(record, idField))
     )
     const checked = yield* check(records, onConflict === "fail")
     if (checked.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
@@ -108,13 +109,14 @@ export const importCommand = Command.make(
   )
 )
 
-const looksLikeCsv = (file: string, start: string) =>
+/** The extension decides. Without a known one, input that begins with `[`, `{` or a comment is JSON. */
+const looksLikeCsv = (file: string, prefix: string) =>
   /\.[ct]sv(\.gz)?$/i.test(file) ||
-  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(start))
+  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(prefix))
 
 const documentsOf = (records: Records) => Stream.map(records, ({ document }) => document)
 
-/** Ids are strings, so a numeric id is converted. */
+/** Copies `field` to `_id`. Ids are strings, so a numeric id is converted, also in `_id` itself. */
 const withId = (record: Located, field: string | undefined): Effect.Effect<Located, Unusable> => {
   const { document, line } = record
   const id = document[field ?? "_id"]
@@ -154,7 +156,7 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
   return counts
 })
 
-/** A file such as `{"items": [...]}` could be one document, or a wrapper around many. */
+/** Rejects a file such as `{"items": [...]}`: it could be one document, or a wrapper around many. */
 const rejectWrapper = (records: Records) =>
   Stream.runForEach(documentsOf(records), (document) => {
     const [list] =

@@ -9,7 +9,9 @@ import { nextRestarts } from "./restartPolicy.ts"
 const isOutdated = ({ process }: LocalNode) =>
   process === undefined || process.changedFile() !== undefined
 
+/** `main` is the path of the program's entry file. */
 export const makeReloader = (main: string, cloud: LocalCloud, log: (text: string) => void) => {
+  /** The process that last checked that the program compiles. It knows which files have changed since. */
   let compilation: ProgramProcess | undefined
   let compileError: string | undefined
   let isRestarting = false

@@ -56,5 +56,6 @@ if (isMainThread) {
   reportImports()
   blockOutgoingConnections()
   process.on("disconnect", () => process.exit(1))
+  // The channel to the supervisor must not keep a finished program alive.
   process.channel!.unref()
 }

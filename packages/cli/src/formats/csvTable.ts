@@ -31,8 +31,8 @@ export const openTable = Effect.fnUntraced(function* (
   if (!/^[^"\r\n]$/.test(delimiter))
     return yield* unusable("--delimiter takes one character, or tab")
   const { headerLine, lastLine = Infinity } = flags
-  const all = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
-  const sample = yield* all.pipe(
+  const allRows = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
+  const sample = yield* allRows.pipe(
     Stream.filter(({ line }) => line >= (headerLine ?? 1)),
     Stream.take(sampleRows),
     Stream.runCollect
@@ -43,7 +43,7 @@ export const openTable = Effect.fnUntraced(function* (
   const isHeader = ({ cells }: Row) =>
     cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
   const rows = Stream.filter(
-    all,
+    allRows,
     (row) => row.line > header.line && filled(row) > 0 && !isHeader(row)
   )
   const title = sample.find(
@@ -58,6 +58,7 @@ export const openTable = Effect.fnUntraced(function* (
  */
 const detectDelimiter = (prefix: string): string => {
   if (/^_id[,\r\n]/.test(prefix)) return ","
+  // Quoted cells are removed first, because they may contain any delimiter.
   const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
   const score = (delimiter: string) => {
     const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
@@ -84,15 +85,16 @@ const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> 
     )
   )
 
+/** The number of cells that are not blank. */
 export const filled = ({ cells }: Row) => cells.filter((cell) => cell.trim() !== "").length
 
 /** Skips the preamble: comments, single cells above a wider table, and narrower rows above an empty row. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
   if (sample[0]?.cells.includes("_id")) return sample[0]
   const widths = sample.map(filled)
-  const width = Math.max(...widths)
-  const lastEmptyRow = widths.slice(0, widths.indexOf(width)).lastIndexOf(0)
+  const tableWidth = Math.max(...widths)
+  const lastEmptyRow = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
   const isTitle = (row: Row) =>
-    filled(row) < width && (filled(row) <= 1 || row.cells[0]!.startsWith("# "))
+    filled(row) < tableWidth && (filled(row) <= 1 || row.cells[0]!.startsWith("# "))
   return sample.slice(lastEmptyRow + 1).find((row) => !isTitle(row))
 }

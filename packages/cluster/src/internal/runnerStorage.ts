@@ -3,6 +3,8 @@
  *
  * The runner has one lease, which expires by the log's clock. A lock names its owner's lease, and is free
  * once that lease has ended. So one write renews all locks of a runner.
+ *
+ * In an update, `currentDate: { until: leaseMs }` sets the lease's expiry to the log's time plus `leaseMs`.
  */
 import { Database } from "@distri/core/database/Database"
 import type { SingleOperation } from "@distri/store/command/Command"
@@ -30,7 +32,7 @@ interface Lease {
   readonly held: Map<string, LogIndex>
   /** When the runner last tried to acquire or refresh each shard. */
   readonly wantedAtMs: Map<string, number>
-  /** Monotonic, like `wantedAtMs`. */
+  /** By the monotonic clock, as are the times in `wantedAtMs`. */
   renewedAtMs: number
 }
 
@@ -44,15 +46,16 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   const leases = yield* open(Leases)
   const createLease = yield* makeCreateLease(leaseMs)
   const locks = yield* makeLocks(leaseMs)
-  const renewal = Semaphore.makeUnsafe(1)
+  const renewalLock = Semaphore.makeUnsafe(1)
   let current: Lease | undefined
 
-  const withLease = <A, E>(otherwise: A, use: (lease: Lease) => Effect.Effect<A, E>) =>
+  const withLease = <A, E>(ifUnregistered: A, use: (lease: Lease) => Effect.Effect<A, E>) =>
     PersistenceError.refail(
-      Effect.suspend(() => (current === undefined ? Effect.succeed(otherwise) : use(current)))
+      Effect.suspend(() => (current === undefined ? Effect.succeed(ifUnregistered) : use(current)))
     )
 
-  // Effect calls `refresh` before each reply. Most calls can skip the write, because replies are fenced.
+  // Effect Cluster calls `refresh` before each reply. Most calls can skip the renewal, because the write of a
+  // reply checks the lease itself (see `Fence`).
   const renewIfDue = Effect.fnUntraced(function* (lease: Lease) {
     const nowMs = yield* monotonicMs
     if (nowMs - lease.renewedAtMs < leaseMs / 4) return
@@ -60,10 +63,11 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
       { _id: lease.id },
       { currentDate: { until: leaseMs } }
     )
-    if (matched === 0) return lease.held.clear()
+    const hasLeaseEnded = matched === 0
+    if (hasLeaseEnded) return lease.held.clear()
     lease.renewedAtMs = nowMs
     yield* locks.reconcile(lease, nowMs)
-  }, renewal.withPermits(1))
+  }, renewalLock.withPermits(1))
 
   const storage = RunnerStorage.makeEncoded({
     getRunners: leases.stream({ filter: { isListed: true } }, local).pipe(
@@ -137,7 +141,7 @@ const makeCreateLease = Effect.fnUntraced(function* (leaseMs: number) {
     }).pipe(
       // Another runner has the same machine id: draw again.
       Effect.retry({ while: (error) => reasonOf(error)._tag === "DuplicateKey" }),
-      // Effect logs this only at the debug level.
+      // Effect Cluster logs this only at the debug level.
       Effect.tapError(({ message }) =>
         Effect.logWarning(`this node could not register as a runner, and tries again: ${message}`)
       )
@@ -149,7 +153,7 @@ const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
   const [leases, locks] = [yield* open(Leases), yield* open(Locks)]
   const { collection } = Locks
 
-  const readHeld = Effect.fnUntraced(function* ({ held, id }: Lease) {
+  const reloadHeld = Effect.fnUntraced(function* ({ held, id }: Lease) {
     const found = yield* Stream.runCollect(locks.stream({ filter: { lease: id } }, local))
     held.clear()
     for (const { document, rev } of found) held.set(document._id, rev)
@@ -159,20 +163,20 @@ const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
     // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
     const found = yield* Stream.runCollect(locks.stream({}, { limit: 1000 }))
     const owners = new Map(found.map(({ document }) => [document._id, document.lease]))
-    const running = yield* Stream.runCollect(leases.stream({}, local))
-    const live = new Set(running.map(({ document }) => document._id))
-    if (!live.has(lease.id)) return lease.held.clear()
+    const leaseDocuments = yield* Stream.runCollect(leases.stream({}, local))
+    const liveLeases = new Set(leaseDocuments.map(({ document }) => document._id))
+    if (!liveLeases.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }
     const claims = shards.flatMap((id): Array<SingleOperation> => {
       const owner = owners.get(id)
       if (owner === undefined)
         return [{ _tag: "UpdateDocument", collection, id, setOnInsert: set, upsert: true }]
-      if (live.has(owner)) return []
+      if (liveLeases.has(owner)) return []
       return [{ _tag: "UpdateDocuments", collection, filter: { _id: id, lease: owner }, set }]
     })
     for (const operations of Arr.chunksOf(claims, 100))
       yield* documents.execute({ _tag: "Batch", operations })
-    yield* readHeld(lease)
+    yield* reloadHeld(lease)
   })
 
   const release = ({ held, id }: Lease, shard: string) =>
@@ -188,7 +192,7 @@ const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
       Effect.map(locks.deleteAll({ lease: id }, shutdownOptions), () => held.clear()),
     /** Releases locks that were not wanted for `leaseMs`, such as those of an `acquire` that timed out. */
     reconcile: Effect.fnUntraced(function* (lease: Lease, nowMs: number) {
-      yield* readHeld(lease)
+      yield* reloadHeld(lease)
       const unwanted = [...lease.held.keys()].filter(
         (shard) => nowMs - lease.wantedAtMs.get(shard)! > leaseMs
       )

@@ -56,14 +56,14 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   yield* announce
   yield* server.drain
   // Leaves the log in parallel with the handlers, in case the process is killed before they finish.
-  const [isDone] = yield* Effect.all(
+  const [haveHandlersFinished] = yield* Effect.all(
     [awaitHandlers(server, options.drainTimeout), leaveLog(options)],
     {
       concurrency: 2
     }
   )
-  // Callers of interrupted handlers get no reply, so they would not disconnect first.
-  if (!isDone) return
+  // A client disconnects once it has all its replies. An interrupted handler sends none, so do not wait.
+  if (!haveHandlersFinished) return
   yield* Effect.sync(clientCount).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),
     Effect.timeoutOption(disconnectTimeout)

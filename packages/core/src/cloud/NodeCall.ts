@@ -14,7 +14,7 @@ import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
 /** The timeout sent in each request's head. It exceeds the longest wait of any node-to-node service. */
-const remainingMs = 30_000
+const timeoutMs = 30_000
 
 /**
  * Calls services over the connection that `connect` opens. A lost connection or a rejected request fails with
@@ -28,11 +28,12 @@ export const callNode =
       const { body, codecs, target } = yield* Effect.orDie(
         ServiceCodec.of(service).encode(payload, connection)
       )
-      const reply = yield* sendRequest(connection, { target, body, remainingMs }).pipe(
+      const reply = yield* sendRequest(connection, { target, body, remainingMs: timeoutMs }).pipe(
         Effect.mapError(({ started }) => new CallFailed({ started }))
       )
       const { refusal } = reply.head
       if (refusal !== undefined) return yield* new CallFailed({ started: mayHaveStarted(refusal) })
+      // A reply that does not fit the schema comes from a handler that has run.
       return yield* Effect.catchIf(
         codecs.decode(reply),
         (error) => error instanceof VersionMismatch,

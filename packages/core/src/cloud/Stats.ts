@@ -37,7 +37,7 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   voters: Schema.Array(Schema.String),
   /**
    * How many more voters can fail before writes stop. Negative if writes have stopped. Only the leader tracks
-   * all voters: other nodes assume that every voter is healthy, except a lost leader.
+   * all voters: other nodes assume that every voter is healthy, except a leader that they have lost.
    */
   survives: Schema.Number,
   uptimeMs: Schema.Number,
@@ -74,7 +74,12 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   collections: Schema.Array(CollectionInfo)
 }) {}
 
-/** Whether other servers keep the node's log. `survives` then counts those servers. @category getters */
+/**
+ * Whether other servers keep the node's log, which then has a term but no voters. `survives` counts those
+ * servers instead.
+ *
+ * @category getters
+ */
 export const hasEngine = ({ term, voters }: Stats): boolean => term > 0 && voters.length === 0
 
 /**
@@ -96,7 +101,11 @@ export const Detailed = Schema.Struct({
 /** @category models */
 export type Detailed = typeof Detailed.Type
 
-/** A deposed leader may not know it yet, so the highest term decides. @category combinators */
+/**
+ * Finds the leader. A deposed leader may still report that role, so the highest term decides.
+ *
+ * @category combinators
+ */
 export const leaderOf = (all: ReadonlyArray<Stats>): Stats | undefined =>
   all.filter(({ role }) => role === "leader").toSorted((a, b) => b.term - a.term)[0]
 

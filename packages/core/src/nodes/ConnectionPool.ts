@@ -137,18 +137,21 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
 
   const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
-    const isKnown = (node: NodeId) => exclude.has(node) || book.connections.has(node)
-    const idle = book.entries.filter(
-      ({ connection, node }) => connection === undefined && (node === undefined || !isKnown(node))
+    const isExcludedOrConnected = (node: NodeId) => exclude.has(node) || book.connections.has(node)
+    const unconnected = book.entries.filter(
+      ({ connection, node }) =>
+        connection === undefined && (node === undefined || !isExcludedOrConnected(node))
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
-    const candidates = (yield* Random.shuffle(idle)).toSorted((a, b) => a.failures - b.failures)
+    const candidates = (yield* Random.shuffle(unconnected)).toSorted(
+      (a, b) => a.failures - b.failures
+    )
     return yield* dialFirst(candidates, () => true)
   })
 
   const connectToNode = Effect.fnUntraced(function* (name: string) {
-    const open = book.connections.get(name as NodeId)
-    if (open !== undefined) return open
+    const existing = book.connections.get(name as NodeId)
+    if (existing !== undefined) return existing
     yield* syncAddresses
     return yield* dialFirst(book.entriesOf(name, nowMs()), (found) => found === name)
   })
@@ -195,12 +198,13 @@ const makeDial = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
+  // The pool opens `selfDenied` if another node has this node's name on its deny list.
   const { selfDenied } = yield* CurrentDenyList
   const refusesOwnName = (error: OpenError) =>
     error._tag === "HelloRefused" && hello.node !== undefined && error.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
-  const start = (entry: Entry, dialing: Deferred.Deferred<ClientConnection, OpenError>) =>
+  const runDial = (entry: Entry, dialing: Deferred.Deferred<ClientConnection, OpenError>) =>
     open(entry).pipe(
       Effect.tapError((error) =>
         Effect.suspend(() => {
@@ -230,7 +234,7 @@ const makeDial = Effect.fnUntraced(function* (
       const dialing = Deferred.makeUnsafe<ClientConnection, OpenError>()
       entry.dialing = dialing
       // Forked, so that interrupting one caller does not cancel the dial for the others.
-      return Effect.andThen(Effect.forkIn(start(entry, dialing), scope), Deferred.await(dialing))
+      return Effect.andThen(Effect.forkIn(runDial(entry, dialing), scope), Deferred.await(dialing))
     })
 })
 
@@ -297,6 +301,7 @@ const makeOpen = Effect.fnUntraced(function* (
     const connectionScope = yield* Scope.fork(scope)
     const firstReport = yield* Deferred.make<void>()
     let connection: ClientConnection | undefined
+    // A report can ask for a disconnect before `openConnection` has returned the connection.
     let shouldDisconnect = false
     let nameError: DialFailed | undefined
     const disconnect = Effect.suspend(() => {
@@ -305,6 +310,7 @@ const makeOpen = Effect.fnUntraced(function* (
         ? Effect.void
         : onNodeLeaving(entry, connection, connectionScope)
     })
+    // `from` is the node at the other end. It also forwards reports about other nodes.
     const onReport = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
       const reason = names?.rejectionReason(info)
       if (reason !== undefined && info.node === from) {

@@ -172,7 +172,7 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
   Effect.fnUntraced(function* (file) {
     const header = EnvelopeHeader.read(
       file,
-      // `bits` is 0 unless the body is hidden in a picture.
+      // In a picture, `bits` is how many bits of each colour byte hold the body. In a file it is 0.
       (bits, bodyBytes) => bits === 0 && EnvelopeHeader.headerBytes + bodyBytes === file.length
     )
     if (header._tag !== "EnvelopeHeader") return yield* header

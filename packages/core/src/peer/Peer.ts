@@ -226,11 +226,11 @@ const make = Effect.fnUntraced(function* (
   yield* disk.makeDirectory(folder)
   yield* disk.lock(folder)
   const id = yield* keepCredentialFresh
-  const owner = { id, files: yield* OwnFiles.open(`${folder}/own`) }
+  const ownerContext = { id, files: yield* OwnFiles.open(`${folder}/own`) }
 
   const rendezvous = yield* Rendezvous.make(options)
   const connections = yield* Connections.make(rendezvous)
-  const view = yield* Viewer.make(id, folder, connections)
+  const accessResource = yield* Viewer.make(id, folder, connections)
   const publishLock = yield* Semaphore.make(1)
 
   const withServices = Effect.provideContext(
@@ -244,7 +244,7 @@ const make = Effect.fnUntraced(function* (
       Signature
     )(yield* Effect.context<Client | Cryptography | PeerKeys>())
   )
-  const calls = Connections.makeCallMethods({
+  const callMethods = Connections.makeCallMethods({
     ...connections,
     get: (other) => withServices(connections.get(other))
   })
@@ -254,7 +254,8 @@ const make = Effect.fnUntraced(function* (
     ...directoryOf({ call }),
     ...makeListOperations(call),
     findPeer: (nameOrId) => withServices(findPeer(String(nameOrId).trim())),
-    publishInfo: (...args) => withServices(publishLock.withPermit(Owner.publish(owner, ...args))),
+    publishInfo: (...args) =>
+      withServices(publishLock.withPermit(Owner.publish(ownerContext, ...args))),
     requestResource: (owner, rawName, views, note) =>
       Effect.flatMap(parseResourceName(rawName), (name) =>
         call(Protocol.RequestViews, {
@@ -265,12 +266,12 @@ const make = Effect.fnUntraced(function* (
         })
       ),
     grantResource: (...args) =>
-      withServices(Effect.map(Owner.grant(owner, ...args), (grant) => grant as GrantId)),
+      withServices(Effect.map(Owner.grant(ownerContext, ...args), (grant) => grant as GrantId)),
     updatePermissions: (...args) => withServices(Owner.updateGrant(...args)),
-    accessResource: (...args) => withServices(view(...args)),
-    ...(calls as Pick<Peer["Service"], "call" | "stream" | "upload">)
+    accessResource: (...args) => withServices(accessResource(...args)),
+    ...(callMethods as Pick<Peer["Service"], "call" | "stream" | "upload">)
   })
-  yield* Effect.provideService(Server.start(services, owner, rendezvous), Peer, peer)
+  yield* Effect.provideService(Server.start(services, ownerContext, rendezvous), Peer, peer)
   return peer
 })
 
@@ -328,6 +329,7 @@ const findPeer = Effect.fnUntraced(function* (nameOrId: string) {
   // Names have up to 32 characters, in lower case. Ids are longer.
   const peer = nameOrId.length > 32 ? nameOrId : nameOrId.toLowerCase()
   const { card } = yield* call(Protocol.FindPeer, peer)
+  // A peer's id is the hash of the key that signed its card.
   const id = signerOf(card)
   const { name } = yield* Card.verify(card, id, cloud)
   return id === peer || name === peer ? { id, name } : yield* new BadSignature({ kind: "card" })

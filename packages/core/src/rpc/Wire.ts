@@ -1,12 +1,12 @@
 /**
- * The frames that a client and a node exchange after the handshake.
+ * The frames that a client and a node exchange after the handshake. This is a wire format.
  *
  * ```
  *   kind u8 | request id u32be | head length u16be | head | body
  *
  *   client                                     node
  *   Request (head, body up to 64 KiB)   -->
- *                                       <--    Proceed      only for a larger body; chunks may precede it
+ *                                       <--    Proceed      admits a larger body; chunks may precede it
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`
@@ -120,7 +120,11 @@ const probeCodec = binaryCodec(ProbeHead)
 const loadCodec = binaryCodec(LoadHead)
 const infoCodec = binaryCodec(UpdateInfo)
 
-const frame = (kind: (typeof kinds)[number], id: number, head: Uint8Array): Uint8Array => {
+const encodePrefixAndHead = (
+  kind: (typeof kinds)[number],
+  id: number,
+  head: Uint8Array
+): Uint8Array => {
   invariant(head.length <= headMaxBytes, "WI4: a head has at most 64 KiB")
   const out = new Uint8Array(prefixBytes + head.length)
   out[0] = kinds.indexOf(kind) + 1
@@ -164,16 +168,16 @@ export const encodeRequest = (headCodec: HeadCodec, id: number, head: RequestHea
   headBuffer.slice(0, writeRequest(headCodec, id, head))
 export const encodeReply = (headCodec: HeadCodec, id: number, head: ReplyHead): Uint8Array =>
   headBuffer.slice(0, writeReply(headCodec, id, head))
-export const encodeProceed = (id: number): Uint8Array => frame("Proceed", id, empty)
-export const encodeChunk = (id: number): Uint8Array => frame("Chunk", id, empty)
-export const encodeInterrupt = (id: number): Uint8Array => frame("Interrupt", id, empty)
+export const encodeProceed = (id: number): Uint8Array => encodePrefixAndHead("Proceed", id, empty)
+export const encodeChunk = (id: number): Uint8Array => encodePrefixAndHead("Chunk", id, empty)
+export const encodeInterrupt = (id: number): Uint8Array =>
+  encodePrefixAndHead("Interrupt", id, empty)
 export const encodeProbe = (id: number, service: string): Uint8Array =>
-  frame("Probe", id, probeCodec.encode({ service }))
+  encodePrefixAndHead("Probe", id, probeCodec.encode({ service }))
 export const encodeLoad = (id: number, head: LoadHead): Uint8Array =>
-  frame("Load", id, loadCodec.encode(head))
+  encodePrefixAndHead("Load", id, loadCodec.encode(head))
 
-/** A frame whose head is these numbers. */
-const frameOfNumbers = (
+const encodeNumbersAsHead = (
   kind: "Items" | "Credit",
   id: number,
   ...numbers: ReadonlyArray<number>
@@ -183,17 +187,17 @@ const frameOfNumbers = (
 }
 /** The encoded stream items follow as the body. */
 export const encodeItems = (id: number, items: number): Uint8Array =>
-  frameOfNumbers("Items", id, items)
+  encodeNumbersAsHead("Items", id, items)
 export const encodeCredit = (id: number, { bytes, items }: Amount): Uint8Array =>
-  frameOfNumbers("Credit", id, items, bytes)
-export const encodeEnd = (id: number): Uint8Array => frame("End", id, empty)
+  encodeNumbersAsHead("Credit", id, items, bytes)
+export const encodeEnd = (id: number): Uint8Array => encodePrefixAndHead("End", id, empty)
 
 /** A Log frame gets no reply, so it needs no id. */
-const logHead = frame("Log", 0, empty)
+const logHead = encodePrefixAndHead("Log", 0, empty)
 /** The Raft messages follow as the body. */
 export const encodeLog = (): Uint8Array => logHead.slice()
 
-export const encodeAlive = (): Uint8Array => frame("Alive", 0, empty)
+export const encodeAlive = (): Uint8Array => encodePrefixAndHead("Alive", 0, empty)
 
 const encodedInfos = new WeakMap<UpdateInfo, Uint8Array>()
 
@@ -207,7 +211,7 @@ export const encodeNode = (
 ): { readonly head: Uint8Array; readonly body: Uint8Array } => {
   const body = encodedInfos.get(report) ?? infoCodec.encode(report).slice()
   encodedInfos.set(report, body)
-  return { head: frame("Node", Math.min(Math.round(ageMs), ageMaxMs), empty), body }
+  return { head: encodePrefixAndHead("Node", Math.min(Math.round(ageMs), ageMaxMs), empty), body }
 }
 
 const decodedInfos = new Map<number, { readonly body: Uint8Array; readonly info: UpdateInfo }>()
@@ -233,10 +237,10 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
   )
 }
 
-/** Reads the request id from the first bytes of a Chunk frame. Returns 0 for other frames. */
-export const chunkRequestId = (first: Uint8Array): number =>
-  first[0] === chunkKind && first[5] === 0 && first[6] === 0
-    ? ((first[1]! << 24) | (first[2]! << 16) | (first[3]! << 8) | first[4]!) >>> 0
+/** Reads the request id from the prefix of a Chunk frame (head length 0). Returns 0 for other frames. */
+export const chunkRequestId = (prefix: Uint8Array): number =>
+  prefix[0] === chunkKind && prefix[5] === 0 && prefix[6] === 0
+    ? ((prefix[1]! << 24) | (prefix[2]! << 16) | (prefix[3]! << 8) | prefix[4]!) >>> 0
     : 0
 
 /** Reads one frame. Bodies are views of it, not copies. */

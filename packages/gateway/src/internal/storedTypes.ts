@@ -66,6 +66,7 @@ export const revive = (json: Value, types: Types, onInvalid?: (issue: string) =>
   if (!isObject(json)) return json
   return Record.map(json, (member, name) => {
     const inner = name.startsWith("$") ? [] : typesAt(types, name)
+    // The operand of `$type` is the name of a type, not a value of the field.
     return name === "$type" ? member : revive(member, inner.length > 0 ? inner : types, onInvalid)
   })
 }
@@ -73,6 +74,7 @@ export const revive = (json: Value, types: Types, onInvalid?: (issue: string) =>
 const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => void): Value => {
   const isDate = types.some((type) => isType(type, Schema.Date))
   if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return text
+  // If the schema also allows this string here, it stays a string.
   if (
     types.some(
       (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
@@ -85,7 +87,10 @@ const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => v
   return value ?? text
 }
 
-/** A time without a zone is UTC. `Date` alone would guess at other formats, and roll February 30 over. */
+/**
+ * Parses an ISO 8601 date. A time without a zone is UTC. The day is checked first, because `Date` would
+ * guess at other formats, and turn February 30 into a day in March.
+ */
 export const parseDate = (text: string): Date | undefined => {
   const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
   if (day === undefined || !new Date(day).toJSON()?.startsWith(day)) return undefined

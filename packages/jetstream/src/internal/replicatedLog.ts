@@ -38,12 +38,12 @@ export const make = Effect.fnUntraced(function* (
   const write = Effect.fnUntraced(
     function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
       // A snapshot is usually taken at the last delivered entry, which then need not be read again.
-      const known = lastDelivered?.index === at ? lastDelivered : undefined
+      const knownPosition = lastDelivered?.index === at ? lastDelivered : undefined
       if (!(yield* leads)) return yield* new Unavailable({ reason: "NotWriter" })
       const existing = Option.getOrUndefined(yield* latest)
       if (existing !== undefined && existing.index >= at) return existing
       const position =
-        known ??
+        knownPosition ??
         Option.getOrThrow(yield* Effect.mapError(Stream.runHead(read(at)), state.unavailable))
       return yield* snapshots.commit(yield* snapshots.upload(position, yield* random.ulid, data))
     },
@@ -69,6 +69,7 @@ export const make = Effect.fnUntraced(function* (
       read: (ref, offset) => Stream.mapError(snapshots.download(ref, offset), toUnavailable)
     },
     trim: (through) => orUnavailable(snapshots.trim(through)),
+    // Waits until the latch opens, and closes it again for the next wait.
     full: Effect.asVoid(state.full.whenOpen(state.full.close)),
     leads,
     members
@@ -76,8 +77,9 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /**
- * Fails if `distri engine copy` into these streams is incomplete. The copy writes the snapshot manifest last
- * (JS6), so only then does a snapshot cover the entries up to `offset`, which the stream never held.
+ * Fails if `distri engine copy` into these streams is incomplete. A copied log starts after the index
+ * `offset`, so a snapshot must cover the entries up to it. The copy records that snapshot in the manifest as
+ * its last step (JS6).
  */
 const requireInitialSnapshot = (
   { log, offset, settings, state }: Streams,

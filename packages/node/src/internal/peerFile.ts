@@ -27,11 +27,13 @@ export class PeerFolderRefused extends Schema.TaggedError<PeerFolderRefused>()(
 
 const PrivateKey = Schema.Uint8ArrayFromBase64.check(Schema.isMinLength(32), Schema.isMaxLength(32))
 
+/** A stored format. */
 const PeerFile = Schema.fromJsonString(
   Schema.Struct({
     format: Schema.Literal(1),
     name: Schema.String,
     cloud: Schema.String,
+    /** The default seed addresses. */
     nodes: Schema.Array(Address),
     /** The Ed25519 private key. */
     signing: PrivateKey,

@@ -28,6 +28,7 @@ export const onAppendResponse = (state: State, message: AppResp): void => {
   const progress = state.tracker.get(message.from)
   if (progress === undefined) return
   progress.recentActive = true
+  // Only a rejection has a `hint`: the follower's last entry that can still match.
   if (message.hint !== undefined) onRejected(state, progress, message.index, message.hint)
   else onAccepted(state, progress, message)
 }
@@ -49,6 +50,7 @@ const onRejected = (
   sendAppend(state, progress, true)
 }
 
+/** Also handles the acknowledgement that the leader sends to itself once its entries are on disk. */
 const onAccepted = (state: State, progress: Progress, message: AppResp): void => {
   const { index, from } = message
   invariant(index <= state.log.lastIndex, "RA4: a follower has no entries that its leader lacks")
@@ -74,7 +76,8 @@ const resumeReplication = (state: State, progress: Progress, index: number): voi
   if (progress.state === "probe") progress.becomeReplicate()
   else if (progress.state === "replicate") progress.inflights.freeUpTo(index)
   else if (progress.match + 1 >= state.log.firstIndex) {
-    // The follower has caught up with the retained log, with or without the snapshot that was sent.
+    // The state is `snapshot`, and the follower has caught up with the retained log, with or without the
+    // snapshot that was sent.
     progress.becomeProbe()
     progress.becomeReplicate()
   }
@@ -89,6 +92,7 @@ export const onHeartbeatResponse = (state: State, message: HeartbeatResp): void 
   if (progress.match < state.log.lastIndex || progress.state === "probe") {
     sendAppend(state, progress, true)
   }
+  // `read` echoes the sequence number of the last read that waited for a quorum, or is 0.
   if (message.read > 0) {
     state.reads.acknowledge(message.from, message.read)
     confirmReads(state)

@@ -12,7 +12,11 @@
 import { invariant } from "../invariant.ts"
 import { Slab } from "./Slab.ts"
 
+/** Writers take their buffers from larger, shared ones. */
 const slab = new Slab()
+
+/** 53 bits, at seven per byte. */
+const varintMaxBytes = 8
 
 export class Writer {
   private bytes: Uint8Array<ArrayBuffer>
@@ -37,10 +41,10 @@ export class Writer {
       Number.isSafeInteger(value) && value >= 0,
       "a varint is an integer from 0 to 2^53 - 1"
     )
-    if (this.length + 8 > this.bytes.length) this.grow(8)
+    if (this.length + varintMaxBytes > this.bytes.length) this.grow(varintMaxBytes)
     const bytes = this.bytes
     let length = this.length
-    // Bitwise operators use only the lowest 32 bits.
+    // Large values are divided instead of shifted, because bitwise operators use only the lowest 32 bits.
     while (value >= 0x1000_0000) {
       bytes[length++] = (value % 128) | 128
       value = Math.floor(value / 128)

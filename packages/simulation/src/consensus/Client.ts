@@ -13,6 +13,8 @@ import type { Reply } from "./process/Requests.ts"
 import { leaderOf, oldestLeader } from "./quorums.ts"
 
 const attemptsMax = 10
+/** The chance that a request or a reply is lost while faults are injected. */
+const lossRatio = 0.01
 
 export class Client {
   private readonly cloud: Cloud
@@ -56,6 +58,7 @@ export class Client {
     const isCompareAndSet = random.chance(0.25)
     const operation = cloud.history.call({
       client: clientIndex,
+      // Session 0 belongs to the filler commands, which only add load.
       session: clientIndex + 1,
       seq: isRead ? 0 : ++this.seq,
       kind: isRead ? "read" : isCompareAndSet ? "compareAndSet" : "write",
@@ -91,7 +94,7 @@ export class Client {
     const target = staleLeader ?? (prefersLeader ? leader : undefined) ?? randomNode
     const paddingBytes = random.below(cloud.profile.paddingMaxBytes + 1)
     const sendReply = (reply: Reply) => this.onReply(operation, attempt, target, reply)
-    const isLost = random.chance(0.01) && cloud.isFaultPhase
+    const isLost = random.chance(lossRatio) && cloud.isFaultPhase
     const delayMs = random.between(0.2, 5)
     if (!isLost) {
       this.schedule(delayMs, () =>
@@ -107,7 +110,7 @@ export class Client {
 
   private onReply(operation: Operation, attempt: number, from: Process, reply: Reply): void {
     const { random, cloud } = this
-    if (random.chance(0.01) && cloud.isFaultPhase) return
+    if (random.chance(lossRatio) && cloud.isFaultPhase) return
     this.schedule(random.between(0.2, 5), () => {
       if (this.operation !== operation) return
       if (reply._tag === "Done") {
@@ -118,6 +121,7 @@ export class Client {
       } else if (this.attempt === attempt) {
         const { leader } = reply
         this.leaderHint = leader === undefined ? undefined : cloud.nodeByName(leader)
+        // Cancels the timeout of this attempt, which would retry a second time.
         this.attempt++
         this.schedule(random.between(20, 200), () => {
           if (this.operation === operation) this.send(operation)

@@ -110,15 +110,15 @@ const runPhases = (
   cloud: Cloud,
   journal: Journal,
   clientCount: number,
-  faultList: ReadonlyArray<Fault>,
+  faults: ReadonlyArray<Fault>,
   durationMs: number
 ): void => {
   const operator = new Operator(cloud)
-  const faults = new FaultInjector(cloud, operator, faultList)
+  const injector = new FaultInjector(cloud, operator, faults)
   const clients = Array.from({ length: clientCount }, (_, index) => new Client(cloud, index))
   for (const node of cloud.nodes) if (node.isProvisioned) node.start()
   advance(cloud, journal, durationMs)
-  faults.heal()
+  injector.heal()
   // If the cloud cannot recover, skip the liveness checks. The safety invariants still apply.
   const isRecoverable = canRecover(cloud)
   if (isRecoverable) runLivenessPhase(cloud, journal, clientCount > 0)
@@ -168,20 +168,22 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   const partitionsMinority = random.chance(0.6)
   if (partitionsMinority) advance(cloud, journal, random.between(0, 2_000))
   const minority = partitionsMinority ? drawMinority(cloud, random) : undefined
-  let term = 0
+  /** The term that the leader must keep, if `expectsStableLeader`. */
+  let stableTerm = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
     expectRecoveryWithin(tenTimeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
-    term = leaderOf(cloud)?.raft?.term ?? 0
+    stableTerm = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minorityPartitions++
   }
   expectRecoveryWithin(tenTimeoutsMs, () => checkLeader(cloud))
-  if (minority !== undefined && expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
-  term = leaderOf(cloud)?.raft?.term ?? 0
+  if (minority !== undefined && expectsStableLeader)
+    recordLiveness(checkLeaderStable(cloud, stableTerm))
+  stableTerm = leaderOf(cloud)?.raft?.term ?? 0
   sendDisruptiveVotes(cloud, random)
   advance(cloud, journal, scheduleStalls(cloud))
-  if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, term))
+  if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, stableTerm))
   if (canRecover(cloud)) journal.stats.livenessChecks++
 }
 
@@ -198,7 +200,8 @@ const advance = (cloud: Cloud, journal: Journal, ms: number): void => {
   const { timers } = cloud
   while (timers.nextMs <= untilMs && journal.violation === undefined) {
     cloud.nowMs = timers.nextMs
-    timers.pop()()
+    const task = timers.pop()
+    task()
   }
   if (journal.violation === undefined) cloud.nowMs = untilMs
 }

@@ -110,6 +110,7 @@ export class StateMachine implements StateMachineView {
     }
     const { kind, expected } = command
     const succeeds = kind !== "compareAndSet" || this.registers[key] === expected
+    // A filler command only adds load.
     if (succeeds && kind !== "filler") this.registers[key] = value
     const result = succeeds ? 1 : 0
     this.sessions.set(session, { seq, result, executedCount: (previous?.executedCount ?? 0) + 1 })
@@ -134,6 +135,7 @@ const hashEntry = (
   digest = mix(digest, data.length)
   const size = Math.min(data.length, 24)
   for (let offset = 0; offset < size; offset++) digest = mix(digest, data[offset]!)
+  // One number for the outcome: 4 if the command took effect, plus its result (0 or 1, or 2 for none).
   return mix(digest, (tookEffect ? 4 : 0) + (result ?? 2)) >>> 0
 }
 

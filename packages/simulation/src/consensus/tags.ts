@@ -3,7 +3,10 @@ import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { WorldEvent } from "./Invariant.ts"
 
-/** Numbers the keys in order, starting at 1. */
+/**
+ * Numbers the keys in order, starting at 1. A record instead of a list makes the compiler require every tag.
+ * Reordering the keys changes the hashes of runs.
+ */
 const numberKeys = <Name extends string>(names: Record<Name, true>): Record<Name, number> => {
   const numbers = Object.keys(names).map((name, index) => [name, index + 1] as const)
   return Object.fromEntries(numbers) as Record<Name, number>

@@ -24,6 +24,7 @@ export const open = (
         ? failOperation("writeAt", file.path, "NoSpace")
         : Effect.sync(() => file.write(offset, bytes))
     })
+  // If a sync fails, `onFault` marks the written sectors as clean, so no later sync persists them.
   const sync = (persist: () => void, onFault: () => void) =>
     Effect.suspend(() =>
       runWithHooks(process, "sync", file.path, () => Effect.sync(persist), onFault)

@@ -1,6 +1,7 @@
 /**
  * A rolling hash of all events of a run, used to detect that two runs differ (SIM1). It has two 32-bit
- * halves, because 64-bit multiplication needs a bigint.
+ * halves, because 64-bit multiplication needs a bigint. The low half is FNV-1a over 32-bit words. The high
+ * half uses the golden ratio as its seed, and a multiplier of MurmurHash3.
  */
 export class EventHash {
   private low = 0x811c9dc5

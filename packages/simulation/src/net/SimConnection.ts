@@ -122,6 +122,7 @@ export class SimConnection {
     route: Route,
     from: Endpoint,
     to: Endpoint,
+    // A function, because the sides are created after their streams.
     sides: () => readonly [from: Side, to: Side]
   ): SimStream {
     let isTimeoutSet = false

@@ -35,10 +35,11 @@ const collectOnce = (
   world: World,
   digest: NonNullable<AnyOptions["digest"]>
 ): ReadonlyMap<string, Digest> => {
-  const pending = world.nodes.map((node) => ({ name: node.name, poll: startDigest(node, digest) }))
-  world.advance(1_000, () => pending.every(({ poll }) => poll() !== undefined))
+  const requests = world.nodes.map((node) => ({ name: node.name, poll: startDigest(node, digest) }))
+  // Runs the simulation until all nodes have answered, for at most one second.
+  world.advance(1_000, () => requests.every(({ poll }) => poll() !== undefined))
   return new Map(
-    pending.map(({ name, poll }) => [name, poll() ?? Result.fail("it does not answer")])
+    requests.map(({ name, poll }) => [name, poll() ?? Result.fail("it does not answer")])
   )
 }
 

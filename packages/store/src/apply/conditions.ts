@@ -11,6 +11,8 @@ import * as Work from "../Work.ts"
 type CheckResult = Work.Work<OperationRefused | undefined>
 
 /**
+ * Checks `ifRev`, the expected revision, and the filter `if`. Returns undefined if both hold.
+ *
  * `before` is undefined if an upsert adds the document. Its revision then counts as 0, and `if` is ignored.
  *
  * @category predicates
@@ -24,6 +26,7 @@ export const checkBefore = (
   if (expected !== undefined && expected !== actual)
     return { _tag: "RevisionMismatch", collection, id, expected, actual }
   if (op.if === undefined || before === undefined) return undefined
+  // The caller sees this refusal as `ConditionFailed`, which is encoded as an `InvalidCommand` at this path.
   const issue = `"${id}" of "${collection}" does not match the condition of the write`
   return requireMatch(op.if, before, { _tag: "InvalidCommand", path: conditionPath, issue })
 }

@@ -40,7 +40,7 @@ export const make = (node: Expression): Matcher => {
     walks: walksOf(node),
     equalityPaths: equalityPathsOf(node),
     inSteps: ({ bytes, document }) =>
-      Work.andThen((select ??= ofNode(node))([document], bytes), isNonEmpty)
+      Work.andThen((select ??= selectByNode(node))([document], bytes), isNonEmpty)
   }
 }
 
@@ -72,7 +72,10 @@ const equalityPathsOf = (node: Expression): ReadonlyArray<string> | undefined =>
   return paths
 }
 
-// `And`, `Or` and `Nor` nodes count too: the clause limit does not prevent thousands of empty ones.
+/**
+ * Counts one traversal for each part of the filter. `And`, `Or` and `Nor` count too, because the limit on
+ * clauses does not prevent thousands of empty ones.
+ */
 const walksOf = (part: Expression | Test): number => {
   if ("test" in part) return walksOf(part.test)
   if ("node" in part) return 1 + walksOf(part.node)
@@ -87,22 +90,22 @@ type Values = ReadonlyArray<Value>
 /** Returns the `values` that pass, in order. Traversing all of them once costs at most `bytes`. */
 type Select = (values: Values, bytes: number) => Work.Work<Values>
 
-const ofNode = (node: Expression): Select => {
-  if (node._tag === "Field") return ofTest(node.path.segments, node.test)
-  const parts = node.nodes.map(ofNode)
+const selectByNode = (node: Expression): Select => {
+  if (node._tag === "Field") return selectByTest(node.path.segments, node.test)
+  const parts = node.nodes.map(selectByNode)
   if (node._tag === "And") return all(parts)
   const none = all(parts.map(not))
   return node._tag === "Nor" ? none : not(none)
 }
 
-const ofTest = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
+const selectByTest = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
   if (condition._tag === "Not")
-    return not(all(condition.tests.map((each) => ofTest(segments, each))))
+    return not(all(condition.tests.map((each) => selectByTest(segments, each))))
   if (condition._tag !== "ElemMatch") return where(ofTests(segments, [condition]))
   const parts =
     "node" in condition
-      ? [where(isObject), ofNode(condition.node)]
-      : condition.tests.map((each) => ofTest([], each))
+      ? [where(isObject), selectByNode(condition.node)]
+      : condition.tests.map((each) => selectByTest([], each))
   return withElement(segments, all(parts))
 }
 
@@ -125,6 +128,7 @@ const not =
   (values, bytes) =>
     Work.andThen(select(values, bytes), (passed) => {
       if (!isNonEmpty(passed)) return values
+      // `passed` is a subsequence of `values`, so one pass over both finds the rest.
       let at = 0
       const hasFailed = (value: Value) => {
         if (value !== passed[at]) return true
@@ -139,6 +143,7 @@ const withElement =
   (segments: ReadonlyArray<Segment>, select: Select): Select =>
   (values, bytes) => {
     const elements: Array<Value> = []
+    // Returns false, so that `hasElement` visits every element.
     const gather = (element: Value) => {
       elements.push(element)
       return false

@@ -30,7 +30,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   if (located._tag !== "Located") return located
   const { prepared, search } = located
   const { collection } = search
-  if (prepared.clauses === undefined) {
+  const hasFilter = prepared.clauses !== undefined
+  if (!hasFilter) {
     let resume = () => countUnexpired(collection, state)
     const next = (): More | Counted => {
       const counted = resume()
@@ -41,8 +42,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
     return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  // A multikey index (`multi`) can yield a document twice, so counting keeps a set of seen ids. To bound
-  // that set, the count restarts after `sortMax` matches on `fallback`, which yields no duplicates.
+  // A multikey index (`multi`) can yield a document twice, so its scan keeps a set of seen ids. To bound that
+  // set, after `sortMax` matches the count starts again on `fallback`, which yields no duplicates.
   const accessPlan = { access, fallback: access.index?.multi === true ? fallback : undefined }
   return new CountingReader(search, accessPlan, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
@@ -77,6 +78,7 @@ interface Total {
   readonly matched: number
 }
 
+/** Counts the matches on `access`. Beyond `sortMax` of them, starts again on `fallback`, if there is one. */
 class CountingReader<A> implements Reader<A> {
   readonly _tag = "Reader"
 

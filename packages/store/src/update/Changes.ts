@@ -146,7 +146,8 @@ const add = (root: Root, text: string, change: Change): Issue.Issue | undefined 
 
 const conflict = Issue.make("another change of this update is at this path, above it or below it")
 
-const toRefusal = (operator: string, path: string, { issue, path: inside }: Issue.Issue) => {
-  const located = Issue.inField(Issue.inField(Issue.make(issue, inside), path), operator)
+/** The refusal's path is the operator, then the changed path, then the place in the operand. */
+const toRefusal = (operator: string, path: string, { issue, path: pathInOperand }: Issue.Issue) => {
+  const located = Issue.inField(Issue.inField(Issue.make(issue, pathInOperand), path), operator)
   return { _tag: "InvalidCommand", path: located.path, issue } as const
 }

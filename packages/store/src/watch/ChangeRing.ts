@@ -115,6 +115,7 @@ export class ChangeRing {
     this.#first += 1
     this.#bytes -= bytesOf(change)
     this.#footprint -= footprintOf(change)
+    // `op` numbers the changes within one log entry.
     this.#oldest = { index: change.index, op: change.op + 1 }
   }
 }

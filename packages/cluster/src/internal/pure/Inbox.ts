@@ -1,5 +1,7 @@
 /**
- * Decides which pending requests to deliver next, and remembers which were delivered (claimed).
+ * Decides which messages of Effect Cluster a runner delivers to its entities next, and remembers which were
+ * delivered (claimed). A pending request has up to three messages: the request itself, the caller's latest
+ * acknowledgement of a reply chunk, and the caller's latest interrupt.
  *
  * Claims are not stored: only the owner of a shard reads its requests, and a crash frees all its claims.
  */
@@ -24,13 +26,17 @@ interface Shard {
   dueMs: number
 }
 
+/** `sent` is the sequence number of the last chunk of a streamed reply. */
 export const hasUnacknowledgedChunk = ({ ack, sent }: Request): boolean => sent !== ack?.sequence
 
 export class Inbox {
   readonly #shards = new Map<string, Shard>()
   readonly #entries = new Map<string, Entry>()
 
-  /** Adds or updates a request, and keeps its claims. `rev` is the revision of its document. */
+  /**
+   * Adds or updates a request, and keeps its claims. `rev` is the log index of its document's last change.
+   * A request without `position` has never been updated, so `rev` is the index at which it was added.
+   */
   put(request: Request, rev: number): void {
     const claims = this.#entries.get(request._id)?.claims ?? {}
     const entry = { request, position: request.position ?? rev, claims }
@@ -50,7 +56,7 @@ export class Inbox {
     this.#entries.clear()
   }
 
-  /** Claims up to `limit` messages that are due, in log order. */
+  /** Claims up to `limit` messages that are due, in log order. If `entities` is set, only theirs. */
   claim(
     shards: ReadonlyArray<string>,
     nowMs: number,
@@ -62,10 +68,10 @@ export class Inbox {
       .filter(({ request }) => entities?.has(request.entity) ?? true)
       .toSorted((a, b) => a.position - b.position)
       .slice(0, limit)
-      .flatMap((entry) => unclaimed(entry).map((kind) => ({ entry, kind })))
+      .flatMap((entry) => unclaimedKinds(entry).map((kind) => ({ entry, kind })))
       .slice(0, limit)
       .map(({ entry: { claims, request }, kind }) => {
-        claims[kind] = idsOf(request)[kind]
+        claims[kind] = messageIdsOf(request)[kind]
         return { kind, request }
       })
   }
@@ -74,6 +80,7 @@ export class Inbox {
   nextDueMs(shards: ReadonlyArray<string>, nowMs: number): number {
     let nextMs = Infinity
     for (const name of shards) {
+      // Called only to update the shard's `dueMs`.
       this.#due(name, nowMs)
       const dueMs = this.#shards.get(name)?.dueMs ?? Infinity
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
@@ -104,7 +111,7 @@ export class Inbox {
     for (const entry of shard.entries.values()) {
       const { deliverAt } = entry.request
       if (deliverAt <= nowMs) {
-        if (unclaimed(entry).length === 0) continue
+        if (unclaimedKinds(entry).length === 0) continue
         due.push(entry)
       }
       shard.dueMs = Math.min(shard.dueMs, deliverAt)
@@ -115,7 +122,7 @@ export class Inbox {
 
 const kinds = ["Request", "AckChunk", "Interrupt"] as const
 
-const idsOf = ({ _id, ack, interrupt }: Request) => ({
+const messageIdsOf = ({ _id, ack, interrupt }: Request) => ({
   Request: _id,
   AckChunk: ack?.id,
   Interrupt: interrupt
@@ -125,8 +132,8 @@ const idsOf = ({ _id, ack, interrupt }: Request) => ({
  * The kinds of message that an entry has yet to deliver. A streaming request has none until its caller
  * acknowledges the last chunk or interrupts it.
  */
-const unclaimed = ({ claims, request }: Entry) => {
+const unclaimedKinds = ({ claims, request }: Entry) => {
   if (hasUnacknowledgedChunk(request) && request.interrupt === undefined) return []
-  const ids = idsOf(request)
+  const ids = messageIdsOf(request)
   return kinds.filter((kind) => ids[kind] !== undefined && ids[kind] !== claims[kind])
 }

@@ -1,7 +1,8 @@
 /**
  * Implements the typed calls of `Client` (`call`, `stream`, `upload`), encoded with the service's schemas.
  *
- * `call.ts` runs each call.
+ * `runCall` (see `call.ts`) selects a node and retries. `callDetailed` is `call` for the database client: its
+ * result also says whether an earlier attempt may have run.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -44,6 +45,7 @@ export const make = (runCall: RunCall): Calls => {
   ) =>
     Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
       Effect.withFiber(({ context }) =>
+        // Returns the accepted request instead of a decoded reply: its codecs decode the stream.
         send(context, [service, fields, options], (_, request) => Effect.succeed(request), onOpen)
       )
     )

@@ -52,6 +52,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   const scope = yield* Effect.scope
   let hasReachedCloud = false
 
+  /** If the picked node has disconnected meanwhile, releases the ticket without recording a failure. */
   const selectionOf = (ticket: Ticket): Selection | undefined => {
     const connection = pool.connected().get(ticket.node)
     if (connection === undefined) ticket.done({ _tag: "Refused" })
@@ -96,7 +97,8 @@ export const makeNodeSelector = Effect.gen(function* () {
           if (filteringNode !== undefined) return { connection: filteringNode, ticket: undefined }
           yield* Effect.mapError(restore(pool.connectToAnother(exclude)), (failedDials) => {
             hasReachedCloud ||= failedDials.some(({ error }) => !notANodeErrors.has(error._tag))
-            // Excluded nodes that offer the service stay, so that the failure is not `ServiceNotFound`.
+            // An excluded node stays a candidate if it offers the service. Otherwise `noNodeFailure` could
+            // report `ServiceNotFound` for a service that exists.
             for (const node of exclude) if (!offers(table, node, service)) candidates.delete(node)
             return noNodeFailure(selection, candidates, failedDials, table)
           })
@@ -122,7 +124,10 @@ export const makeNodeSelector = Effect.gen(function* () {
   } satisfies NodeSelector
 })
 
-/** The leader appends writes, and queues the transactions that conflict. */
+/**
+ * Writes and the services of transactions (`DatabaseServicesV2`) prefer the leader, because it appends the
+ * writes and queues the transactions that conflict.
+ */
 const prefersLeader = (service: string) =>
   isWrite(service) || DatabaseServicesV2.requests.has(service)
 
@@ -200,15 +205,15 @@ const noNodeFailure = (
   const services = Array.from(candidates).flatMap((node) => views.get(node)?.info.services ?? [])
   const offered = [...new Set(services.map(({ name }) => name))]
   if (offered.length > 0 && !offered.includes(service)) {
-    return noNodeAvailable(new ServiceNotFound({ service, offered }), { permanent: true })
+    return toAttemptFailed(new ServiceNotFound({ service, offered }), { permanent: true })
   }
   const error = combineDialErrors(service, failedDials)
   if (candidates.size === 0 && error._tag !== "CloudUnreachable")
-    return noNodeAvailable(error, { permanent: true })
+    return toAttemptFailed(error, { permanent: true })
   // For a node that was dialled, report the dial error instead of Placement's "is not connected".
   const dialled = new Set<string>(failedDials.map(({ address }) => address))
   const skipped = tried.filter(({ node }) => !dialled.has(views.get(node)?.info.address ?? ""))
-  return noNodeAvailable(
+  return toAttemptFailed(
     new CloudUnreachable({ service, tried: [...skipped, ...dialErrors(failedDials)] }),
     {
       permanent: false,
@@ -217,7 +222,7 @@ const noNodeFailure = (
   )
 }
 
-const noNodeAvailable = (
+const toAttemptFailed = (
   error: CallError,
   outcome: { readonly permanent: boolean; readonly retryAfterMs?: number }
 ) => new AttemptFailed(undefined, { _tag: "NoNodeAvailable", ...outcome }, error)
@@ -231,7 +236,7 @@ const combineDialErrors = (
   service: string,
   failedDials: ReadonlyArray<Unreachable>
 ): CloudUnreachable | NotAuthorized | VersionMismatch => {
-  // A handshake rejection is temporary if its field `passes` is set.
+  // Only a permanent handshake rejection counts. `passes` means that the rejection is temporary.
   const refused = failedDials.find(
     ({ error }) => error._tag === "HelloRefused" && error.passes !== true
   )?.error

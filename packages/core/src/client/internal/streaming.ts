@@ -60,7 +60,8 @@ const openStream = Effect.fnUntraced(function* ({
   let stream: OpenStream | undefined
   yield* Effect.addFinalizer(() => Effect.sync(() => stream?.cancel()))
   const { codecs, target } = yield* open((opened) => (stream = opened))
-  // `duplex` carries the items in both directions.
+  // `duplex` carries the items in both directions. `finalReply` ends the call, and is undefined if the
+  // connection was lost.
   const { cancel, duplex, finalReply, node } = stream!
   const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
@@ -83,6 +84,7 @@ const openStream = Effect.fnUntraced(function* ({
           duplex.write<unknown, unknown, unknown>(input, codecs.input!, identity),
           duplex.closeSend
         )
+  // Sends the input until the final reply arrives. If the input fails first, the call is cancelled.
   yield* Effect.raceFirst(
     Deferred.await(finalReply),
     Effect.andThen(writeInput, Effect.never)
@@ -136,7 +138,7 @@ const split = Effect.fnUntraced(function* (
       `${service._tag} has ${Parts.describeStreamKind(streamKind)}: use ${methodFor(streamKind)}(...) to call it`
     )
   if (itemSchema === undefined) return { fields: payload, input: undefined }
-  // Without `inputField`, the payload itself is the stream.
+  // Without `inputField`, the payload itself is the stream. It is wrapped, so that one pattern fits both.
   const { [inputField ?? ""]: input, ...fields } = Object(
     inputField === undefined ? { "": payload } : payload
   )

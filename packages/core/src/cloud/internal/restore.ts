@@ -15,11 +15,12 @@ import * as Sha256 from "../../sha256.ts"
  * Like any other invalid option, an unusable backup is a defect that stops the start.
  */
 export const initialState = Effect.fnUntraced(function* (restore: string | undefined) {
-  const { backupFile, begun: existing } = yield* LogStorage
-  const path = restore ?? (existing === undefined ? backupFile : undefined)
+  const { backupFile, begun: recovered } = yield* LogStorage
+  const path = restore ?? (recovered === undefined ? backupFile : undefined)
   if (path === undefined) return undefined
-  if (existing === undefined) return yield* load(path)
-  const restoredFrom = initialStateOf(existing.log)
+  if (recovered === undefined) return yield* load(path)
+  // The folder already has a log. The option is then allowed only if that log began with the same backup.
+  const restoredFrom = initialStateOf(recovered.log)
   // After a restore the file may be deleted, even if the option is still set.
   const id = yield* load(path).pipe(
     Effect.map(({ id }) => id),
@@ -53,7 +54,7 @@ const load = Effect.fnUntraced(function* (path: string) {
       issue: `${path} is from a node that had no data yet; use the backup of another node`
     })
   const { incarnation, snapshots } = yield* LogStorage
-  // The bootstrap node reads the file again, and must find the same contents.
+  // The node that creates the log reads the file again in `store`, and must find the same contents.
   const verified = { bytes, digest: hex(hash.digest()) }
   return {
     id: digest,

@@ -35,11 +35,11 @@ const hasEscapedName = (parsed: Value): boolean => {
   if (Array.isArray(parsed)) return parsed.some(hasEscapedName)
   return (
     isObject(parsed) &&
-    Object.entries(parsed).some(
-      ([name, member]) => JSON.stringify(name).length > name.length + 2 || hasEscapedName(member)
-    )
+    Object.entries(parsed).some(([name, member]) => needsEscape(name) || hasEscapedName(member))
   )
 }
+
+const needsEscape = (name: string) => JSON.stringify(name).length > name.length + 2
 
 const parseObject = (data: Uint8Array): Effect.Effect<Fields, string> =>
   Effect.flatMap(parseValue(data), (parsed) =>
@@ -145,7 +145,7 @@ const parseConsistency = (text: string) =>
         onFailure: ({ message }) => message
       })
 
-/** Decodes `GetDocument`. The id is either the second parameter or the data. */
+/** Decodes `GetDocument`. Parameters: collection, id, consistency. The id may be the data instead. */
 export const decodeGet = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, idParam = "", consistency = ""] = params
@@ -168,7 +168,10 @@ const encodeJson = (value: unknown) =>
 export const encodeFound = ({ found }: { readonly found?: Found }) =>
   encodeJson(found === undefined ? {} : { document: Json.toJson(found.document), rev: found.rev })
 
-/** Decodes `ReadCollection`. The data is a filter or empty. */
+/**
+ * Decodes `ReadCollection`. Parameters: collection, limit, cursor, consistency. The data is a filter or
+ * empty.
+ */
 export const decodeRead = (data: Uint8Array, params: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const [, limit = "", cursor = "", consistency = ""] = params

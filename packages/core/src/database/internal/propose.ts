@@ -18,7 +18,7 @@ import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
 import { commandMaxBytes } from "@distri/store/command/Limits"
 import { Refusal, type Refused } from "@distri/store/command/Refusal"
-import type { Result as Outcome, Written } from "@distri/store/command/Result"
+import type { Result as StoreResult, Written } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
@@ -76,10 +76,10 @@ export const make = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
-  /** The result of the entry at index `at`, which the replica has applied. */
-  const resultOf = (state: State, at: LogIndex, proposal: Proposal, mayHaveRun: boolean) =>
+  /** The result of the entry at `index`, which the replica has applied. */
+  const resultOf = (state: State, index: LogIndex, proposal: Proposal, mayHaveRun: boolean) =>
     toResult(
-      replica.resultAt(at) ?? findStoredResult(state, proposal.command.sender),
+      replica.resultAt(index) ?? findStoredResult(state, proposal.command.sender),
       proposal.id,
       mayHaveRun
     )
@@ -98,11 +98,11 @@ export const make = Effect.fnUntraced(function* (
     const { mayHaveRun, entry } = yield* appender.one(proposal, plan)
     if (typeof entry !== "number") return yield* Effect.fromResult(toResult(entry, id))
     // The command is in the log, so from here on any failure means that the outcome is unknown.
-    const after = yield* Effect.mapError(
+    const state = yield* Effect.mapError(
       awaitApplied(replica, entry, plan),
       () => new Ambiguous({ id })
     )
-    return yield* Effect.fromResult(resultOf(after, entry, proposal, mayHaveRun))
+    return yield* Effect.fromResult(resultOf(state, entry, proposal, mayHaveRun))
   })
 
   return {
@@ -137,8 +137,8 @@ const makeProposeAll = (
   appender: Appender,
   nowMs: () => number,
   resultOf: (
-    after: State,
-    entry: LogIndex,
+    state: State,
+    index: LogIndex,
     proposal: Proposal,
     mayHaveRun: boolean
   ) => Result.Result<Written, WriteError>
@@ -147,18 +147,19 @@ const makeProposeAll = (
     proposals: ReadonlyArray<Proposal>,
     appended: ReadonlyArray<Result.Result<Appended, WriteError>>
   ): Results => {
-    const after = replica.current()
+    const state = replica.current()
     return appended.map((each, at): Result.Result<Written, WriteError> => {
       if (Result.isFailure(each)) return Result.fail(each.failure)
       const { mayHaveRun, entry } = each.success
       const proposal = proposals[at]!
       if (typeof entry !== "number") return toResult(entry, proposal.id)
-      return entry <= after.index
-        ? resultOf(after, entry, proposal, mayHaveRun)
+      return entry <= state.index
+        ? resultOf(state, entry, proposal, mayHaveRun)
         : Result.fail(new Ambiguous({ id: proposal.id }))
     })
   }
 
+  /** `withTimeout` applies only to the retries and the wait that follow the first attempt. */
   const proposeAll = (
     proposals: ReadonlyArray<Proposal>,
     plan: RetryPlan,
@@ -188,7 +189,7 @@ const makeProposeAll = (
         duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
-    const reliesOnLogTimer = plan.timeoutMs >= logTimerTimeoutMinMs
+    const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
     return Effect.andThen(
       replica.running,
       reliesOnLogTimer
@@ -202,7 +203,7 @@ const makeProposeAll = (
  * The log enforces a timeout only to within one tick of its timer. For timeouts of at least this length that
  * is precise enough, so the first attempt needs no timer of its own.
  */
-const logTimerTimeoutMinMs = 4000
+const logTimerSufficesFromMs = 4000
 
 const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
   appended.reduce<number>((last, each) => {
@@ -253,24 +254,24 @@ const toRefusal = Schema.decodeSync(Refusal)
 export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
 /**
- * Converts the store's outcome into the caller's result. `mayHaveRun`: an earlier attempt may be in the log.
+ * Converts the store's result into the caller's result. `mayHaveRun`: an earlier attempt may be in the log.
  */
 const toResult = (
-  outcome: Outcome | undefined,
+  storeResult: StoreResult | undefined,
   id: string,
   mayHaveRun = false
 ): Result.Result<Written, WriteError> => {
-  if (outcome === undefined) return Result.fail(new Ambiguous({ id }))
+  if (storeResult === undefined) return Result.fail(new Ambiguous({ id }))
   // Transient refusals, such as `SessionExpired`, prove that this attempt did not run, but the
   // earlier attempt still may have.
-  if (mayHaveRun && transientRefusals.includes(outcome._tag))
+  if (mayHaveRun && transientRefusals.includes(storeResult._tag))
     return Result.fail(new Ambiguous({ id }))
-  return outcome._tag === "Written" ? Result.succeed(outcome) : reject(outcome)
+  return storeResult._tag === "Written" ? Result.succeed(storeResult) : reject(storeResult)
 }
 
 /** A command that is in the log. `entry` is its index, or its stored result if it was applied earlier. */
 interface Appended {
-  readonly entry: LogIndex | Outcome
+  readonly entry: LogIndex | StoreResult
   /** An earlier attempt may be in the log as well. */
   readonly mayHaveRun: boolean
 }
@@ -307,11 +308,11 @@ const makeAppender = (
 ): Appender => {
   /** Returns the result if it is known without appending. */
   const knownResult = ({ command }: Proposal): Result.Result<Appended, WriteError> | undefined => {
-    const before = replica.current()
+    const state = replica.current()
     // A retry of an applied command gets the stored result.
-    const known = findStoredResult(before, command.sender)
+    const known = findStoredResult(state, command.sender)
     if (known !== undefined) return Result.succeed({ entry: known, mayHaveRun: false })
-    const refused = limitError(before, command, limits)
+    const refused = limitError(state, command, limits)
     if (refused !== undefined && isExemptFromLimits(command.operation)) return undefined
     return refused === undefined ? undefined : Result.fail(refused)
   }

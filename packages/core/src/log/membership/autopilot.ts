@@ -7,6 +7,7 @@
  *
  * Non-members poll the leader with `JoinLog` requests, which makes them candidates for membership (not for
  * an election). A member's id names an incarnation of a node: each start with empty storage is a new one.
+ * A node counts as live if it was heard from within `Limits.presentMs`.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -29,7 +30,7 @@ import {
 const reconcileEveryMs = 100
 /** The longer interval, used while no change is needed and no node has arrived or left. */
 const stableEveryMs = 500
-/** How often a follower runs `#prune`. */
+/** How often a follower drops its expired records of polls, leaving nodes and rejoins. */
 const pruneEveryMs = 10_000
 /** A change that is not applied within this time is assumed lost, and the policy runs again. */
 const changeTimeoutMs = 5000
@@ -81,8 +82,8 @@ export class Autopilot {
     if (this.#leaving.has(id)) return
     const atMs = this.#nowMs()
     const existing = this.#candidates.get(node)
-    const isResponsive = existing?.id === id && atMs - existing.atMs < this.#limits.presentMs
-    if (!isResponsive) this.#nodesChanged.openUnsafe()
+    const wasLive = existing?.id === id && atMs - existing.atMs < this.#limits.presentMs
+    if (!wasLive) this.#nodesChanged.openUnsafe()
     this.#candidates.set(node, { id, atMs })
   }
 
@@ -214,7 +215,8 @@ export class Autopilot {
   }
 
   /**
-   * Runs on followers too: they also record which nodes poll and leave, because they may become the leader.
+   * Drops expired records. Followers also record which nodes poll and leave, because they may become the
+   * leader.
    */
   #prune(now: number): void {
     for (const [node, { atMs }] of this.#candidates)
@@ -233,6 +235,7 @@ export class Autopilot {
       if (!this.#memberSinceMs.has(id)) this.#memberSinceMs.set(id, this.#nowMs())
   }
 
+  /** Records a removed member as if it had polled at `atMs`. A later poll, or another id's poll, is kept. */
   #keepAsCandidate(id: IncarnationId, atMs: number): void {
     const existing = this.#candidates.get(nodeOf(id))
     if (existing === undefined || (existing.id === id && existing.atMs < atMs))

@@ -90,6 +90,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
   const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
+  // The file `initializing` marks a snapshot that is written before the log begins, as in a restore.
   let phase: "empty" | "initializing" | "begun" = recovered === undefined ? "empty" : "begun"
   const beforeSnapshot = Effect.gen(function* () {
     if (phase !== "empty") return
@@ -100,6 +101,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (phase === "initializing") yield* clearInitializing(folder)
     phase = "begun"
   }).pipe(Effect.mapError(toInitializeError))
+  // A mutable copy, so that `releaseEntries` can empty it once Raft holds the entries.
   const entries = [...(recovered?.restored.entries ?? [])]
   return LogStorage.of({
     durability: "disk",

@@ -1,4 +1,8 @@
-/** The node-side handlers for the catalog, which lists the resources that owners have published. */
+/**
+ * The node-side handlers for the catalog, which lists the resources that owners have published.
+ *
+ * `transaction` runs a handler again if another write came between its reads and its `commit`.
+ */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Payload } from "../../rpc/Service.ts"
@@ -10,7 +14,7 @@ import { Conflict, type Publish } from "../Protocol.ts"
 import { currentPeer, Directory, orUndefined, transaction } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
-/** Changes the caller's entries. Fails with `Conflict` unless `edition` is the catalog's current version. */
+/** Changes the caller's catalog. Fails with `Conflict` unless `edition` is its current version. */
 export const publish = Effect.fnUntraced(function* ({
   edition: catalogVersion,
   put,

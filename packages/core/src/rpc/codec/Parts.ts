@@ -1,6 +1,6 @@
 /**
  * Splits the schemas of a service into the parts that are encoded separately. The items of a stream are sent
- * in batches, separately from the payload and the result.
+ * in batches, separately from the payload and the result. The file also has two helpers for schema ASTs.
  */
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
@@ -35,7 +35,12 @@ export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind 
   return hasOutput ? "a stream out" : undefined
 }
 
-/** The stream kind as error messages show it, and as a `Shape` sends it on the wire. @category getters */
+/**
+ * The stream kind as error messages show it. It is also sent on the wire, in a service's schema description
+ * (`Shape`).
+ *
+ * @category getters
+ */
 export const describeStreamKind = (streamKind: string | undefined): string =>
   streamKind ?? "no stream"
 

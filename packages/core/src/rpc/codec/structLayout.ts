@@ -1,5 +1,6 @@
 /**
- * Writes and reads structs, either by code generated for each struct or by a loop over its properties.
+ * Writes and reads structs in the compact binary encoding, either by code generated for each struct or by a
+ * loop over its properties. The values follow each other in order, without names. This is a wire format.
  *
  * Generated code takes about two thirds of the loop's time, because each of its call sites always calls the
  * same function, which the JIT compiler optimizes. Where a web page's content security policy forbids
@@ -27,7 +28,7 @@ const requireObject = (value: unknown): void => {
   if (typeof value !== "object" || value === null || Array.isArray(value)) fail()
 }
 
-const isEmpty = (properties: ReadonlyArray<Property>): boolean =>
+const takesNoBytes = (properties: ReadonlyArray<Property>): boolean =>
   properties.every(({ isOptional, layout }) => !isOptional && layout.isEmpty)
 
 export const interpreted: StructLayoutFactory = (properties) => ({
@@ -47,7 +48,7 @@ export const interpreted: StructLayoutFactory = (properties) => ({
     }
     return value
   },
-  isEmpty: isEmpty(properties)
+  isEmpty: takesNoBytes(properties)
 })
 
 /** Safe from injection: only indexes and JSON-quoted property names are inserted into the source. */
@@ -81,7 +82,7 @@ export const generated: StructLayoutFactory = (properties) => {
       }`,
       { reads: properties.map(({ layout }) => layout.read) }
     ),
-    isEmpty: isEmpty(properties)
+    isEmpty: takesNoBytes(properties)
   }
 }
 

@@ -13,7 +13,7 @@ import * as Histogram from "../pure/Histogram.ts"
 import * as Tracing from "../Tracing.ts"
 import type { RequestHead } from "../Wire.ts"
 
-/** `response` is undefined if the request was cancelled. */
+/** In `endSpan` and `record`, `response` is undefined if the request was cancelled. */
 export interface ServerTelemetry {
   /** Starts a child of the caller's span, if the request is traced. */
   readonly startSpan: (head: RequestHead) => Tracer.Span | undefined
@@ -39,7 +39,10 @@ export interface Latency {
 /** The error types of requests that `Stats` does not count as completed. */
 const incompleteErrorTypes = new Set<unknown>(["ServiceFailed", "DeadlineExceeded", "Cancelled"])
 
-/** Bounds the metric's cardinality for a service whose error schema allows any tag. */
+/**
+ * Bounds the metric's cardinality for a service whose error schema allows any tag. Further error types share
+ * one histogram, `Tracing.other`.
+ */
 const errorTypesMax = 32
 
 export const make = Effect.fnUntraced(function* (node: string, services: Iterable<string>) {
@@ -96,7 +99,8 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
       const cause = causeOf(response)
       Histogram.record(histogramOf(service, cause && Tracing.errorTypeOf(cause)), ms)
       if (!recent.has(service)) recent.set(service, Histogram.makeSliding())
-      Histogram.record(Histogram.slide(recent.get(service)!, endedMs)[0], ms)
+      const [currentWindow] = Histogram.slide(recent.get(service)!, endedMs)
+      Histogram.record(currentWindow, ms)
     },
     recentLatencies: (nowMs) => latenciesOf(recent, nowMs),
     percentile: (service, quantile) => {

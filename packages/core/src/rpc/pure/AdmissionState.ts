@@ -68,6 +68,7 @@ export interface AdmittedRequest {
   readonly id: number
   readonly connection: number
   readonly bulkhead: Bulkhead
+  /** The size of the request's body. */
   readonly bytes: number
   readonly deadlineMs: number
   /** When the request expires: at the deadline, or sooner if its upload stalls. */
@@ -84,7 +85,7 @@ export interface AdmittedRequest {
   forcedOutcome: "cancelled" | "failed" | "handedBack" | undefined
 }
 
-/** The resources that one kind of request uses on one connection. */
+/** The resources that one kind of request uses on one connection. `State.usages` lists the three kinds. */
 export interface ConnectionUsage {
   requests: number
   bytes: number
@@ -286,8 +287,9 @@ const isWithinShare = ({ limits }: State, usage: ConnectionUsage, bytes: number)
   usage.bytes + usage.replyBytes + bytes <= fairShareRatio * limits.heldBytesMax
 
 /**
- * A connection within its fair share may use the reserve, and is not charged for unsent replies until they
- * total twice the budget. Any other connection must leave the reserve free, unless no body is held.
+ * Whether a body of `bytes` fits into the budget. A connection within its fair share may use the reserve,
+ * and the node's unsent replies block it only once they exceed twice the budget. For any other connection,
+ * unsent replies count as used memory, and the reserve must stay free unless no body is held.
  */
 export const hasMemoryForBody = (state: State, usage: ConnectionUsage, bytes: number): boolean => {
   const { heldBytes, limits, replyBytes } = state

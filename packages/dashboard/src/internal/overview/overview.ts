@@ -14,6 +14,7 @@ export interface Poll {
   readonly error: string | undefined
 }
 
+/** The hash of a node's database at one version. `incarnation` tells the restarts of the node apart. */
 type Digest = Pick<Stats, "digest" | "incarnation" | "node" | "version">
 
 export interface State {
@@ -28,20 +29,22 @@ export interface State {
 
 const eventsMax = 60
 const digestsMax = 500
-const { compare } = new Intl.Collator("en", { numeric: true })
+const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
 
 export const step = (before: State | undefined, { atMs, error, samples }: Poll): State => {
-  const previous = before?.overview
+  const previousOverview = before?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
-  const [newest] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
+  const [mostUpToDate] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
   const nodes = samples
-    .map((sample) => track(before?.nodes.get(sample.info.node), sample, atMs, newest?.version ?? 0))
-    .toSorted((a, b) => compare(a.row.name, b.row.name))
+    .map((sample) =>
+      track(before?.nodes.get(sample.info.node), sample, atMs, mostUpToDate?.version ?? 0)
+    )
+    .toSorted((a, b) => compareNames(a.row.name, b.row.name))
   const byName = new Map(nodes.map((node) => [node.row.name, node]))
   const leader = workingLeader(nodes)
   const lastLeader = leader ? { atMs, term: leader.term } : (before?.lastLeader ?? { atMs })
   const liveStats = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
-  const voters = (leader ?? newest ?? liveStats[0])?.voters ?? []
+  const voters = (leader ?? mostUpToDate ?? liveStats[0])?.voters ?? []
   const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
   const { digests, divergent } = compareDigests(before, byName)
   const facts = {
@@ -57,26 +60,31 @@ export const step = (before: State | undefined, { atMs, error, samples }: Poll):
   const verdict = verdictOf(facts)
   const overview: Overview = {
     atMs,
-    sinceMs: previous?.sinceMs ?? atMs,
-    cluster: replies.find(({ cluster }) => cluster)?.cluster ?? previous?.cluster,
+    sinceMs: previousOverview?.sinceMs ?? atMs,
+    cluster: replies.find(({ cluster }) => cluster)?.cluster ?? previousOverview?.cluster,
     verdict,
-    verdictHistory: [...(previous?.verdictHistory ?? []), verdict.level].slice(-historyLength),
+    verdictHistory: [...(previousOverview?.verdictHistory ?? []), verdict.level].slice(
+      -historyLength
+    ),
     leader: leader?.node,
     term: max(replies.map(({ stats }) => stats.term)),
     voters: { present: voters.length - absentVoters.length, total: voters.length },
-    version: newest?.version,
+    version: mostUpToDate?.version,
     writesPerSecond: leader && byName.get(leader.node)!.rate(({ version }) => version),
-    durability: newest?.durability,
+    durability: mostUpToDate?.durability,
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
-    services: serviceRows(previous, nodes),
-    collections: collectionRows(previous, newest, atMs),
+    services: serviceRows(previousOverview, nodes),
+    collections: collectionRows(previousOverview, mostUpToDate, atMs),
     events: before ? eventsOf(before, facts, verdict) : []
   }
   return { overview, nodes: byName, lastLeader, digests, divergent }
 }
 
-/** The leader, if it can commit writes. One that missed a poll still counts while another node follows it. */
+/**
+ * The leader, if it has the majority that it needs to commit writes (`survives` is not negative). A leader
+ * that missed one poll still counts while another node follows it.
+ */
 const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
   const followed = new Set(nodes.map(({ reply }) => reply?.stats.leader))
   const leader = leaderOf(

@@ -54,6 +54,7 @@ export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean)
 
 const decodeFault = queryDecoder({ node: Schema.String, action: Schema.String })
 
+/** Asks the supervisor of the node processes for one of the actions that it currently offers for a node. */
 export const faultRoute = ({ perform, status }: Supervisor["Service"]): Route => ({
   method: "POST",
   path: "/api/fault",

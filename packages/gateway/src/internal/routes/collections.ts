@@ -25,6 +25,7 @@ import { toJson } from "../storedTypes.ts"
 import { changesRoute, filterParameter } from "./changes.ts"
 import * as DocumentJson from "./documentJson.ts"
 
+/** A collection that the gateway serves. */
 interface Exposed {
   readonly name: string
   readonly schema: Schema.Top
@@ -211,7 +212,7 @@ const remove = (exposed: Exposed): ApiRoute =>
   )
 
 /** `document` is present if the write asked for it with `returning`. */
-type Result = Pick<Written, "matched" | "modified" | "version"> & {
+type WriteOutcome = Pick<Written, "matched" | "modified" | "version"> & {
   readonly document?: { readonly _id: string } | undefined
 }
 
@@ -224,7 +225,7 @@ const writeById = (
   { json, name }: Exposed,
   method: ApiRoute["method"],
   operation: Pick<Operation, "id" | "summary"> & Partial<Operation>,
-  write: (id: string, body: object, options: Precondition) => Effect.Effect<Result, Failure>
+  write: (id: string, body: object, options: Precondition) => Effect.Effect<WriteOutcome, Failure>
 ): ApiRoute => ({
   method,
   path: `/collections/${name}/{id}`,
@@ -238,9 +239,10 @@ const writeById = (
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
     const { document, matched, modified, version } = yield* write(id, body as object, options)
+    const wasUpserted = matched === 0
     const hasNewRevision = modified > 0 && method !== "DELETE"
     yield* exchange.send(
-      matched === 0 ? 201 : 200,
+      wasUpserted ? 201 : 200,
       jsonType,
       toJson({ id, version, modified, document: document && (yield* json.encode(document)) }),
       hasNewRevision ? { etag: `"${version}"` } : {}

@@ -85,6 +85,7 @@ export const make = (definition: Collection.Any) => {
       yield* Effect.mapError(decodeFilter(update.if ?? {}), badRequest)
       return update
     }),
+    /** Parses a list such as `-due,title` into pairs of path and direction. */
     sortKeys: (text: string) =>
       Effect.forEach(text.split(","), (key) => {
         const path = key.trim().replace(/^[+-]/, "")

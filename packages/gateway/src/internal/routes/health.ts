@@ -14,7 +14,7 @@ import { jsonType } from "../http/exchange.ts"
 import { type CloudError, Problem } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
 
-/** Fails with the reason. The routes need no login, so a reason names no address. */
+/** A check fails with its reason. The routes need no login, so a reason must not name an address. */
 type Check = Effect.Effect<void, string>
 
 /** Checks the node in this process. If there is none, checks the cloud through the client. */
@@ -44,8 +44,8 @@ const someNodeIsReady = ({ nodes }: Client["Service"]): Check =>
   )
 
 /**
- * Commits a log entry that changes nothing. A read barrier is not enough: voters whose disks hang still
- * confirm their leader.
+ * Commits a log entry that changes nothing: it deletes a document that does not exist, and the refusal proves
+ * the commit. A read barrier is not enough: voters whose disks hang still confirm their leader.
  */
 const writeCommits = (documents: Documents<CloudError>): Check =>
   documents.execute({ _tag: "DeleteDocument", collection: "distri-health", id: "probe" }).pipe(

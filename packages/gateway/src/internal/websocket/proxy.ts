@@ -30,16 +30,16 @@ export const make = Effect.fnUntraced(function* (
     const handler = Effect.fnUntraced(function* (payload: never) {
       const { name } = (yield* PeerIdentity) as { readonly name: string }
       const user = users.get(name)!
-      const key = (yield* CurrentRequest).sent?.key
+      const sentKey = (yield* CurrentRequest).sent?.key
       const options = {
         timeout: yield* timeLeft,
-        ...(key && { idempotencyKey: scopedKey(user, key) })
+        ...(sentKey && { idempotencyKey: scopedKey(user, sentKey) })
       }
       return yield* forward(payload, user, options, () => users.get(name) ?? user)
     }, Effect.catch(relayError))
     return [service._tag, handler]
   }
-  // The nodes enforce a service's own `callers` and `concurrency`.
+  // The gateway replaces a service's own `callers` and `concurrency`, because the nodes enforce those.
   const group = RpcGroup.make(
     ...forwarders.map(({ service }) =>
       (service as unknown as Rpc.Rpc<string>).annotate(Service.OptionsAnnotation, {
@@ -81,7 +81,10 @@ const serviceForwarder = (
   })
 })
 
-/** Fails the request with the error of the forwarded call. The caller learns if the handler may have run. */
+/**
+ * Fails the request with the error of the forwarded call. `redirect` tells the caller's client to retry, and
+ * `started` tells it that the handler may have run.
+ */
 const relayError = Effect.fnUntraced(function* (error: unknown): Effect.fn.Return<never, unknown> {
   if (!isCallError(error)) return yield* Effect.fail(error)
   switch (error._tag) {

@@ -50,6 +50,7 @@ const checkHasCommitted = (
 ): string | undefined => {
   const { log, term: leaderTerm } = raft!
   const lastCommitted = committedLog.lastIndexBeforeTerm(leaderTerm)
+  // By log matching, the last committed entry stands for all earlier ones. A compacted one is not checked.
   if (lastCommitted === 0 || lastCommitted < log.firstIndex - 1) return undefined
   const term = log.term(lastCommitted)
   if (term === committedLog.term(lastCommitted)) return undefined

@@ -70,10 +70,11 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
         Stream.runForEach(leader.entries(LogIndex.make(1)), () => Effect.never),
         { startImmediately: true }
       )
-      const fill = withRetry(leader.append(new Uint8Array(960), { id: "id" }))
-      const error = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
+      const appendLarge = withRetry(leader.append(new Uint8Array(960), { id: "id" }))
+      const error = yield* Effect.flip(Effect.repeat(appendLarge, { times: 100 }))
       assertEqual(error._tag, "Overloaded", "a full log rejects appends")
       const lastIndex = yield* barrier(leader)
+      // At most eight entries of 960 bytes fit into the limit. The bound allows two more.
       assert(lastIndex - startIndex <= 10, "memory stays bounded")
       yield* writeSnapshot(leader, lastIndex, Stream.make(encodeText("state")))
       yield* leader.trim(lastIndex)

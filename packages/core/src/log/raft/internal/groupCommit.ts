@@ -18,6 +18,7 @@ import type { InjectedBugs } from "../InjectedBugs.ts"
 
 interface Compaction {
   readonly snapshot: SnapshotMeta
+  /** Entries before this index may be deleted. */
   readonly keepFrom: LogIndex
   readonly done: Deferred.Deferred<boolean, StorageFailed>
 }
@@ -118,9 +119,10 @@ export class GroupCommit {
       this.#wake.closeUnsafe()
       return this.#wake.await
     }
-    const end = jobs.findIndex((job) => "done" in job)
-    if (end === 0) return this.#compact(jobs.shift() as Compaction)
-    return this.#write(jobs.splice(0, end === -1 ? jobs.length : end) as Array<Batch>)
+    const firstCompaction = jobs.findIndex((job) => "done" in job)
+    if (firstCompaction === 0) return this.#compact(jobs.shift() as Compaction)
+    const batchCount = firstCompaction === -1 ? jobs.length : firstCompaction
+    return this.#write(jobs.splice(0, batchCount) as Array<Batch>)
   }
 
   #write(batches: ReadonlyArray<Batch>): Effect.Effect<void, StorageFailed> {

@@ -33,6 +33,7 @@ const retryDelay = "50 millis"
 /** More entries are likely if this many come at once, or if they come this soon after the last commit. */
 const burstEntriesMin = 8
 const burstGapMs = 5
+/** The longest delay of a commit index or of entries. */
 const delayMaxMs = 20
 /** After a follower has asked for the commit index, its entries are not delayed for this long. */
 const eagerMs = 1000
@@ -92,7 +93,7 @@ export class PeerSenders {
     outbox.isDue = true
   }
 
-  /** Called when a reader on `node` is waiting. The next `flush` sends its delayed messages. */
+  /** Called when `node` has asked for the commit index. The next `flush` sends it the delayed messages. */
   cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
     if (outbox === undefined) return
@@ -105,7 +106,7 @@ export class PeerSenders {
     for (const message of messages) {
       const outbox = this.#outboxOf(message.to)
       if (outbox.messages.length >= outboxMessagesMax || outbox.bytes >= outboxMaxBytes) continue
-      add(outbox, message)
+      addMessage(outbox, message)
       if (message._tag === "App") this.#schedule(outbox, message)
       else outbox.isDue = true
     }
@@ -171,22 +172,22 @@ export class PeerSenders {
     )
     if (firstUnsent === -1) return
     outbox.isBlocked = true
-    const to = new Set(messages.map((message) => message.to))
-    if (pingTarget !== undefined) to.add(pingTarget)
-    fork(this.#sendInBackground(outbox, frames.slice(firstUnsent), to))
+    const recipients = new Set(messages.map((message) => message.to))
+    if (pingTarget !== undefined) recipients.add(pingTarget)
+    fork(this.#sendInBackground(outbox, frames.slice(firstUnsent), recipients))
   }
 
   #sendInBackground(
     outbox: Outbox,
     frames: ReadonlyArray<Uint8Array>,
-    to: ReadonlySet<IncarnationId>
+    recipients: ReadonlySet<IncarnationId>
   ): Effect.Effect<void> {
     const { onUnreachable, transport } = this.#options
     return Effect.forEach(frames, (frame) => transport.send(outbox.node, frame), {
       discard: true
     }).pipe(
       Effect.catchTag("CallFailed", () => {
-        for (const peer of to) onUnreachable(peer)
+        for (const peer of recipients) onUnreachable(peer)
         return Effect.sleep(retryDelay)
       }),
       Effect.andThen(
@@ -228,7 +229,7 @@ const endDelay = (outbox: Outbox): void => {
 }
 
 /** Appends `message` to the outbox, merging it with the last message if possible. */
-const add = (outbox: Outbox, message: Message) => {
+const addMessage = (outbox: Outbox, message: Message) => {
   const { messages } = outbox
   const merged = merge(messages.at(-1), message)
   if (merged === undefined) messages.push(message)

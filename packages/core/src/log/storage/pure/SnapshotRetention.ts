@@ -14,7 +14,10 @@ export interface SnapshotRetention {
   readonly pending: ReadonlyArray<string>
 }
 
-/** Adds a fully written snapshot as pending. Beyond `pendingMax`, evicts the oldest pending one. */
+/**
+ * Adds a fully written snapshot as the newest pending one, unless the log already refers to it. Beyond
+ * `pendingMax`, evicts the oldest pending one.
+ */
 export const withPending = (
   { referenced, pending }: SnapshotRetention,
   reference: string
