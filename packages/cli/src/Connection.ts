@@ -1,4 +1,7 @@
-/** Connects a command to the cloud that `--address` or the environment names. */
+/**
+ * Connects a command to the cloud that `--address` or the environment names, and fetches the reports and
+ * stats of its nodes.
+ */
 import { Address, type CallError, Client, type Stats, StatsService } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
@@ -89,7 +92,7 @@ export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   return { node: Address.Address.make(found.address) }
 })
 
-/** The stats of each node discovered so far, or why it did not reply. */
+/** The stats of each node that the client already knows, or why it did not reply. */
 export const currentStats = Effect.gen(function* () {
   const views = yield* currentViews
   const { collectStats } = yield* Client
@@ -100,6 +103,7 @@ export const currentStats = Effect.gen(function* () {
   }).toSorted((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }))
 })
 
+/** Like `currentStats`, but discovers the nodes first. */
 export const nodeStats = Effect.andThen(discover, currentStats)
 
 export interface Unreachable {

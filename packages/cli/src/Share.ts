@@ -137,6 +137,7 @@ const publish = Effect.fnUntraced(function* (
       return yield* unusable(`two files are named ${resourceNameOf(file)}; rename one`)
   }
   for (const name of withdrawn.map(resourceNameOf)) {
+    // `keep` selects which of the previously published files stay published.
     const { removed } = yield* publishInfo([], { keep: (other) => other !== name })
     yield* removed.length > 0
       ? report({ event: "withdrawn", name }, `withdrew ${name}`)
@@ -159,6 +160,7 @@ const publish = Effect.fnUntraced(function* (
   return names
 })
 
+/** The name under which a file is published: its base name, in Unicode NFC. */
 const resourceNameOf = (file: string) => path.basename(file).normalize()
 
 const promptAndGrant = Effect.fnUntraced(function* (

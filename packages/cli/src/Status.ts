@@ -29,7 +29,7 @@ const commonColumns: Columns<Node> = {
 }
 
 /** Says whether writes work, and names the nodes that did not reply. */
-const health = (all: ReadonlyArray<Node>): string => {
+const describeHealth = (all: ReadonlyArray<Node>): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
   const hasEngine = replied.length > 0 && replied.every(Stats.hasEngine)
@@ -37,6 +37,7 @@ const health = (all: ReadonlyArray<Node>): string => {
   const outage = hasEngine
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
     : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
+  // `survives` is how many more voters may fail. It is negative if writes have already stopped.
   const writes =
     leader === undefined || leader.survives < 0
       ? outage
@@ -70,7 +71,7 @@ export const nodes = Command.make(
       STORAGE: orDash(({ durability }) => durability),
       RELEASE: orDash(({ release }) => release)
     })
-    if (!(yield* JsonFlag)) yield* print(`\n${health(all)}`)
+    if (!(yield* JsonFlag)) yield* print(`\n${describeHealth(all)}`)
   })
 ).pipe(
   describe(
@@ -115,8 +116,10 @@ export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<No
     HEAP: orDash(({ load }) => `${Math.round(100 * load.heapRatio)} %`),
     BEHIND: orDash(({ version }) => newestVersion - version)
   })
-  const used = replied.flatMap(({ services }) => services.filter(({ completed }) => completed > 0))
-  const rows = Array.from(new Set(used.map(({ name }) => name)), (name) => {
+  const calledServices = replied.flatMap(({ services }) =>
+    services.filter(({ completed }) => completed > 0)
+  )
+  const rows = Array.from(new Set(calledServices.map(({ name }) => name)), (name) => {
     const serviceOn = (stats: Stats.Stats) => stats.services.find((one) => one.name === name)
     const calls = (stats: Stats.Stats) => serviceOn(stats)?.completed ?? 0
     return {
@@ -132,7 +135,7 @@ export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<No
     TOTAL: ({ total }) => total,
     "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
   })
-  return `${health(all)}\n\n${nodeTable}\n\n${serviceTable}\n`
+  return `${describeHealth(all)}\n\n${nodeTable}\n\n${serviceTable}\n`
 }
 
 const clearScreen = "\u001B[H\u001B[J"

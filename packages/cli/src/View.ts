@@ -81,8 +81,8 @@ export const view = Command.make(
 )
 
 /**
- * Checks the destination and returns its writer. Runs before the download, so that a wrong path does not use
- * up a view.
+ * An effect that checks the destination and returns its writer. The command runs it before the download, so
+ * that a wrong path does not use up a view.
  */
 type OpenOutput = Effect.Effect<
   (bytes: Uint8Array) => Effect.Effect<void, Error>,
@@ -94,6 +94,7 @@ const openFile = (path: string): OpenOutput =>
   Effect.gen(function* () {
     const fs = yield* FileSystem.FileSystem
     const write = (bytes: Uint8Array) => fs.writeFile(path, bytes, { flag: "wx", mode: 0o600 })
+    // Tests that the file can be created. `wx` fails if it already exists.
     yield* Effect.andThen(write(new Uint8Array()), fs.remove(path)).pipe(
       Effect.catch(({ reason }) =>
         unusable(`cannot create ${path} (${reason._tag}); give another --out`)
@@ -115,6 +116,7 @@ const openStdout: OpenOutput = Effect.suspend(() =>
       )
 )
 
+/** Asks the owner for views, and waits for the answer. Returns at once if a grant still has views left. */
 const requestGrantAndWait = Effect.fnUntraced(
   function* (owner: PeerInfo, name: string, views: number, message: string) {
     const peer = yield* Peer
@@ -122,6 +124,7 @@ const requestGrantAndWait = Effect.fnUntraced(
     yield* note(
       `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays open if you interrupt this command`
     )
+    // `pendingApproval` lists only open and denied requests, so a granted request disappears from it.
     const state = yield* peer.pendingApprovalChanges.pipe(
       Stream.mapEffect(() => peer.pendingApproval),
       Stream.map((requests) => requests.find((request) => request.id === id)?.state ?? "answered"),

@@ -9,10 +9,10 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * Everything that can happen to a node.
  *
  * - `Ticked`: advances the logical clock that drives heartbeats and election timeouts.
- * - `Proposed`: `entries` become one message for each follower. The caller chooses `token` to identify the
+ * - `Proposed`: asks the leader to append `entries` to the log. The caller chooses `token` to identify the
  *   proposal in `Output.proposed` or `Output.refused`. `timeMs` is the current wall clock time.
- * - `ReadRequested`: `token` must be unique across restarts of this node, or a late response could be
- *   mistaken for the new one. At each start, count from a random number or from the current time.
+ * - `ReadRequested`: asks for a read index. `token` must be unique across restarts of this node, or a late
+ *   response could be mistaken for the new one. At each start, count from a random number or the time.
  * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,
  *   the application has also been restored from that snapshot.
  * - `Applied`: the application has applied all entries up to `index`. Membership changes take effect here.
@@ -52,6 +52,7 @@ export type Event =
   | { readonly _tag: "PeerUnreachable"; readonly peer: IncarnationId }
   /** Asks the leader to transfer leadership to the voter `to`. */
   | { readonly _tag: "TransferRequested"; readonly to: IncarnationId }
+  /** Asks this node to start an election now, without waiting for its election timeout. */
   | { readonly _tag: "CampaignRequested" }
   /** The caller believes that the leader is dead, so this follower stops ignoring vote requests. */
   | { readonly _tag: "LeaderForgotten" }

@@ -1,5 +1,6 @@
 /**
  * Measures idle clients. The first run, a warm-up, connects `inFlight` clients, which then make no calls.
+ * Each run only waits, and reports the number of clients as its `operations`.
  */
 import type { Client } from "@distri/core/client/Client"
 import * as Effect from "effect/Effect"

@@ -2,7 +2,9 @@
  * The costliest operations that the limits in docs/database-reference.md allow. A scenario's steps run in
  * order, and later steps use the data of earlier ones.
  *
- * `largestOrFilter` has 198 clauses. Multiplying by the prime 7919 shuffles values deterministically.
+ * `fill(batches, size, make)` adds `batches` batches of `size` documents. `update(count, change)` changes the
+ * document "0" `count` times in one batch. `largestOrFilter` builds an `$or` of 198 clauses. Multiplying by
+ * the prime 7919 shuffles values deterministically.
  */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import type { ResumeToken } from "@distri/core/database/Documents"
@@ -202,6 +204,7 @@ const history: Scenario = (client) => {
     "10,000 cursors on 64 versions": runTimes(64, 1, (at) =>
       Effect.andThen(
         update(1, { inc: { n: 1 } }),
+        // 16 * 157 + 48 * 156 = 10,000
         runTimes(at < 16 ? 157 : 156, 100, () => openCursor)
       )
     ),

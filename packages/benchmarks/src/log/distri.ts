@@ -19,7 +19,7 @@ export const connect: Contender["connect"] = async (port) => {
   return makeWriteLoop(await Cloud.connect([Cloud.addressOf(port)]))
 }
 
-/** Adds documents, each under a key of its own. */
+/** Creates the collection, and returns the load to measure: each write adds a document with a new id. */
 export const makeWriteLoop = async (client: Client["Service"]) => {
   const entries = Cloud.entriesOf(client)
   await Effect.runPromise(entries.create)

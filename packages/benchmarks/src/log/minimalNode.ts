@@ -1,8 +1,9 @@
 /**
- * One node of `minimal.ts`: `node minimalNode.ts [--follower PORT ...] [--data FOLDER]`.
+ * One node of the baseline in `minimal.ts`: `node minimalNode.ts [--follower PORT ...] [--data FOLDER]`.
+ * The node that is given followers is the leader. Without `--data`, a node writes nothing to disk.
  *
  * A log entry is a line of JSON. The leader replicates it, then applies it and replies once two of the
- * three nodes have stored it. A follower replies with the number of entries that it has stored.
+ * three nodes have stored it. A follower replies with the total number of entries that it has stored.
  */
 import * as fs from "node:fs"
 import type { Socket } from "node:net"

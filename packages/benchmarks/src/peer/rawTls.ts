@@ -1,6 +1,7 @@
 /**
  * The baseline of the peer benchmark: the server sends the bytes over TLS, and the client counts them. With
- * the option `work`, the client also stores, hashes and decrypts them, as a Distri peer does.
+ * `?work` in this module's URL, the client also stores, hashes and decrypts them, as a Distri peer does.
+ * `listen` and `dial` use TLS if `DISTRI_KEY` is set.
  */
 import * as crypto from "node:crypto"
 import { rm, writeFile } from "node:fs/promises"
@@ -34,6 +35,7 @@ export const connect: Contender["connect"] = async (port) => {
     if (!storesAndDecrypts) return
     const ciphertext = Buffer.concat(chunks.splice(0))
     await writeFile(file, ciphertext)
+    // Only the cost matters: the hash serves as the key, and the result is discarded.
     crypto
       .createDecipheriv(
         "aes-256-gcm",

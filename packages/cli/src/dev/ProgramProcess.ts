@@ -1,4 +1,7 @@
-/** One process of the user's program, with the versions of the files that it has loaded. */
+/**
+ * One process of the user's program under `distri dev`. The process preloads `agent.ts`, which reports the
+ * version of each imported file over IPC, and blocks ports on request.
+ */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -8,7 +11,7 @@ import { pathToFileURL } from "node:url"
 import { stripVTControlCharacters } from "node:util"
 import { versionOf } from "./fileVersion.ts"
 
-const agent = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
+const agentUrl = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
 
 /** Files in `node_modules` are not watched, so these files reveal that packages were installed. */
 const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
@@ -16,7 +19,7 @@ const outputLinesMax = 30
 
 export class ProgramProcess {
   readonly #child: ChildProcess
-  readonly #files = new Map(manifests.map((file) => [file, versionOf(file)]))
+  readonly #versionByFile = new Map(manifests.map((file) => [file, versionOf(file)]))
   readonly #exit = Deferred.makeUnsafe<number | string>()
   readonly #output: Array<string> = []
 
@@ -28,14 +31,14 @@ export class ProgramProcess {
     env: NodeJS.ProcessEnv = {},
     onLine?: (line: string) => void
   ) {
-    const child = spawn(process.execPath, ["--import", agent, ...args], {
+    const child = spawn(process.execPath, ["--import", agentUrl, ...args], {
       env: { ...process.env, ...env },
       stdio: ["ignore", "pipe", "pipe", "ipc"]
     })
     this.#child = child
     const end = (status: number | string) => Deferred.doneUnsafe(this.#exit, Effect.succeed(status))
     child.on("message", (message: { file?: string; version: string } | null) => {
-      if (message?.file) this.#files.set(message.file, message.version)
+      if (message?.file) this.#versionByFile.set(message.file, message.version)
     })
     child.on("error", ({ message }) => end(message))
     child.on("close", (status, signal) => end(status ?? signal!))
@@ -44,6 +47,7 @@ export class ProgramProcess {
     for (const input of [child.stdout!, child.stderr!])
       createInterface({ input }).on("line", (line) => {
         onLine?.(line)
+        // `output` omits Node.js's internal stack frames, and the version that it prints after a crash.
         if (/^\s+at .*node:internal|^Node\.js v/.test(line)) return
         if (this.#output.push(line.slice(0, 1000)) > outputLinesMax) this.#output.shift()
       })
@@ -66,7 +70,7 @@ export class ProgramProcess {
 
   /** A file that has changed since the process loaded it. */
   changedFile(): string | undefined {
-    for (const [file, version] of this.#files) if (versionOf(file) !== version) return file
+    for (const [file, version] of this.#versionByFile) if (versionOf(file) !== version) return file
     return undefined
   }
 

@@ -1,5 +1,5 @@
 /**
- * Infers the type of a CSV column from all of its cells.
+ * Infers the type of a CSV column from all of its cells. Also escapes text that looks like a formula.
  *
  * Every parser is tried on each cell, and the column gets the parser that accepts all cells. The user has to
  * decide (CM6) if two parsers disagree, as on 1.234 or 01/02/2026, or if one accepts most cells but not all.
@@ -16,7 +16,7 @@ export type Type = (typeof types)[number]
 
 export interface Parser {
   readonly type: Type
-  /** The flag that chooses this parser over the other one of its type. */
+  /** Numbers and dates each have two parsers. This command line flag selects one of the two. */
   readonly flag?: string
   /** Returns undefined if the text is not of this type. */
   readonly parse: (text: string) => Value | undefined
@@ -47,6 +47,7 @@ const stringParser: Parser = {
 const parseJson = (text: string) =>
   Effect.runSync(Effect.orElseSucceed(parseValue(text), () => undefined))
 
+/** By decimal separator. Both allow grouped digits, and `point` also the Indian grouping: 12,34,567. */
 const numberPatterns = {
   point:
     /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:,\d\d)*(?:[,'’\s]\d{3})+|(?=\.))(?:\.\d+)?(?:e[+-]?\d+)?$/i,
@@ -56,11 +57,13 @@ const numberPatterns = {
 /** Identifiers that look like numbers: postal codes, phone numbers, IP addresses. */
 const numericId = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
 
+/** A fast path: both number parsers read such a cell the same way. */
 const smallInteger = /^-?[1-9]\d{0,12}$/
 
 /** `(4.25)` and `4.25-`. */
 const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
 
+/** If the user has declared the type, also accepts currency signs, leading zeros and `accountingNegative`. */
 const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser => ({
   type: "number",
   flag: `--decimal ${decimal}`,
@@ -123,10 +126,10 @@ export class ColumnProfile {
     parsed: number
     firstFailure?: Cell
   }>
-  #cells = 0
+  #cellCount = 0
   #hasNumericIds = false
   /** The first cell that two parsers read differently. */
-  #ambiguous: Cell | undefined
+  #ambiguousCell: Cell | undefined
 
   constructor(name: string, locale: Locale, declared: Type | undefined) {
     this.#name = name
@@ -136,14 +139,14 @@ export class ColumnProfile {
 
   /** Takes a trimmed cell that is not empty. */
   add(cell: Cell): void {
-    this.#cells += 1
+    this.#cellCount += 1
     let first: Value | undefined
     for (const candidate of this.#candidates) {
       const value = candidate.parser.parse(cell.text)
       if (value === undefined) candidate.firstFailure ??= cell
       else {
         candidate.parsed += 1
-        if (!equals((first ??= value), value)) this.#ambiguous ??= cell
+        if (!equals((first ??= value), value)) this.#ambiguousCell ??= cell
       }
     }
     if (first === undefined && (numericId.test(cell.text) || /^\d{16,}$/.test(cell.text)))
@@ -153,29 +156,31 @@ export class ColumnProfile {
   /** The parsers that read every cell. */
   get fitting(): ReadonlyArray<Parser> {
     return this.#candidates
-      .filter(({ parsed }) => parsed > 0 && parsed === this.#cells)
+      .filter(({ parsed }) => parsed > 0 && parsed === this.#cellCount)
       .map(({ parser }) => parser)
   }
 
   /**
-   * Returns the column's parser, or an error message. `known` holds the flags that other columns imply. If
-   * they do not decide, 1.234 is read with a decimal point, unless `delimiter` is a semicolon, which suggests
-   * a locale with a decimal comma.
+   * Returns the column's parser, or an error message.
+   *
+   * If two parsers fit but disagree, `impliedFlags` decides: the flags of the parsers that alone fit another
+   * column. Failing that, 1.234 is read with a decimal point, unless `delimiter` is a semicolon, which
+   * suggests a locale with a decimal comma.
    */
-  resolve(known: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
+  resolve(impliedFlags: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
     const { fitting } = this
     const locate = ({ line, text }: Cell) =>
       `line ${line}, column "${this.#name}": "${text.slice(0, 60)}"`
-    if (fitting.length > 1 && this.#ambiguous !== undefined) {
-      const implied = fitting.filter(({ flag }) => known.has(flag))
+    if (fitting.length > 1 && this.#ambiguousCell !== undefined) {
+      const implied = fitting.filter(({ flag }) => impliedFlags.has(flag))
       if (implied.length === 1) return implied[0]!
-      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguous.text))) return fitting[0]!
-      return `${locate(this.#ambiguous)} is ambiguous; add ${fitting.map(({ flag }) => flag).join(" or ")}`
+      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguousCell.text))) return fitting[0]!
+      return `${locate(this.#ambiguousCell)} is ambiguous; add ${fitting.map(({ flag }) => flag).join(" or ")}`
     }
     const [best] = this.#candidates.toSorted((a, b) => b.parsed - a.parsed)
     if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
     const isText =
-      this.#declared === undefined && (this.#hasNumericIds || best.parsed * 2 <= this.#cells)
+      this.#declared === undefined && (this.#hasNumericIds || best.parsed * 2 <= this.#cellCount)
     if (isText) return stringParser
     const { firstFailure, parser } = best
     const fitsIfDeclared =

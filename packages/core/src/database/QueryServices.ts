@@ -1,8 +1,9 @@
 /**
  * Defines the RPC services for queries, and their handlers. They are part of `DatabaseServices`.
  *
- * Called by name, each takes the collection as its only parameter, and a JSON object with the other fields of
- * its payload as the data: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`.
+ * An untyped caller names the service, passes the collection as the only parameter, and sends the other
+ * fields of the payload as JSON: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`. Each service's
+ * `bytes` codec handles such calls. Typed calls use `packed`, a binary encoding that keeps dates and bytes.
  *
  * A node of an earlier release does not offer these services, so a client routes around that node (QA10).
  */
@@ -29,7 +30,7 @@ const { collection, filter, limit, skip } = Aggregation.fields
 
 const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
 
-/** Reads one page of a query. Called by name, it replies like `ReadCollection`. @category protocols */
+/** Reads one page of a query. An untyped caller gets the reply of `ReadCollection`. @category protocols */
 export class Find extends Service.make("distri/Find", {
   ...readOptions,
   payload: packed(FindRequest),
@@ -127,6 +128,7 @@ export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
         serveRead((timeoutOption) => documents.read(request, { ...request, ...timeoutOption })),
       "distri/Explain": (request) =>
         serveRead((timeoutOption) => documents.explain(request, { ...request, ...timeoutOption })),
+      // The handler of `WatchText`.
       "distri/Watch": (request) =>
         Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable),
       "distri/Aggregate": (request) =>

@@ -67,8 +67,8 @@ export class NodeTable extends Context.Service<
           state,
           Effect.fnUntraced(function* (current) {
             const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1_000_000
-            const [next, commands] = Table.step(current, toEvent(nowMs))
-            if (commands.length > 0) yield* SubscriptionRef.set(nodes, next.nodes)
+            const [next, changes] = Table.step(current, toEvent(nowMs))
+            if (changes.length > 0) yield* SubscriptionRef.set(nodes, next.nodes)
             return next
           })
         ).pipe(Effect.uninterruptible, halt.guard)

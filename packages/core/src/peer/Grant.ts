@@ -1,15 +1,16 @@
 /**
  * The cryptography of a grant, which contains the resource's content key, wrapped (encrypted) for the viewer.
- * Grants are signed and stored, so their field names and this key derivation must not change:
+ * Also defines a peer's card. Grants are signed and stored, so their field names and this key derivation must
+ * not change:
  *
  * ```
  *   wrapping key = HKDF-SHA256(X25519(ephemeral key, viewer's key) || share,
  *                              salt: grant id, info: "distri/grant/1" || owner || viewer || content id)
  * ```
  *
- * The share is a random secret that the cloud stores, and releases once for each view. Neither side can
- * unwrap alone: the cloud lacks the viewer's key (PE10), and the viewer lacks the share. The owner may be
- * offline.
+ * The share is a random secret that the cloud stores, and releases once for each view (one access to the
+ * resource). Neither side can unwrap alone: the cloud lacks the viewer's key (PE10), and the viewer lacks the
+ * share. Unwrapping does not need the owner, which may be offline.
  *
  * **Gotchas**: after one view, a modified client can keep the share, the key and the resource.
  */
@@ -79,7 +80,7 @@ type KeyBinding = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
 
 const label = "distri/grant/1"
 
-/** Wraps `key` for the viewer, with a new ephemeral key and a new share. @category functions */
+/** Wraps the content key for the viewer, with a new ephemeral key and a new share. @category functions */
 export const wrap = Effect.fnUntraced(function* (
   binding: KeyBinding,
   key: Envelope.ContentKey,

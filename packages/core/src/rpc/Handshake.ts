@@ -41,8 +41,8 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  * - `node`: the sender's id, if the sender is a node.
  * - `limits`: the node's per-connection limits. The client queues requests beyond them.
  * - `tellsPart`: if true, the node filters its UpdateInfo reports to the services that this caller may call.
- * - `seen`: the sending node's database version, with which the receiver detects that its own deny list is
- *   stale. See `DenyList`.
+ * - `seen`: the sending node's log id and database version. It is sent only by a node that is not on its own
+ *   copy of the deny list, so the receiver ignores older entries that deny the sender. See `DenyList`.
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
  *
@@ -106,7 +106,10 @@ export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefus
   }
 }
 
-/** Sent instead of a hello. The first release ignores `why`, so `refused` always carries the reason too. */
+/**
+ * Sent instead of a hello. `refused` alone reports incompatible versions or clouds. `why` reports any other
+ * rejection; the first release ignores it, so `refused` then repeats the reason.
+ */
 const RejectionFrame = Schema.Struct({
   refused: VersionMismatch,
   why: Schema.optionalKey(Rejection)
@@ -149,7 +152,7 @@ type OwnHelloFields = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "see
 const helloOf = (ours: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...ours })
 
 /**
- * The client's side of the handshake: sends our hello, then reads the node's hello.
+ * The caller's side of the handshake: sends our hello, then reads the node's hello.
  *
  * If the two sides are incompatible, sends the reason to the node and fails with `VersionMismatch`.
  */
@@ -210,6 +213,7 @@ const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello
   return negotiated
 })
 
+/** The other side wrote `ours` and `theirs` from its point of view, so they are swapped here. */
 const failWithRejection = (
   { remote }: Connection,
   { refused: { ours, theirs, what }, why }: typeof RejectionFrame.Type

@@ -96,7 +96,10 @@ export class Server extends Context.Service<
      * until the reply is sent. Call `start` when the body has arrived.
      */
     readonly admit: Admit
-    /** Runs or queues an accepted request. `receivedMs` is when the body was complete, by default now. */
+    /**
+     * Runs or queues the request for which `admit` returned `id`. `receivedMs` is when the body was complete,
+     * by default now.
+     */
     readonly start: (id: number, body: Uint8Array, receivedMs?: number) => void
     /**
      * Records that a chunk of a large body was received or sent, so that the transfer is not aborted as
@@ -145,7 +148,7 @@ const make = Effect.fnUntraced(function* (
   const halt = yield* Halt
   const processLoad = yield* Load
   const random = yield* SecureRandom.SecureRandom
-  const version = yield* DatabaseVersion
+  const getVersion = yield* DatabaseVersion
   const clock = yield* Clock.Clock
   const context = yield* Effect.context<never>()
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -160,12 +163,12 @@ const make = Effect.fnUntraced(function* (
   const state = Admission.make(bulkheadOptionsOf(endpoints, processLoad), yield* ServiceLimits)
   const telemetry = yield* ServerTelemetry.make(node, endpoints.keys())
   const load = (service: string) =>
-    Effect.map(version(), (version) => loadOf(state, service, version))
+    Effect.map(getVersion(), (version) => loadOf(state, service, version))
   const table = new RequestTable({
     node,
     state,
     nowMs,
-    load: (service) => loadOf(state, service, versionNow(version(), fork)),
+    load: (service) => loadOf(state, service, versionNow(getVersion(), fork)),
     telemetry,
     fork: (effect) => fork(halt.guard(effect))
   })
@@ -314,6 +317,7 @@ const requestStats = (
   running,
   longLived,
   services: Array.from(bulkheads.values())
+    // Omits the services with the option `always`.
     .filter(({ isSheddable }) => isSheddable)
     .map(({ completed, service }) => ({
       name: service,

@@ -121,16 +121,16 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   const { cluster, node, server } = context
   const { proof = local } = connection
   const denyList = yield* CurrentDenyList
-  const seen = denyList.versionForHello(node)
+  const ownVersion = denyList.versionForHello(node)
   const negotiated = yield* Handshake.accept(
     connection,
     {
       cluster,
       node,
       limits: server.connectionLimits,
-      // Tells an anonymous caller that the reports list only the services that it may call.
+      // Tells an anonymous caller (`Nothing`) that the reports list only the services that it may call.
       ...(proof._tag === "Nothing" && { tellsPart: true }),
-      ...(seen !== undefined && { seen })
+      ...(ownVersion !== undefined && { seen: ownVersion })
     },
     ({ node, seen }) => {
       const identity = identify(proof, node)
@@ -181,6 +181,7 @@ const readFrames = Effect.fnUntraced(function* (
     onReport: (from, report) => onReport(from, report, inbound)
   })
 
+  // Lets the transport read a large chunk straight into the request's body, which saves a copy.
   connection.placeLarge?.((first, bytes) =>
     requests.bufferForChunk(Wire.chunkRequestId(first), bytes)
   )
@@ -230,7 +231,7 @@ const readFrames = Effect.fnUntraced(function* (
     : trackClient(serving)
 })
 
-/** The maximum number of connected clients without a key. */
+/** The maximum number of connected clients without a key, whose proof is `Nothing`. */
 const anonymousMax = 256
 /** Connection slots reserved for nodes. */
 const reservedForNodes = 64

@@ -36,7 +36,7 @@ import * as JsonCodec from "./codec/JsonCodec.ts"
  */
 export interface ServiceOptions {
   readonly access: AccessKind
-  /** If absent, derived from `access`. */
+  /** If absent, derived from `access` (see `callersOf`). */
   readonly callers?: Callers
   readonly repeat: Repeat
   readonly concurrency: Concurrency
@@ -159,6 +159,7 @@ export type StreamServices<P> = Stream.Services<StreamOf<P>>
 type AnyStream = Stream.Stream<unknown, unknown, unknown>
 /** The stream types in `A`. `0 extends 1 & A` detects `any`, which does not count as a stream. */
 type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
+/** The stream in payload `P`: `P` itself, or one of its fields. */
 type StreamOf<P> = P extends AnyStream ? P : P extends object ? StreamAt<P, keyof P> : never
 type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Field]> : never
 type WithAnyErrorAndServices<A> =
@@ -180,8 +181,8 @@ export const input = <Item extends Schema.Top>(
  *
  * - `payload`, `success`, `error`: schemas. Defaults: `Void`, `Void`, `Never`.
  * - `stream`: the handler returns a `Stream` of `success`. To receive a stream, see `input`.
- * - `callers`: which callers may use the service. Default `clients`. Overrides the older option `access`.
- *   `Access.ts` lists the values of both, and of `repeat`.
+ * - `callers`: which callers may use the service. Default `clients`, or `nodes` if the older option `access`
+ *   is `internal`. `Access.ts` lists the values of both, and of `repeat`.
  * - `repeat`: whether a call with an unknown outcome is retried. Default `once`, which means no.
  * - `concurrency`: handlers that run at once on one node. Default 256. Use `cores` for CPU-bound work.
  * - `always`: the service is served in every node state and under any load, so it must be cheap. By default

@@ -55,7 +55,8 @@ export const NodeId = Schema.String.check(Schema.isPattern(/^[\w.:@[\]-]{1,128}$
 export type NodeId = typeof NodeId.Type
 
 /**
- * The start time of the process, in ms on its own clock. Orders the restarts of one node.
+ * The start time of the process, in ms on its own clock. Orders the restarts of one node. Unrelated to the
+ * incarnation in a Raft member id, which identifies the node's storage.
  *
  * @category schemas
  * @since 0.1.0
@@ -193,11 +194,13 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
    * their mean times are set to 0.
    */
   static truncated(info: typeof fields.Type): UpdateInfo {
-    const { collections, ...all } = info
+    const { collections, ...otherFields } = info
     if (collections === undefined || (collections.length <= collectionsMax && fitsInReport(info))) {
       return new UpdateInfo(info)
     }
-    const rest = fitsInReport({ ...all, collections: [] }) ? all : withoutMeanTimes(all)
+    const rest = fitsInReport({ ...otherFields, collections: [] })
+      ? otherFields
+      : withoutMeanTimes(otherFields)
     let freeBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
     const recent = collections.toSorted((a, b) => b.version - a.version).slice(0, collectionsMax)
     const firstExcess = recent.findIndex(

@@ -6,6 +6,7 @@ import { time } from "./format.ts"
 import { requestJson } from "./http.ts"
 import { button, errorMessage, icon, muted, section } from "./widgets.ts"
 
+/** The error of the last action, shown from the next render on. */
 let faultError: string | undefined
 
 export const faultsSection = (
@@ -19,7 +20,8 @@ export const faultsSection = (
       onChange,
       ({ message }: Error) => (faultError = message)
     )
-    // Focus the row: on the button that replaces the pressed one, a second Enter would undo the action.
+    // Move the focus to the row. If the focus stayed on the button that replaces the pressed one, a second
+    // Enter would undo the action.
     document.getElementById(`fault-${node}`)?.focus()
   }
   const items = supervisor.processes.map(({ actions, name, state }) =>

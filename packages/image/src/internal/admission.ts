@@ -38,7 +38,7 @@ export const make = (limits: Limits): Admission => {
   const permits = Semaphore.makeUnsafe(limits.concurrency)
   const jobsMax = limits.concurrency + limits.queuedMax
   let jobs = 0
-  let bytes = 0
+  let reservedBytes = 0
   /** The exponential moving average of the job duration. */
   let averageMs = retryMinMs
 
@@ -64,8 +64,8 @@ export const make = (limits: Limits): Admission => {
       if (needBytes > limits.memoryMaxBytes) {
         return Effect.fail(new JobTooLarge({ needBytes, maxBytes: limits.memoryMaxBytes }))
       }
-      if (bytes + extraBytes > limits.memoryMaxBytes) return failOverloaded("memory")
-      bytes += extraBytes
+      if (reservedBytes + extraBytes > limits.memoryMaxBytes) return failOverloaded("memory")
+      reservedBytes += extraBytes
       reservation.bytes += extraBytes
       return Effect.void
     })
@@ -83,7 +83,7 @@ export const make = (limits: Limits): Admission => {
   const release = (reservation: Reservation) =>
     Effect.sync(() => {
       jobs--
-      bytes -= reservation.bytes
+      reservedBytes -= reservation.bytes
     })
 
   const recordDuration = <A, E, R>(job: Effect.Effect<A, E, R>) =>
@@ -96,7 +96,7 @@ export const make = (limits: Limits): Admission => {
     })
 
   return {
-    usage: () => ({ jobs, bytes }),
+    usage: () => ({ jobs, bytes: reservedBytes }),
     run: (inputBytes, job) =>
       Effect.acquireUseRelease(
         admit(inputBytes),

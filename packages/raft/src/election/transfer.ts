@@ -29,6 +29,7 @@ export const startTransfer = (state: State, to: IncarnationId): void => {
   if (to === state.id) return
   state.electionElapsed = 0
   state.transferee = to
+  // `match` is the highest index that the target is known to have.
   if (progress.match === state.log.lastIndex) sendTimeoutNow(state, to)
   else sendAppend(state, progress, true)
 }

@@ -11,7 +11,7 @@ export interface PendingRead {
 }
 
 interface UnconfirmedRead extends PendingRead {
-  /** The barrier to respond with. */
+  /** The read index to respond with. */
   readonly index: LogIndex
 }
 

@@ -55,7 +55,7 @@ export class Timeline {
     return this.next[event]!
   }
 
-  /** The event now at the position of an unlinked event, whose own successor may have been unlinked too. */
+  /** The event that has taken the place of an unlinked `event`. Its stored successor may be unlinked too. */
   afterUnlinked(event: number): number {
     return this.next[this.previous[event]!]!
   }

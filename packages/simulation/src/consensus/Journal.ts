@@ -1,7 +1,7 @@
 /**
- * Receives every event of a run: checks the invariants, updates the statistics and the hash, and keeps the
- * last events for the report. The hash covers each event's key fields and the node's resulting state, so runs
- * that diverge get different hashes (RA17, SIM1).
+ * Receives every event of a simulated Raft run: checks the invariants, updates the statistics and the run's
+ * hash, and keeps the last events for the report. The hash covers each event's key fields and the node's
+ * resulting state, so runs that diverge get different hashes (RA17, SIM1).
  */
 import type { Message } from "@distri/raft/Message"
 import type { Violation, RunStats } from "./Report.ts"

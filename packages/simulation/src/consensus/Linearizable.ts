@@ -43,6 +43,7 @@ const toCheckerOperations = (
       : kind === "write"
         ? { kind, key, value }
         : { kind, key }
+  // A `compareAndSet` records success as 1.
   const outcome =
     returnedAt === undefined
       ? undefined

@@ -47,6 +47,7 @@ export const dial = (
         if (listener === undefined) return sendReply(() => failAsRefused(address))
         connection = net.connect(from, listener)
         const { server } = connection
+        // The dial ended while this SYN was in flight, so the server gets a half-open connection.
         if (isFinished) connection.dropSilently(connection.client)
         listener.process.deliver(() => listener.onConnection(connection!, server))
       }

@@ -49,6 +49,7 @@ export class Machine {
   /** Whether a crash is pending or a graceful shutdown has begun. */
   isTerminating = false
   private wallOffsetMs = 0
+  /** The downtime before the next start. Set by `stop` and by a crash, and cleared by `boot`. */
   private restartAfterMs: number | undefined = undefined
   /** The faults that currently pause the process. */
   private readonly pauses = new Set<object>()
@@ -97,7 +98,10 @@ export class Machine {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }
 
-  /** Kills the process once it has run `fault.afterTasks` more tasks. No finalizer runs. */
+  /**
+   * Kills the process once it has run `fault.afterTasks` more tasks (scheduler, timer or network callbacks).
+   * No finalizer runs.
+   */
   crash(fault: CrashOptions): void {
     const { process } = this
     this.isTerminating = true
@@ -140,13 +144,13 @@ export class Machine {
 
   private run<A, E>(process: SimProcess, effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> {
     const { seed, net, host, hardware, journal } = this.options
-    const randomName = `${this.name}#${this.startCount}`
+    const randomStreamName = `${this.name}#${this.startCount}`
     const simulatedServices: Layer.Layer<Services> = Layer.mergeAll(
       SimTransport.layer(net, { host, process }),
       Load.layerNoop,
       Layer.succeed(
         SecureRandom.SecureRandom,
-        simSecureRandom(new Random(seed, `${randomName}/secure`))
+        simSecureRandom(new Random(seed, `${randomStreamName}/secure`))
       )
     )
     const services =
@@ -155,7 +159,7 @@ export class Machine {
         : Layer.merge(simulatedServices, hardware.services(this.startCount) as never)
     const references = Context.make(
       EffectRandom.Random,
-      simRandom(new Random(seed, `${randomName}/random`))
+      simRandom(new Random(seed, `${randomStreamName}/random`))
     ).pipe(Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)])))
     return process.start(
       Effect.provide(effect as Effect.Effect<A, E, Services | Scope.Scope>, services) as never,

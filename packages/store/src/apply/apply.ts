@@ -3,7 +3,10 @@
  * the same entries has the same documents, the same results and the same changes.
  *
  * An invalid command never makes `apply` throw. The refusal is returned as a result, and changes only the
- * database version and the result stored for the sender.
+ * database version and the result stored for the sender, with which a retry of the command is answered.
+ *
+ * A command writes to a `Draft`, a working copy of the state. `Work<A>` is a result, or a paused computation
+ * of it.
  */
 import { checkMetadata, checkSender } from "../command/validate.ts"
 import type { Batch, Command, Sender, SingleOperation, UserOperation } from "../command/Command.ts"
@@ -57,7 +60,10 @@ export interface Applied extends Effects {
 export const apply = (before: State, entry: Entry): Applied =>
   Work.finish(applyIsolated(before, entry))
 
-/** Applies one entry under its own `Tree.Edit`, so that an exception leaves `before` intact. */
+/**
+ * Applies one entry under its own `Tree.Edit`, so that an exception leaves `before` intact. An edit is an
+ * ownership token: a write mutates the tree nodes that were created under its edit, and copies all others.
+ */
 const applyIsolated = (before: State, entry: Entry): Work.Work<Applied> =>
   Work.orElse(
     () => applyEntry(before, entry, Tree.makeEdit()),
@@ -254,6 +260,7 @@ const applyBatchOperation = Work.fn(function* (
   let modified = 0
   let found: ReadonlyArray<Found> | undefined
   Draft.savepoint(draft)
+  // A transaction's read at `position` is rerun after that many operations, so there is one extra round.
   for (let position = 0; position <= operations.length; position += 1) {
     for (const read of reads) {
       if (read.position !== position) continue

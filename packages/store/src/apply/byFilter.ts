@@ -30,8 +30,9 @@ export const remove = Work.fn(function* (
 })
 
 /**
- * Updates the matches. At `selectionMaxBytes`, an update with a `limit` stops and returns a cursor. It is
- * refused instead if it has no `limit`, or is part of a batch, which returns no cursor.
+ * Updates the matches. Once the updated documents add up to `selectionMaxBytes`, an update with a `limit`
+ * stops and returns a cursor. It is refused instead if it has no `limit`, or is part of a batch, which
+ * returns no cursor.
  *
  * @category combinators
  */
@@ -41,6 +42,7 @@ export const update = Work.fn(function* (
   isInBatch: boolean
 ): Work.Steps<Draft.Outcome> {
   const changes = yield* Work.wait(Changes.of(op))
+  // Valid operators give a tree of changes, whose root is a `Branch`. Anything else is a refusal.
   if (changes._tag !== "Branch") return changes
   const selected = yield* select(draft, op)
   if ("_tag" in selected) return selected
@@ -58,7 +60,7 @@ export const update = Work.fn(function* (
     }
     const bytesBefore = draft.updatedBytes
     const outcome = yield* Work.wait(updateStored(draft, op, changes, stored.document, stored))
-    if (outcome._tag !== "Written") return inDocument(stored.document["_id"], outcome)
+    if (outcome._tag !== "Written") return withDocumentId(stored.document["_id"], outcome)
     // Each document costs at least as much as the operands, however small it is.
     draft.updatedBytes = Math.max(draft.updatedBytes, bytesBefore + operandBytes)
     Work.spend(operandBytes)
@@ -93,11 +95,12 @@ const tooManyBytes: OperationRefused = {
   max: selectionMaxBytes
 }
 
-const inDocument = (id: string, refused: OperationRefused): OperationRefused =>
+const withDocumentId = (id: string, refused: OperationRefused): OperationRefused =>
   refused._tag === "InvalidDocument"
     ? { ...refused, issue: `${refused.issue} (in "${id}")` }
     : refused
 
+/** Finds the matches of `op`. A result with a `_tag` is a refusal. */
 function* select(draft: Draft.Draft, op: Selection.Input & { collection: string }) {
   const collection = Draft.getCollection(draft, op.collection)
   if (collection === undefined) return Draft.collectionNotFound(op.collection)

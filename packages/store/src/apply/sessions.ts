@@ -29,8 +29,9 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
 }
 
 /**
- * Deletes up to `forgetMax` idempotency keys, oldest first, and about as many sessions and session results,
- * in session id order. The rest is left for the next `ExpireSessions`.
+ * Deletes the sessions that are idle since `op.sessionsBefore`, in id order, and the idempotency keys that
+ * are no newer than `op.keysBefore`, oldest first. One command deletes up to `forgetMax` keys, and about as
+ * many sessions and session results. The rest is left for the next `ExpireSessions`.
  *
  * @category combinators
  */

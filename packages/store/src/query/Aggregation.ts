@@ -1,4 +1,4 @@
-/** Defines aggregations. Compiles them, and queries for distinct values, to a `Grouping`. */
+/** Defines aggregations. Compiles an aggregation, or a query for distinct values, to a `Grouping`. */
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "../command/Command.ts"
 import { parsePath, step, values, type Segment } from "../filter/Path.ts"
@@ -75,9 +75,12 @@ export const parse = ({
   const order = Sort.parse(sort)
   if (order._tag !== "Sort") return order
   const names = ["_id", ...Object.keys(fields)]
-  const unknownAt = sort.findIndex(([path]) => !names.includes(path.split(".")[0]!))
-  if (unknownAt >= 0)
-    return invalidQuery(`sort[${unknownAt}]`, `a group has only the fields ${names.join(", ")}`)
+  const unknownSortIndex = sort.findIndex(([path]) => !names.includes(path.split(".")[0]!))
+  if (unknownSortIndex >= 0)
+    return invalidQuery(
+      `sort[${unknownSortIndex}]`,
+      `a group has only the fields ${names.join(", ")}`
+    )
   const idsOf = (document: Fields) => [idOf(document) ?? null]
   return { _tag: "Grouping", idsOf, fields: computed, sort: order }
 }
@@ -122,10 +125,10 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
   const [operator = "", operand] = entries[0] ?? []
   const makeAccumulator = entries.length === 1 ? byOperator.get(operator) : undefined
   const isCount = operator === "$count"
-  const hasOperand = isCount
+  const isOperandValid = isCount
     ? isObject(operand) && Object.keys(operand).length === 0
     : typeof operand === "string"
-  if (makeAccumulator === undefined || !hasOperand)
+  if (makeAccumulator === undefined || !isOperandValid)
     return invalidQuery(
       `fields.${name}`,
       `expected { $count: {} }, or one of $sum, $avg, $min and $max with a path, as in { $sum: "total" }`

@@ -57,7 +57,10 @@ export const openMatches = (
     multi: access.index?.multi === true
   })
 
-/** Whether all documents in the scanned key ranges match, so that the filter need not read them. */
+/**
+ * Whether all documents in the scanned key ranges match, so that the filter need not read them. They do if
+ * the filter has only equality conditions, the index looks up all of them (`points`), and it is not multikey.
+ */
 const isCovered = ({ equalityPaths }: Matcher, { index, points }: AccessPath): boolean =>
   index?.multi === false &&
   equalityPaths?.length === points.length &&

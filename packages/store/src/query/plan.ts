@@ -46,15 +46,18 @@ const rangesMax = 100
 
 /** @category constructors */
 export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): AccessPlan => {
+  // `clauses` holds the filter's conditions by path. An empty list of points, as from `$in: []`, matches
+  // nothing.
   for (const { points } of clauses.values())
     if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
   let access = primaryAccess(clauses, sort)
   if (access.points.length > 0) return { access, fallback: undefined }
   let fallback = access.ordered ? access : undefined
   for (const index of indexes) {
-    const other = secondaryAccess(index, clauses, sort)
-    if (isBetter(other, access)) access = other
-    if (other.ordered && (fallback === undefined || isBetter(other, fallback))) fallback = other
+    const candidate = secondaryAccess(index, clauses, sort)
+    if (isBetter(candidate, access)) access = candidate
+    if (candidate.ordered && (fallback === undefined || isBetter(candidate, fallback)))
+      fallback = candidate
   }
   return { access, fallback: access.ordered ? undefined : fallback }
 }
@@ -104,6 +107,7 @@ const emptyAccess: AccessPath = {
 
 const noBounds: ReadonlyArray<Clauses.Interval> = []
 
+/** `keys` are the sort's paths before `_id`, and `idSign` is the direction of `_id`. */
 const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): AccessPath => {
   const clause = clauses.get("_id")
   const ids = clause?.points?.filter((value) => typeof value === "string")
@@ -119,11 +123,11 @@ const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access
 
 const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): AccessPath => {
   const points: Array<ReadonlyArray<Value>> = []
-  let product = 1
+  let ranges = 1
   for (const path of index.keys) {
     const values = clauses.get(path)?.points
-    if (values === undefined || product * values.length > rangesMax) break
-    product *= values.length
+    if (values === undefined || ranges * values.length > rangesMax) break
+    ranges *= values.length
     points.push(values)
   }
   const bounds = clauses.get(index.keys[points.length] ?? "")?.bounds ?? noBounds

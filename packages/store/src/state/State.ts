@@ -1,5 +1,6 @@
 /**
- * The database as one value: collections of documents, and the results of the last commands.
+ * The database as one value: collections of documents, and the results of recent commands, with which retries
+ * are deduplicated. A field marked "Invariant" is derived, and every write must keep it up to date.
  *
  * Once `apply` has returned a state, it is immutable. A command produces a new state that shares nearly all
  * structure with the old one, so readers, cursors, watchers and snapshots get a consistent view by holding a
@@ -105,11 +106,11 @@ export interface State {
   /** The highest language version that commands may use. */
   readonly language: number
   readonly collections: Tree.Tree<string, Collection>
-  /** Documents in all collections. */
+  /** The number of documents in all collections. */
   readonly documents: number
-  /** Sizes of all collections. */
+  /** The sum of the `bytes` of all collections. */
   readonly bytes: number
-  /** Footprints of all collections, with their indexes. */
+  /** The estimated heap bytes of all collections, with their indexes. */
   readonly footprint: number
   readonly sessions: Tree.Tree<string, Session>
   /** Invariant: the total size of all session results (see `apply/deduplication.ts`). */
@@ -119,7 +120,7 @@ export interface State {
    * `resultFingerprints.ts`).
    */
   readonly keys: Tree.Tree<string, StoredResult>
-  /** The keys of `keys`, by the log index of their command: the order in which they expire. */
+  /** Maps the log index of each command in `keys` to its key there. Results expire in this order. */
   readonly keyOrder: Tree.Tree<number, string>
   /** Invariant: the sum of the fingerprints of all results in `keys`. */
   readonly keysSum: number

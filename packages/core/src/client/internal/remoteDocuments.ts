@@ -28,7 +28,7 @@ export type Call = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallError>
 
-/** If an earlier attempt of the call may have run, `unknownOutcome` is the error of that attempt. */
+/** A reply. If an earlier attempt of the call may have run, `unknownOutcome` is that attempt's error. */
 export interface DetailedReply<S extends Service.Any> {
   readonly value: Service.Success<S>
   readonly unknownOutcome: CallError | undefined
@@ -47,7 +47,8 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // Reads prefer the services that every release offers. Only `skip` and text search need newer ones (QA10).
+  // Reads prefer the services that every release offers. Only `skip` and text search need the newer `Find`,
+  // `Aggregate` and `Explain` (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
       const refused = checkSkipAndLimit(skip)
@@ -56,14 +57,15 @@ export const make = Effect.fnUntraced(function* (
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
         ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       }
-      const defined = { ...pickDefined(query), collection: query.collection }
+      const definedQuery = { ...pickDefined(query), collection: query.collection }
       const readAt = (options: CallOptions) =>
         skip === 0 && !searchesText(query.filter)
-          ? call(ReadCollection, { query: defined, ...page }, options)
-          : call(Find, { ...defined, ...page, skip }, options)
+          ? call(ReadCollection, { query: definedQuery, ...page }, options)
+          : call(Find, { ...definedQuery, ...page, skip }, options)
       const read = readAt(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
-          // The address `home` comes from the cursor, which is untrusted input, so dial only known nodes.
+          // `home` is the address of the node that holds the cursor's snapshot. It comes from the cursor,
+          // which is untrusted input, so dial only known nodes.
           Effect.flatMap(isKnownAddress(home), (isKnown) =>
             isKnown
               ? readAtHome(home, readAt, callOptions(timeout))

@@ -22,6 +22,7 @@ import type { Call } from "./remoteDocuments.ts"
 type Failure = WatchError | CallError
 
 /**
+ * - `after`: where the next poll starts: a resume token, a database version, or undefined for now.
  * - `pinnedNode`: the node to long-poll. It is cleared after a failure or an empty long poll. Placement then
  *   chooses again, so that watches spread to new nodes over time. A poll without a pinned node returns
  *   immediately, and pins the node that replied.
@@ -146,7 +147,8 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
         ]
       }
       const { failure } = result
-      // Without `pinnedNode`, the call has already been retried on other nodes.
+      // `Unavailable` is retried up to `failuresMax` times. Another error is retried only if the poll was
+      // pinned: `call` has already retried an unpinned poll on other nodes.
       const isExhausted =
         failure._tag === "Unavailable" ? failures >= failuresMax : pinnedNode === undefined
       if (isExhausted || permanentErrors.has(failure._tag)) return yield* Effect.fail(failure)

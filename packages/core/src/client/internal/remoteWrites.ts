@@ -1,4 +1,8 @@
-/** Implements a client's writes and transactions as calls of the database services. */
+/**
+ * Implements a client's writes and transactions as calls of the database services.
+ *
+ * An operation that language 1 cannot express goes to a `V2` service, which nodes of earlier releases lack.
+ */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
@@ -45,7 +49,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const execute = yield* makeExecute(call, callDetailed)
 
   /** Turns `ServiceNotFound` for a language 2 service into an error that names the nodes to upgrade. */
-  const explainMissing = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
+  const orUpgradeNeeded = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
     Effect.catchTag(request, "ServiceNotFound", () => {
       const outdated = Array.from(SubscriptionRef.getUnsafe(nodes).values())
         .filter(({ info, status }) => status !== "down" && !supportsV2(info))
@@ -53,7 +57,10 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       return Effect.fail(upgradeNeeded(operation, outdated))
     })
 
-  /** Runs a preview (a dry run) on the leader, or else on the node that has the transaction's snapshot. */
+  /**
+   * Runs a preview (a dry run) on the leader. A node that lacks the transaction's snapshot reports a
+   * conflict, and the preview is then repeated at `home`, the node that took the snapshot.
+   */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
     Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
       request.snapshot === undefined || !isConflict(error)
@@ -67,13 +74,13 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     execute: (operation, options) =>
       Language.of(operation) === 1
         ? execute(operation, options)
-        : explainMissing(operation, execute(operation, options)),
-    preview: (request, timeout) => explainMissing(emptyTransaction, preview(request, timeout)),
+        : orUpgradeNeeded(operation, execute(operation, options)),
+    preview: (request, timeout) => orUpgradeNeeded(emptyTransaction, preview(request, timeout)),
     reserve: (reservation) => Effect.ignore(call(Reserve, reservation))
   })
 })
 
-/** Stands for any transaction in the error of `explainMissing`. */
+/** A placeholder operation, which makes the error of `orUpgradeNeeded` speak of a transaction. */
 const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
 
 /**
@@ -96,8 +103,9 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       return Effect.callback((resume) => {
         const ticket = session.take()
         if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
-        const ms = remainingMs(timeout, request)
-        const deadlineMs = nowMs() + ms
+        const timeoutMs = remainingMs(timeout, request)
+        const deadlineMs = nowMs() + timeoutMs
+        // `release` returns true if the write did not run because its session had expired.
         const onExit = (exit: WriteBatcher.WriteExit) =>
           resume(
             session.release(ticket, exit)
@@ -109,7 +117,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
         const cancel = batcherFor(prepared).enqueue(
           key,
           command,
-          ms,
+          timeoutMs,
           onExit,
           traceOf(fiber.context)
         )
@@ -120,6 +128,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       })
     })
 
+  /** Handles every case: waits for a session and a ticket, or uses the caller's idempotency key. */
   const slowPath = Effect.fnUntraced(function* (
     operation: UserOperation,
     { idempotencyKey, timeout = defaultTimeoutMs }: WriteOptions = {}
@@ -133,6 +142,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
           ? writeWithoutSession(prepared, { timeout: remaining })
           : writeInSession(prepared, ticket, remaining)
       )
+    // A caller that retries after `UnknownOutcome` passes a key that encodes the first attempt's ticket.
     const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
       ? writeWithoutSession(prepared, { timeout, idempotencyKey })
@@ -143,6 +153,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     const { idempotencyKey, timeout = defaultTimeoutMs } = options
     if (idempotencyKey !== undefined || canDowngrade(operation)) return slowPath(operation, options)
     const prepared = withIds(random, operation)
+    // If `withIds` has finished synchronously, skip the `flatMap`.
     return Exit.isExit(prepared) && Exit.isSuccess(prepared)
       ? fastPath(prepared.value as UserOperation, timeout)
       : Effect.flatMap(prepared, (operation) => fastPath(operation, timeout))

@@ -1,4 +1,7 @@
-/** Runs a node on a `LogEngine`: provides its log, and a `LogMember` that is never a voter. */
+/**
+ * Runs a node on an external engine (`LogEngine`): other servers keep the log, so the node has no Raft state.
+ * Provides the engine's log, and a `LogMember` that is never a voter and whose Raft operations do nothing.
+ */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -25,7 +28,8 @@ const make = Effect.gen(function* () {
   const { address } = yield* EngineNode
   const pool = yield* ConnectionPool
 
-  // The leader knows all nodes, so a node needs no seeds.
+  // The engine names the leader, and the leader knows all nodes. So a node needs no seeds (addresses to dial
+  // first).
   const connectToLeader = Effect.flatMap(status, ({ leader }) =>
     leader === undefined || leader.address === address
       ? Effect.void
@@ -52,7 +56,8 @@ const make = Effect.gen(function* () {
     })),
     awaitRole: connectToLeader,
     transferLeadership: resign,
-    // Never replies, because any reply would let the caller bootstrap a second cloud.
+    // Only a node with the embedded engine calls `join`. It gets no reply, because any reply would let it
+    // bootstrap a second cloud.
     join: () => Effect.andThen(warnOfEmbeddedNode, Effect.never),
     receive: () => undefined,
     recordSnapshotProgress: () => {},
@@ -70,7 +75,7 @@ const requireSameLog = Effect.fnUntraced(function* (
   { identity, info }: ReplicatedLog["Service"],
   pool: ConnectionPool["Service"]
 ) {
-  const ours = yield* Effect.orDie(identity)
+  const ownLogId = yield* Effect.orDie(identity)
   const mismatched = yield* Effect.filter(
     Array.from(yield* pool.addresses).slice(0, seedsCheckedMax),
     (address) =>
@@ -81,7 +86,7 @@ const requireSameLog = Effect.fnUntraced(function* (
         }
       ).pipe(
         Effect.timeout(replyTimeout),
-        Effect.match({ onSuccess: ({ log }) => log !== ours, onFailure: () => false })
+        Effect.match({ onSuccess: ({ log }) => log !== ownLogId, onFailure: () => false })
       ),
     { concurrency: "unbounded" }
   )

@@ -56,14 +56,15 @@ export const startNode = Effect.fnUntraced(function* (
     capacity: options.capacity
   })
   const stats = NodeReport.detailedStats(server, report, cluster)
+  // The handlers of the stats services were built earlier, and wait for this value.
   yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
   yield* registerMetrics(node, report)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
   const awaitDenyList = yield* enforceDenyList(node)
-  let connections = 0
+  let lastConnectionId = 0
   const accept = (connection: Connection) =>
-    ServerConnection.serve(connectionContext, connection, ++connections)
+    ServerConnection.serve(connectionContext, connection, ++lastConnectionId)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
   const announceState = yield* Reporting.startReporting(report, yield* NodeList.start(node))
@@ -76,6 +77,7 @@ export const startNode = Effect.fnUntraced(function* (
     names.conflict,
     names.unsupported
   ])
+  // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
   const unreachableAddresses = member.unreachableSeeds()
   if (unreachableAddresses.length > 0)
@@ -134,15 +136,18 @@ const reportHalt = (halt: Halt["Service"], report: NodeReport.NodeReport) =>
 const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
-/** Removes a stopping node from the voters if `leaveOnStop` is true, the default without a `data` folder. */
+/**
+ * Removes a stopping node from the voters if `leaveOnStop` is true, which is the default without a `data`
+ * folder. With a folder and without the option, the node's role decides.
+ */
 const leaveIfNeeded = (
   { leaveForShutdown, status }: LogMember["Service"],
   node: string,
   { data, leaveOnStop = data === undefined ? true : undefined }: Options
 ): Effect.Effect<void, Unavailable> => {
   if (leaveOnStop !== undefined) return leaveOnStop ? leaveForShutdown : Effect.void
-  // With a disk, a voter keeps its vote, unless it is the only voter: then all writes would wait for its
-  // return. A replica announces that it is leaving, so that the leader does not promote it now.
+  // A voter stays a voter, unless it is the only one: then all writes would wait for its return. A replica
+  // announces that it is leaving, so that the leader does not promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
     role === "replica" || (voters.length === 1 && voters[0] === node)
       ? leaveForShutdown
@@ -184,7 +189,7 @@ const makeConnectionContext = Effect.fnUntraced(function* (
 > {
   const server = yield* Server
   const table = yield* NodeTable
-  const { release, self, claim } = yield* NameRegistry
+  const { release: releaseName, self, claim: claimName } = yield* NameRegistry
   const acceptReport = NodeReport.accept(table)
   return {
     node: self.node,
@@ -196,9 +201,9 @@ const makeConnectionContext = Effect.fnUntraced(function* (
     onRaftFrame: (yield* LogMember).receive,
     onReport: (from, report, inbound) =>
       from === report.node
-        ? Effect.andThen(claim(inbound, report), acceptReport(from, report))
+        ? Effect.andThen(claimName(inbound, report), acceptReport(from, report))
         : acceptReport(from, report),
-    onClose: release,
+    onClose: releaseName,
     onHeartbeat: (from) => table.heard?.(from)
   }
 })

@@ -6,9 +6,9 @@
  *           <───list───
  * ```
  *
- * Members are the voters and learners. Every node sends its report (`UpdateInfo`) to the leader. The other
- * nodes poll the leader each second for the list of nodes that are up, and rely on it for nodes
- * they are not connected to. If the node list is unchanged, the reply is only its hash (`digest`).
+ * Members are the voters and learners. Each node sends its report (`UpdateInfo`) to the leader, and polls
+ * the leader each second for the list of nodes that are up. From that list it learns the status of the nodes
+ * that it is not connected to. If the list is unchanged, the reply is only its hash (`digest`).
  */
 import * as Base64 from "@distri/store/value/Base64"
 import * as Effect from "effect/Effect"
@@ -97,7 +97,8 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     if (views().size > fullMeshMax) return Effect.succeed(false)
     return Effect.map(pool.addresses, ({ size }) => size < fullMeshMax)
   }
-  // Also checks the reported role, because a former member's own member list is stale.
+  // Also checks the role that `node` reports: if this node was removed as a member, its list of members is
+  // stale.
   const isMember =
     ({ leader, learners, voters }: LogStatus) =>
     (node: NodeId) =>
@@ -129,8 +130,8 @@ const hasEarlierRelease = memoize((views: Views) =>
 )
 
 /**
- * Reports omit internal services, so this checks for `DescribeCollection`, which was released with the
- * node list. The initial report of a process lists no services at all.
+ * Reports omit internal services such as `ListNodes`, so this checks for `DescribeCollection`, which came in
+ * the same release. The initial report of a process lists no services at all, and so does not count.
  */
 const isEarlierRelease = memoize(
   ({ services }: UpdateInfo) =>

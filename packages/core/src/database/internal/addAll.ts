@@ -9,6 +9,7 @@ import type { Documents, WriteOptions } from "../Documents.ts"
 
 type Add = typeof AddDocument.Type
 
+/** Returns the number of added documents. Each batch is atomic, but the whole is not. */
 export const addAll = Effect.fnUntraced(function* <E, D>(
   execute: Documents<E>["execute"],
   toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
@@ -52,14 +53,14 @@ const toBatches = Effect.fnUntraced(function* <D>(
   let bytes = 0
   let position = 0
   for (const document of documents) {
-    const at = position
+    const documentIndex = position
     const add = yield* Effect.mapError(toOperation(document), (reason) =>
-      documentError(0, at, reason)
+      documentError(0, documentIndex, reason)
     )
     const canonical = Canonical.of(add.document)
     if (canonical._tag === "Issue") {
       const { issue, path } = canonical
-      return yield* documentError(0, at, new InvalidDocument({ path, issue }))
+      return yield* documentError(0, documentIndex, new InvalidDocument({ path, issue }))
     }
     if (
       batch.length === 0 ||

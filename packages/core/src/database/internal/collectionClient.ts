@@ -26,7 +26,7 @@ export const make = <S extends DocumentSchema, E>(
   const codec = DocumentCodec.make(definition)
   const writes = CollectionWrites.make(documents, definition, codec)
   const { operations } = writes
-  const report = (errors: ReadonlyArray<DocumentDecodeError>, policy = defaultPolicy) =>
+  const reportUndecodable = (errors: ReadonlyArray<DocumentDecodeError>, policy = defaultPolicy) =>
     applyPolicy(policy, errors)
 
   const read = Effect.fnUntraced(function* (
@@ -42,12 +42,12 @@ export const make = <S extends DocumentSchema, E>(
       else undecodable.push(decoded.failure)
     }
     if (undecodable.length === 0) return { ...page, found }
-    yield* report(undecodable, options?.onUndecodable)
+    yield* reportUndecodable(undecodable, options?.onUndecodable)
     return { ...page, found, undecodable }
   })
 
   return {
-    ...TypedQueries.make<S, E>(documents, collection, codec, report),
+    ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     create: create(documents, definition),
     alter: Effect.suspend(() =>
@@ -158,7 +158,7 @@ const decodeOrReport =
       const reported = applyPolicy(policy, [error])
       if (event.kind !== "left") return Effect.as(reported, undefined)
       const { after: _, ...left } = event
-      // The consumer must still learn that the document no longer matches the filter. Without `after`,
-      // decoding cannot fail.
+      // `left` means that the document no longer matches the filter, which the consumer must still learn.
+      // Without `after`, decoding cannot fail.
       return Effect.andThen(reported, Effect.orDie(decode(left)))
     })

@@ -1,9 +1,11 @@
 /**
- * Implements live queries for nodes and clients: reads the first matches into a `LiveView`, then applies the
- * changes that a watch delivers. The serving node keeps no state, so any node can take over.
+ * Implements live queries for nodes and clients: reads the first matches into a `LiveView` (a sorted window
+ * of documents), then applies the changes that a watch delivers. The serving node keeps no state, so any node
+ * can take over.
  *
- * The pages of the read may have different versions. Every document that changed between them has an event
- * after the first page. So the view is consistent once the events have reached the version of the last page.
+ * The pages of the read may have different versions. The watch starts at the version of the first page, so it
+ * delivers every change between the pages. The view is consistent once the watch has reached the version of
+ * the last page.
  */
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -74,7 +76,8 @@ export const make =
       const follow = (readOptions: ReadOptions) =>
         Stream.unwrap(followView(source, query, prepared, count, readOptions))
       return follow(options).pipe(
-        // A `session` read is never older than a result that was already emitted.
+        // Each time `follow` ends, read again. With `session` consistency, that read is never older than a
+        // result that was already emitted.
         Stream.concat(Stream.forever(follow({ ...options, consistency: "session" }))),
         Stream.map(({ found, version }) => ({ found: found.slice(skip), version })),
         Stream.changesWith(isSameResult)
@@ -101,11 +104,12 @@ const followView = Effect.fnUntraced(function* <E>(
   const current = () => (isConsistent ? [{ found: view.first(count), version }] : [])
   const advance = Effect.fnUntraced(function* (wait: boolean) {
     const { events, token } = yield* poll(wait)
-    yield* update(source, view, events, (event) => applyChange(view, event))
+    yield* applyToView(source, view, events, (event) => applyChange(view, event))
     // The token points at the next change, which may be in the middle of a log entry.
     const { index } = Token.decode(token)!.place
     const lastEventVersion = events.at(-1)?.version
     version = LogIndex.make(Math.max(index - 1, version, lastEventVersion ?? 0))
+    // If `version` equals `index`, the view has only some of the changes of that entry.
     isConsistent = lastVersion <= version && version < index
     if (!isConsistent && events.length === 0) yield* backOff
     return current()
@@ -114,10 +118,11 @@ const followView = Effect.fnUntraced(function* <E>(
   const initial = current()
   // Get a resume token before the consumer can pause the stream. Unlike a version, a token identifies its
   // log, so the next poll detects a log that was replaced during the pause.
-  const next = yield* Effect.exit(advance(false))
+  const firstAdvance = yield* Effect.exit(advance(false))
   return Stream.fromArray(initial).pipe(
-    Stream.concat(Stream.fromIterableEffect(next)),
+    Stream.concat(Stream.fromIterableEffect(firstAdvance)),
     Stream.concat(Stream.fromIterableEffectRepeat(Effect.suspend(() => advance(isConsistent)))),
+    // `view.first` returns undefined once the view has run out of spare documents.
     Stream.takeWhile((result): result is LiveResult => result.found !== undefined),
     Stream.tap(({ found }) =>
       found.length > documentsMax ? Effect.fail(tooLarge()) : Effect.void
@@ -132,15 +137,15 @@ const followView = Effect.fnUntraced(function* <E>(
 const fill = Effect.fnUntraced(function* <E>(
   source: Source<E>,
   view: LiveView,
-  projected: Query,
+  queryWithProjection: Query,
   options: ReadOptions
 ) {
   // The view needs the sort values, so it applies the projection itself.
-  const { projection: _, ...query } = projected
+  const { projection: _, ...query } = queryWithProjection
   let page = yield* source.read(query, { ...options, limit: view.freeSlots })
   const firstVersion = page.version
   for (;;) {
-    yield* update(source, view, page.found, (found) => view.put(found))
+    yield* applyToView(source, view, page.found, (found) => view.put(found))
     if (page.next === undefined || view.freeSlots === 0) break
     const rest = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
     page = yield* source.read(query, { ...options, ...rest })
@@ -150,7 +155,7 @@ const fill = Effect.fnUntraced(function* <E>(
 })
 
 /** Applies `items` to the view in time slices, and enforces the limit on its size. */
-const update = <A>(
+const applyToView = <A>(
   { pacer }: Source<unknown>,
   view: LiveView,
   items: ReadonlyArray<A>,
@@ -165,6 +170,7 @@ const update = <A>(
 const applyChange = (view: LiveView, { after, id, kind, version }: WatchedChange) =>
   kind === "left" ? view.remove(id) : view.put({ document: after!, rev: version })
 
+/** Whether the watch has missed changes. */
 const isGap = (error: unknown) =>
   ["ResumeExpired", "ResumeInvalid", "SlowConsumer"].some((tag) => Predicate.isTagged(error, tag))
 

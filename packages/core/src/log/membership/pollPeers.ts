@@ -1,6 +1,6 @@
 /**
- * Polls the other nodes of the cloud (Raft peers, unrelated to `Peer`) with `JoinLog` and collects their
- * recent replies for `bootstrap.ts`.
+ * Polls the other nodes of the cloud (Raft peers, unrelated to `Peer`) with `JoinLog`, which asks what they
+ * know about the log. From their recent replies, `bootstrap.ts` decides which log this node joins.
  *
  * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies show
  * that this node must neither bootstrap a new cloud nor abandon its log. `pure/PollTargets.ts` chooses the
@@ -58,14 +58,15 @@ export const make = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const pollAddresses = yield* makePoller(transport, buildRequest, nowMs)
-  let replies: PollResult["replies"] = []
+  let lastReplies: PollResult["replies"] = []
   let logId: string | undefined
-  let sinceMs = nowMs()
-  let roundEndMs = sinceMs
-  /** The time since `sinceMs` that was spent in rounds with insufficient replies. */
+  /** When this node last heard from a leader, changed its log, or started. */
+  let waitStartMs = nowMs()
+  let roundEndMs = waitStartMs
+  /** The time since `waitStartMs` that was spent in rounds with insufficient replies. */
   let silentMs = 0
   const resetWait = () => {
-    sinceMs = roundEndMs = nowMs()
+    waitStartMs = roundEndMs = nowMs()
     silentMs = 0
   }
 
@@ -94,12 +95,18 @@ export const make = Effect.fnUntraced(function* (
         nodeAt(transport, address) ?? address
       ])
     )
-    const state = { ...local, replies, nodeByAddress, silentMs, waitedMs: nowMs() - sinceMs }
+    const state = {
+      ...local,
+      replies: lastReplies,
+      nodeByAddress,
+      silentMs,
+      waitedMs: nowMs() - waitStartMs
+    }
     const result = yield* pollInStages(state)
     if (!PollTargets.areRepliesSufficient(state, result.replies)) silentMs += nowMs() - roundEndMs
     roundEndMs = nowMs()
     if (hasLeader(result)) resetWait()
-    if (result.replies.length > 0) replies = result.replies
+    if (result.replies.length > 0) lastReplies = result.replies
     return result
   })
   return { resetWait, poll } satisfies PollPeers
@@ -117,13 +124,13 @@ const makePoller = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const outcomes = new Map<string, Outcome>()
   const inFlight = new Set<string>()
-  const idle = yield* Latch.make()
+  const noneInFlight = yield* Latch.make()
 
   const pollAddress = (address: string) =>
     Effect.suspend(() => {
       const sentAtMs = nowMs()
       inFlight.add(address)
-      idle.closeUnsafe()
+      noneInFlight.closeUnsafe()
       return callAt(transport, address)(JoinLog, buildRequest()).pipe(
         Effect.timeoutOption(replyMaxMs),
         Effect.flatMap((reply) => Effect.fromOption(reply)),
@@ -131,7 +138,7 @@ const makePoller = Effect.fnUntraced(function* (
         Effect.map((reply) => {
           outcomes.set(address, { reply, sentAtMs, atMs: nowMs() })
           inFlight.delete(address)
-          if (inFlight.size === 0) idle.openUnsafe()
+          if (inFlight.size === 0) noneInFlight.openUnsafe()
         })
       )
     })
@@ -145,7 +152,7 @@ const makePoller = Effect.fnUntraced(function* (
     })
     if (addresses.length > 0) {
       yield* Effect.yieldNow
-      yield* Effect.timeoutOption(idle.await, stageWaitMs)
+      yield* Effect.timeoutOption(noneInFlight.await, stageWaitMs)
     }
     const recent = addresses.flatMap((address) => {
       const last = outcomes.get(address)
@@ -159,9 +166,9 @@ const makePoller = Effect.fnUntraced(function* (
     const isSilent = (address: string) =>
       !succeeded.some((other) => other.address === address) &&
       !responders.has(nodeAt(transport, address) ?? "")
-    // One of the addresses may be an alias of this node.
+    // Drop this node's own reply: one of the addresses may be an alias of this node.
     byId.delete(buildRequest().id)
-    const poll: PollResult = {
+    const result: PollResult = {
       replies: Array.from(byId.values()),
       unreachable: addresses.filter(isSilent),
       isRefused:
@@ -170,9 +177,9 @@ const makePoller = Effect.fnUntraced(function* (
     }
     const refused = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
     return {
-      ...poll,
+      ...result,
       lastReplyAtMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
-      isReplyOutstanding: poll.unreachable.some((address) => !refused.includes(address))
+      isReplyOutstanding: result.unreachable.some((address) => !refused.includes(address))
     }
   })
 })

@@ -4,6 +4,7 @@
  * Messages, proposals, reads and ticks are queued. One *iteration* of the loop is a synchronous call that
  * steps Raft with the queued input, passes the output to `OutputHandler`, and then replies to waiting
  * callers. A *reader* consumes committed entries, as the database does. A *peer* is another Raft member.
+ * Messages have etcd's names: `App` is AppendEntries, and `Snap` offers a snapshot.
  */
 import type { Event } from "@distri/raft/Event"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -90,9 +91,10 @@ export class RaftNode {
   #isTickDue = false
   readonly #loop: RaftLoop
   /**
-   * Raft's output names a proposal by its token. Membership changes count down from -1, appends up from 1.
+   * The last token (id of a proposal) given to a membership change. These count down from -1, so that they
+   * never collide with the tokens of appends, which count up from 1.
    */
-  #changeToken = 0
+  #confChangeToken = 0
   #steppedDownAtMs = 0
   #isClosed = false
   #hasReplicaData = false
@@ -132,7 +134,8 @@ export class RaftNode {
       proposalsMax: 10_000,
       proposalsMaxBytes: config.uncommittedMaxBytes
     })
-    // Start at a random token, so that late replies from before a restart match no read.
+    // The tokens of read requests start at a random number, so that late replies from before a restart match
+    // no read.
     this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, injectedBugs)
     this.#output = new OutputHandler(this, {
       ...options,
@@ -284,7 +287,10 @@ export class RaftNode {
     return this.#proposals.add(proposal)
   }
 
-  /** Calls `reply` with an index at or after every acknowledged entry. Returns a cancel function. */
+  /**
+   * Requests a read index: calls `reply` with an index at or after every acknowledged entry. Returns a
+   * function that cancels the request.
+   */
   barrier(reply: (result: LogIndex | Unavailable) => void): () => void {
     if (this.#isClosed) {
       reply(new Unavailable({ reason: "Stopping" }))
@@ -297,10 +303,10 @@ export class RaftNode {
 
   /** Proposes a membership change. There is no reply: observe `view.configuration` for the result. */
   proposeConfChange(changes: ReadonlyArray<ConfChangeStep>): void {
-    this.#changeToken -= 1
+    this.#confChangeToken -= 1
     this.enqueue({
       _tag: "ConfChangeProposed",
-      token: this.#changeToken,
+      token: this.#confChangeToken,
       change: { transition: "Auto", changes },
       timeMs: this.#options.clock.next()
     })
@@ -342,6 +348,7 @@ export class RaftNode {
   }
 
   #handle(event: Event): void {
+    // Throws if a heartbeat proves that the data folder has lost acknowledged entries.
     if (event._tag === "Received") checkHeartbeat(event.message, this.id, this.view)
     if (event._tag === "SnapshotTaken") {
       // A newer snapshot has arrived from the leader in the meantime.
@@ -364,6 +371,7 @@ export class RaftNode {
     const { tickMs, raft } = this.#options
     this.#step({ _tag: "Ticked" })
     this.#monitor.pingIfSilent(nowMs)
+    // If the leader seems to have failed, campaign without waiting for Raft's election timeout.
     if (this.#monitor.failureDetector.tick(this.view.role) && !this.hasLeader)
       this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)

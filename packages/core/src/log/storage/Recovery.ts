@@ -60,7 +60,7 @@ interface LoadedSegment extends SealedSegment {
   /** The random seed of the checksums in this segment. */
   readonly salt: number
   readonly bytes: Uint8Array
-  /** The offset after the last record. Equals `pageBytes` if the segment has no records. */
+  /** The offset after the last record. The header fills the first page, so `pageBytes` means no records. */
   readonly end: number
 }
 
@@ -89,8 +89,8 @@ export interface OpenedFolder {
 
 /**
  * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, moves
- * its files to a subfolder, or fails with `LogDamaged` if no other voter is known (WA6). Only tests set
- * `injectedBugs`.
+ * its files to a subfolder (the quarantine), or fails with `LogDamaged` if no other voter is known (WA6).
+ * Only tests set `injectedBugs`.
  */
 export const openFolder = Effect.fnUntraced(function* (
   folder: Folder,
@@ -101,6 +101,7 @@ export const openFolder = Effect.fnUntraced(function* (
   yield* folder.disk.makeDirectory(folder.directory)
   yield* folder.disk.lock(folder.directory)
   let identity = yield* readIdentity(folder, owner)
+  // A crash has interrupted the move of a damaged log to its subfolder.
   if (identity !== undefined && identity.quarantineNumber > 0) {
     identity = yield* finishQuarantine(folder, identity)
   }
@@ -174,6 +175,7 @@ const replaySegments = Effect.fnUntraced(function* (
     if (segment.isDamageSkipped) break
   }
   if (active === undefined || replay.state === undefined) {
+    // This marker file means that a restore from a backup had not yet written its first record.
     if (names.includes(initializingName)) return undefined
     // The first record precedes the first snapshot, so a lone snapshot means that records were lost. A node
     // that has lost the record of its votes must not vote again under the same incarnation.
@@ -256,6 +258,7 @@ const isSoleVoter = Effect.fnUntraced(function* (
   return voters.isSoleVoter(node)
 })
 
+/** Loads one segment, and applies its records to `replay`. Only the last segment may end in a torn record. */
 const readSegment = Effect.fnUntraced(function* (
   folder: Folder,
   name: string,
@@ -280,6 +283,7 @@ const readSegment = Effect.fnUntraced(function* (
     }
     if (record.header.format > formatVersion)
       return yield* failNewerFormat(folder, name, record.header.format)
+    // A segment is named after the sequence number of its first record.
     const matchesFileName =
       record.position > pageBytes || segmentName(record.header.sequence) === name
     const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"

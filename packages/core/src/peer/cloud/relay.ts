@@ -73,11 +73,13 @@ export const layer = Layer.effect(
           return yield* Effect.fail("this peer has no such call")
         const session = sessions.get(id)
         if (session === undefined) return yield* waitAndForward(request, peer, connection)
+        // A peer may connect to itself, and is then both the first and the second.
         const isSecondPeer = session.first !== peer || request.from === request.to
         if (!isSecondPeer || !(yield* Deferred.succeed(session.second, connection)))
           return yield* Effect.fail("this peer is in the call already")
         yield* Deferred.await(session.ended)
       },
+      // On a failure, the peer gets the reason as its only frame.
       (relaying, connection) =>
         relaying.pipe(Effect.catch((reason) => Effect.ignore(connection.send(utf8(reason)))))
     )

@@ -4,7 +4,8 @@
  * The client first uses the compact encoding (`CompactCodec.ts`), which needs equal schemas on both ends. If
  * the node's schemas differ, the node rejects the request and returns their description, a `Shape`. From then
  * on, calls to that service on that connection use the self-describing tolerant encoding
- * (`TolerantCodec.ts`), or fail locally if the schemas are incompatible for all values.
+ * (`TolerantCodec.ts`), or fail locally if the schemas are incompatible for all values. A connection of
+ * protocol version 1 always uses a third encoding, `typed`, which is Effect's `SchemaBinary`.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -74,7 +75,7 @@ export const of = (service: Service.Any): ServiceCodec => {
     )
   const { always, repeat, waits } = Service.optionsOf(service)
   const { streamKind } = Parts.of(service)
-  /** Connections to nodes whose schemas differ. The value is set if a difference rules out every call. */
+  /** The keys are connections to nodes whose schemas differ. A defined value rules out every call. */
   const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
   const encoders: Partial<Record<TypedMode, ReturnType<typeof makeEncoder>>> = {}
   const modeFor = (connection: ClientConnection) =>
@@ -118,13 +119,15 @@ const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeErr
   const { path, readerType: caller } =
     error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
   const node = error._tag === "ValueMismatch" ? error.writerType : "another value"
+  // `true`: the handler has run.
   return schemaMismatch(_tag, { path, caller, node }, true)
 }
 
 const makeEncoder = (service: Service.Any, mode: TypedMode) => {
   const parts = Parts.of(service)
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
-  // In tolerant mode this field carries the stream kind instead (see `Target` in `Head.ts`).
+  // In tolerant mode, `fingerprint` carries the stream kind instead of the schema hash (`Target` in
+  // `Head.ts`).
   const fingerprint = mode === "tolerant" ? parts.streamKind : Fingerprint.of(service)
   const target: Target = { service: service._tag, mode, ...(fingerprint && { fingerprint }) }
   const toInvalidPayload = ({ message: issue }: DecodeError) =>

@@ -23,15 +23,17 @@ export const membersOf = ({
 }
 
 /**
- * Builds the selector. Returns `undefined` if several members could accept the same value. Their schema
- * checks would then decide, but writer and reader may have different checks (see `Fingerprint.ts`).
+ * Builds the selector. Returns `undefined` if type and literals cannot tell the members apart. Only their
+ * schema checks could then decide, but writer and reader may have different checks (see `Fingerprint.ts`).
  */
 export const make = (types: ReadonlyArray<SchemaAST.AST>): Select | undefined => {
   // The member's index is encoded as one byte.
   if (types.length > 256) return undefined
   const constants = types.map(constantOf)
-  const others = Array.from(types.entries()).filter(([index]) => constants[index] === notConstant)
-  const select = others.length === 1 ? () => others[0]![0] : selectByKind(others)
+  const nonConstants = Array.from(types.entries()).filter(
+    ([index]) => constants[index] === notConstant
+  )
+  const select = nonConstants.length === 1 ? () => nonConstants[0]![0] : selectByKind(nonConstants)
   if (select === undefined) return undefined
   return (value) => {
     const index = constants.indexOf(value)

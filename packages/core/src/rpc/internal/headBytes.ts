@@ -4,8 +4,8 @@
  *
  * A number is an f64 in the machine's byte order. A string is its byte length (u16be) followed by UTF-8.
  *
- * `write` functions write to `buffer` and return the end offset. `read` functions read from the range passed
- * to `setInput`. Both use module-level state, so they are not re-entrant.
+ * `write` functions write to `buffer` at the given offset, and return the end offset. `read` functions read
+ * from the range passed to `setInput`. Both use module-level state, so they are not re-entrant.
  */
 
 const floatScratch = new Float64Array(1)
@@ -16,44 +16,45 @@ const decoder = new TextDecoder()
 /** The shared output buffer. Large enough for the frame prefix (`Wire.ts`) and the largest head. */
 export const buffer = new Uint8Array(0x10000 + 0x20000)
 
-export const writeNumber = (position: number, value: number): number => {
+export const writeNumber = (offset: number, value: number): number => {
   floatScratch[0] = value
-  buffer[position] = floatBytes[0]!
-  buffer[position + 1] = floatBytes[1]!
-  buffer[position + 2] = floatBytes[2]!
-  buffer[position + 3] = floatBytes[3]!
-  buffer[position + 4] = floatBytes[4]!
-  buffer[position + 5] = floatBytes[5]!
-  buffer[position + 6] = floatBytes[6]!
-  buffer[position + 7] = floatBytes[7]!
-  return position + 8
+  buffer[offset] = floatBytes[0]!
+  buffer[offset + 1] = floatBytes[1]!
+  buffer[offset + 2] = floatBytes[2]!
+  buffer[offset + 3] = floatBytes[3]!
+  buffer[offset + 4] = floatBytes[4]!
+  buffer[offset + 5] = floatBytes[5]!
+  buffer[offset + 6] = floatBytes[6]!
+  buffer[offset + 7] = floatBytes[7]!
+  return offset + 8
 }
 
 /** Up to these lengths, a loop is faster than a native call. */
 const loopTextLengthMax = 64
 const loopCopyBytesMax = 160
 
-export const writeText = (position: number, text: string): number => {
+export const writeText = (offset: number, text: string): number => {
   const { length } = text
   if (length <= loopTextLengthMax) {
+    // A fast path for ASCII.
     let i = 0
     for (; i < length; i++) {
       const code = text.charCodeAt(i)
       if (code > 127) break
-      buffer[position + 2 + i] = code
+      buffer[offset + 2 + i] = code
     }
     if (i === length) {
-      buffer[position] = 0
-      buffer[position + 1] = length
-      return position + 2 + length
+      buffer[offset] = 0
+      buffer[offset + 1] = length
+      return offset + 2 + length
     }
   }
   const bytes = encoder.encode(text)
   const written = bytes.length
-  buffer.set(bytes, position + 2)
-  buffer[position] = written >>> 8
-  buffer[position + 1] = written
-  return position + 2 + written
+  buffer.set(bytes, offset + 2)
+  buffer[offset] = written >>> 8
+  buffer[offset + 1] = written
+  return offset + 2 + written
 }
 
 /** Thrown when a head is truncated or invalid. Pass the caught value to `issueOf`. */
@@ -122,25 +123,25 @@ export const readPrefixed = (): Uint8Array => {
   return bytes.subarray(position - length, position)
 }
 
-export const writeBytes = (position: number, source: Uint8Array): number => {
-  buffer.set(source, position)
-  return position + source.length
+export const writeBytes = (offset: number, source: Uint8Array): number => {
+  buffer.set(source, offset)
+  return offset + source.length
 }
 
-export const writeLength = (position: number, length: number): number => {
-  buffer[position] = length >>> 8
-  buffer[position + 1] = length
-  return position + 2
+export const writeLength = (offset: number, length: number): number => {
+  buffer[offset] = length >>> 8
+  buffer[offset + 1] = length
+  return offset + 2
 }
 
 /** Writes length-prefixed bytes. */
-export const writePrefixed = (position: number, source: Uint8Array): number => {
+export const writePrefixed = (offset: number, source: Uint8Array): number => {
   const { length } = source
-  writeLength(position, length)
+  writeLength(offset, length)
   if (length <= loopCopyBytesMax)
-    for (let i = 0; i < length; i++) buffer[position + 2 + i] = source[i]!
-  else buffer.set(source, position + 2)
-  return position + 2 + length
+    for (let i = 0; i < length; i++) buffer[offset + 2 + i] = source[i]!
+  else buffer.set(source, offset + 2)
+  return offset + 2 + length
 }
 
 const numberMax = Number.MAX_SAFE_INTEGER

@@ -36,11 +36,11 @@ export class ServedRequests {
   readonly #server: Server["Service"]
   readonly #caller: Caller
   readonly #nodeCallbacks: NodeCallbacks
-  readonly #ids = new Map<number, number>()
+  readonly #idByWireId = new Map<number, number>()
   readonly #uploads = new Map<number, Upload>()
   readonly #streams = new Map<number, Pick<Duplex, "handleFrame">>()
   /** Requests that the caller cancelled in the current batch of frames. */
-  readonly #cancelled: Array<number> = []
+  readonly #cancelledIds: Array<number> = []
 
   constructor(
     connection: Connection,
@@ -74,11 +74,11 @@ export class ServedRequests {
         return issue === undefined ? undefined : failMalformed(issue)
       }
       case "Log":
-        return this.#onLog(message.body)
+        return this.#onRaftFrame(message.body)
       case "Node":
         return this.#onReport(message.info)
       case "Alive":
-        return this.#onAlive()
+        return this.#onHeartbeat()
       case "Probe":
         return Effect.flatMap(
           this.#server.load(this.#serviceNameIfAllowed(message.service)),
@@ -94,14 +94,14 @@ export class ServedRequests {
     return this.#server.mayCall(service, this.#caller) ? service : ""
   }
 
-  #onLog(messages: Uint8Array): FollowUp {
+  #onRaftFrame(messages: Uint8Array): FollowUp {
     const { identity } = this.#caller
     if (identity._tag !== "Node") return failMalformed("a client sent Log")
     const failure = this.#nodeCallbacks.onRaftFrame(identity.node as NodeId, messages)
     return failure === undefined ? undefined : failMalformed(failure.issue)
   }
 
-  #onAlive(): FollowUp {
+  #onHeartbeat(): FollowUp {
     const { identity } = this.#caller
     return identity._tag === "Node"
       ? this.#nodeCallbacks.onHeartbeat(identity.node as NodeId)
@@ -116,29 +116,30 @@ export class ServedRequests {
   }
 
   cancelAll(): void {
-    this.#cancelled.push(...this.#ids.values())
+    this.#cancelledIds.push(...this.#idByWireId.values())
     this.flushCancelled()
   }
 
   /**
-   * Passes the collected cancellations to `Server`, the newest request first. Otherwise each cancellation
-   * would start a queued request that is cancelled next.
+   * Passes the collected cancellations to `Server`, the newest request first. In the other order, each
+   * cancellation would free a slot and start a queued request that is about to be cancelled too.
    */
   flushCancelled(): void {
-    const ids = this.#cancelled
+    const ids = this.#cancelledIds
     if (ids.length > 1) ids.sort((one, other) => one - other)
     while (ids.length > 0) this.#server.cancel(ids.pop()!)
   }
 
   #onRequest(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
-    if (this.#ids.has(wireId)) return failMalformed("duplicate request id")
+    if (this.#idByWireId.has(wireId)) return failMalformed("duplicate request id")
+    // A small body comes with the head. A larger one follows in chunks.
     const isInline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (isInline ? head.size : 0))
       return failMalformed("body size does not match the head")
     let id = 0
     const respond: Respond = (response, load) => {
       // After an interrupt, the caller may have reused `wireId` for another request.
-      if (this.#ids.get(wireId) === id) this.#remove(wireId)
+      if (this.#idByWireId.get(wireId) === id) this.#remove(wireId)
       return this.#replyNow(wireId, response, load)
         ? undefined
         : this.#replyWithTimeout(wireId, response, load, id)
@@ -147,13 +148,14 @@ export class ServedRequests {
     const admission = this.#server.admit(this.#caller, head, respond, open)
     if ("refusal" in admission) {
       const { refusal } = admission
+      // An unauthorized caller does not learn the service's mean handler time.
       const service = refusal._tag === "NotAuthorized" ? "" : head.target.service
       return Effect.flatMap(this.#server.load(service), (load) =>
         this.#replyWithTimeout(wireId, { outcome: "refused", ...admission }, load)
       )
     }
     id = admission.id
-    this.#ids.set(wireId, id)
+    this.#idByWireId.set(wireId, id)
     if (!isInline) {
       this.#uploads.set(wireId, { id: admission.id, assembler: new Wire.BodyAssembler(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))
@@ -178,20 +180,20 @@ export class ServedRequests {
   }
 
   #onInterrupt(wireId: number): void {
-    const id = this.#ids.get(wireId)
+    const id = this.#idByWireId.get(wireId)
     this.#remove(wireId)
-    if (id !== undefined) this.#cancelled.push(id)
+    if (id !== undefined) this.#cancelledIds.push(id)
   }
 
   #remove(wireId: number): void {
-    this.#ids.delete(wireId)
+    this.#idByWireId.delete(wireId)
     this.#uploads.delete(wireId)
     this.#streams.delete(wireId)
   }
 
   #openStream<E>(wireId: number, id: number, load: Wire.LoadHead): Effect.Effect<Duplex<E>> {
     const duplex = new Duplex<E>(this.#connection, wireId)
-    if (this.#ids.get(wireId) === id) this.#streams.set(wireId, duplex)
+    if (this.#idByWireId.get(wireId) === id) this.#streams.set(wireId, duplex)
     const reply = Wire.encodeReply(this.#headCodec, wireId, { outcome: "open", size: 0, load })
     return Effect.as(Effect.ignore(this.#connection.send(reply)), duplex)
   }

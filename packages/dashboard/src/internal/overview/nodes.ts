@@ -44,24 +44,25 @@ export const limits: ReadonlyArray<{
   { metric: "heap", max: 0.85, symptom: "its heap is nearly full" }
 ]
 
-/** How long a replica stays `isNotable` after it has recovered. */
+/** How long a recovered replica stays visible in the collapsed table of nodes (`isNotable`). */
 const notableForMs = 30_000
 
 /**
- * Updates a node with its sample from the poll at `atMs`. `version` is the highest that any node reported.
+ * Updates a node with its sample from the poll at `atMs`. `newestVersion` is the highest database version
+ * that any node reported.
  */
 export const track = (
   before: TrackedNode | undefined,
   { info, reply }: Sample,
   atMs: number,
-  version: number
+  newestVersion: number
 ): TrackedNode => {
   const stats = reply?.stats
-  const earlier = before?.lastReply
-  const lastReply = reply ?? earlier
-  const rate = rateBetween(earlier?.stats, stats)
+  const previousReply = before?.lastReply
+  const lastReply = reply ?? previousReply
+  const rate = rateBetween(previousReply?.stats, stats)
   const metrics = {
-    behind: stats && version - stats.version,
+    behind: stats && newestVersion - stats.version,
     running: stats?.running,
     queued: stats?.queued,
     requests: rate(({ received }) => received),
@@ -96,7 +97,7 @@ export const track = (
       isNotable: stats?.role !== "replica" || atMs - unhealthyAtMs < notableForMs,
       metrics,
       overLimit,
-      refusalReasons: metrics.refused ? refusalReasons(earlier!, reply!) : [],
+      refusalReasons: metrics.refused ? refusalReasons(previousReply!, reply!) : [],
       history: {
         requests: append(before?.row.history.requests, metrics.requests),
         refused: append(before?.row.history.refused, metrics.refused),

@@ -51,7 +51,10 @@ export const serviceRows = (
   }).toSorted((a, b) => Number(a.isBuiltIn) - Number(b.isBuiltIn) || a.name.localeCompare(b.name))
 }
 
-/** `newest` comes from the node with the highest version. Without it, the previous rows are kept. */
+/**
+ * Lists the collections in `newest`, the stats of the node with the highest database version. Without those
+ * stats, the previous rows are kept.
+ */
 export const collectionRows = (
   before: Overview | undefined,
   newest: Stats | undefined,
@@ -59,6 +62,7 @@ export const collectionRows = (
 ): ReadonlyArray<CollectionRow> =>
   newest?.collections.map((collection) => {
     const known = find(before?.collections, collection.name)
+    // A new collection counts as changed if it was written after the previous poll.
     const hasChanged = collection.version > (known?.version ?? before?.version ?? Infinity)
     return { ...collection, changedAtMs: hasChanged ? atMs : known?.changedAtMs }
   }) ??

@@ -39,6 +39,7 @@ export const make = Effect.fnUntraced(function* (
     Number(request.headers["content-length"]) > bodyBytesMax
       ? tooLarge(bodyBytesMax)
       : Effect.callback((resume) => {
+          // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
           if (request.headers.expect !== undefined) response.writeContinue()
           response.once("close", () => resume(Effect.void))
           handle(request, response)

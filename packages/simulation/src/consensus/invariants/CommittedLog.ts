@@ -1,21 +1,21 @@
 /**
- * Tracks the cloud's committed log for the invariants. For each index it stores the term of the first entry
- * that any node committed there, and that node's term at the time. By log matching (RA3), an index and a term
- * identify an entry and all entries before it.
+ * Tracks the cloud's committed log for the invariants. When a node is the first to commit an index, this
+ * stores two terms: the entry's own, and the node's current one. By log matching (RA3), an index and an
+ * entry's term identify that entry and all entries before it.
  */
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { SimNode } from "../Invariant.ts"
 
 export class CommittedLog {
-  readonly #terms: Array<Term> = [0]
-  readonly #commitTerms: Array<Term> = [0]
+  readonly #entryTerms: Array<Term> = [0]
+  readonly #termsAtCommit: Array<Term> = [0]
 
   get lastIndex(): LogIndex {
-    return this.#terms.length - 1
+    return this.#entryTerms.length - 1
   }
 
   term(index: LogIndex): Term | undefined {
-    return this.#terms[index]
+    return this.#entryTerms[index]
   }
 
   /** Records the entries that the node has committed. Returns whether any were new. */
@@ -25,8 +25,8 @@ export class CommittedLog {
     // The node's log lacks a committed entry if the initial snapshot covers it, or because of an injected
     // bug. The previous entry's term is then used.
     for (let index = this.lastIndex + 1; index <= log.commit; index++) {
-      this.#terms.push(log.term(index) ?? this.#terms.at(-1)!)
-      this.#commitTerms.push(raft.term)
+      this.#entryTerms.push(log.term(index) ?? this.#entryTerms.at(-1)!)
+      this.#termsAtCommit.push(raft.term)
     }
     return true
   }
@@ -34,7 +34,7 @@ export class CommittedLog {
   /** The last index that was committed in a term below `term`. */
   lastIndexBeforeTerm(term: Term): LogIndex {
     let index = this.lastIndex
-    while (index > 0 && this.#commitTerms[index]! >= term) index--
+    while (index > 0 && this.#termsAtCommit[index]! >= term) index--
     return index
   }
 }

@@ -12,6 +12,7 @@ export const readsAreFresh: Invariant = {
   title: "ReadsAreFresh",
   on: ["ReadIndexAssigned", "Called", "Answered"],
   make: () => {
+    // The highest acknowledged index when each read began. `calledAt` is unique, so it identifies the read.
     const acknowledgedAtCall = new Map<Operation["calledAt"], LogIndex>()
     return (world, event) => {
       switch (event._tag) {

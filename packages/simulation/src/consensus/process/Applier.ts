@@ -7,7 +7,7 @@ import type { Process } from "../Process.ts"
 
 export class Applier {
   private queue: Array<Entry> = []
-  private isScheduled = false
+  private isApplyScheduled = false
   private isSnapshotting = false
   private reportedIndex: LogIndex = 0
   private readonly process: Process
@@ -18,7 +18,7 @@ export class Applier {
 
   add(entries: ReadonlyArray<Entry>): void {
     for (const entry of entries) this.queue.push(entry)
-    this.schedule()
+    this.scheduleApply()
   }
 
   /** Restores the state machine from a received snapshot, and drops the queued entries. */
@@ -72,15 +72,15 @@ export class Applier {
     process.step({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
 
-  private schedule(): void {
-    if (this.isScheduled || this.queue.length === 0) return
-    this.isScheduled = true
+  private scheduleApply(): void {
+    if (this.isApplyScheduled || this.queue.length === 0) return
+    this.isApplyScheduled = true
     this.process.schedule(this.process.timing.applyMs(), () => this.applyQueued())
   }
 
   private applyQueued(): void {
     const { process } = this
-    this.isScheduled = false
+    this.isApplyScheduled = false
     if (this.queue.length === 0) return
     const entries = this.queue.splice(0, process.timing.applyCount(this.queue.length))
     const results = entries.map((entry) => {
@@ -96,7 +96,7 @@ export class Applier {
     const index = process.stateMachine.appliedIndex
     if (process.cloud.profile.applyReportMaxMs === 0) this.reportApplied(index)
     else process.schedule(process.timing.applyReportMs(), () => this.reportApplied(index))
-    this.schedule()
+    this.scheduleApply()
   }
 
   /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */

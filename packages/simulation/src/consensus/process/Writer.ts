@@ -9,7 +9,7 @@ import type { Process } from "../Process.ts"
 
 export class Writer {
   private isSyncing = false
-  /** The number of the last batch written, and of the last batch reported to the Raft core as durable. */
+  /** The sequence numbers (`Batch.batch`) of the last written batch and of the last confirmed batch. */
   private lastWrittenBatch = 0
   private lastConfirmedBatch = 0
   private readonly process: Process
@@ -37,6 +37,7 @@ export class Writer {
     this.process.schedule(this.process.timing.syncMs(), () => this.finishSync(count))
   }
 
+  /** Makes the oldest `count` batches durable: those that were written when the sync began. */
   private finishSync(count: number): void {
     const { process } = this
     if (process.crashIfDue("beforeSync")) return

@@ -27,6 +27,7 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
       if (reopen === undefined) return
       const commandsBefore = textsOf(yield* read(leader, 1, yield* barrier(leader)))
       const reopened = yield* reopen
+      // A log that restarts under a new identity may have lost its entries.
       if ((yield* withRetry(reopened.leader.identity)) !== identity) return
       const last = yield* barrier(reopened.leader)
       assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")

@@ -2,8 +2,9 @@
  * A first-come, first-served queue for transactions that had a conflict. Without it, fast transactions would
  * starve a slow one, and n transactions on one document would take n² attempts.
  *
- * A reservation waits only for earlier ones with overlapping keys, so there is no deadlock. It is advisory:
- * the commit alone decides whether a transaction is serializable.
+ * A reservation is an advisory lock on keys, each a document (`collection/id`) or a whole collection
+ * (`collection/`). The commit alone decides whether a transaction is serializable. A reservation waits only
+ * for earlier ones with overlapping keys, so there is no deadlock.
  */
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
@@ -22,10 +23,14 @@ interface Entry {
 /** When the queue is this long, further transactions retry without a reservation. */
 const entriesMax = 2000
 
+/**
+ * Returns the function that reserves. It completes when the reservation is granted, which then lasts for
+ * `leaseMs`. Empty `keys` release the reservation. A request without `transaction` only waits.
+ */
 export const make = Effect.gen(function* () {
   /** By transaction, in the order of arrival. */
   const entries = new Map<string, Entry>()
-  const leases = yield* FiberMap.make<string>()
+  const leaseTimers = yield* FiberMap.make<string>()
   let arrivals = 0
 
   const release = (transaction: string) =>
@@ -53,7 +58,7 @@ export const make = Effect.gen(function* () {
   /** A transaction that reserves again keeps its position. */
   const enqueue = Effect.fnUntraced(
     function* ({ keys, leaseMs, transaction }: Required<Reservation>) {
-      yield* FiberMap.remove(leases, transaction)
+      yield* FiberMap.remove(leaseTimers, transaction)
       const existing = entries.get(transaction)
       if (keys.length === 0 || (existing === undefined && entries.size >= entriesMax))
         return yield* release(transaction)
@@ -68,7 +73,7 @@ export const make = Effect.gen(function* () {
         collections: new Set(keys.map(collectionKeyOf))
       })
       yield* awaitEarlier(position, keys)
-      yield* FiberMap.run(leases, transaction, Effect.delay(release(transaction), leaseMs))
+      yield* FiberMap.run(leaseTimers, transaction, Effect.delay(release(transaction), leaseMs))
     },
     (wait, { transaction }) => Effect.onInterrupt(wait, () => release(transaction))
   )

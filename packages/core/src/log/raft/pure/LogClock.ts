@@ -9,7 +9,7 @@
 import type { Message } from "@distri/raft/Message"
 
 /** The allowance for catching up with the wall clock: a token bucket that refills by 1 ms per ms. */
-const catchUpMaxMs = 5000
+const allowanceMaxMs = 5000
 /** If the wall clock is this far ahead of log time, `onJump` is called to warn the operator. */
 const jumpMinMs = 60_000
 
@@ -32,11 +32,12 @@ export class LogClock {
   #logTimeMs: number
   /** The monotonic time at which `#logTimeMs` was last set. */
   #updatedAtMs: number | undefined = undefined
-  /** The unused part of the allowance `catchUpMaxMs`. */
-  #catchUpMs = catchUpMaxMs
+  /** The unused part of the allowance, at most `allowanceMaxMs`. */
+  #allowanceMs = allowanceMaxMs
   /** The last value read from `suspendedMs`. */
   #lastSuspendedMs: number
-  #hasJumped = false
+  /** Whether `onJump` was called since log time last caught up with the wall clock. */
+  #isJumpReported = false
 
   constructor(clocks: Clocks) {
     this.#clocks = clocks
@@ -63,14 +64,14 @@ export class LogClock {
   }
 
   #advance(wallMs: number, awakeMs: number): void {
-    const catchUp = Math.min(catchUpMaxMs, this.#catchUpMs + awakeMs)
+    const allowanceMs = Math.min(allowanceMaxMs, this.#allowanceMs + awakeMs)
     const expectedIfAwakeMs = this.#logTimeMs + awakeMs
     const expectedMs =
-      wallMs > expectedIfAwakeMs + catchUp
+      wallMs > expectedIfAwakeMs + allowanceMs
         ? expectedIfAwakeMs + this.#newlySuspendedMs()
         : expectedIfAwakeMs
-    const timeMs = Math.max(this.#logTimeMs, Math.min(wallMs, expectedMs + catchUp))
-    this.#catchUpMs = catchUp - Math.max(0, timeMs - expectedMs)
+    const timeMs = Math.max(this.#logTimeMs, Math.min(wallMs, expectedMs + allowanceMs))
+    this.#allowanceMs = allowanceMs - Math.max(0, timeMs - expectedMs)
     this.#logTimeMs = timeMs
     this.#reportJump(wallMs - timeMs)
   }
@@ -83,9 +84,9 @@ export class LogClock {
   }
 
   #reportJump(aheadMs: number): void {
-    if (aheadMs <= 0) this.#hasJumped = false
-    if (aheadMs < jumpMinMs || this.#hasJumped) return
-    this.#hasJumped = true
+    if (aheadMs <= 0) this.#isJumpReported = false
+    if (aheadMs < jumpMinMs || this.#isJumpReported) return
+    this.#isJumpReported = true
     this.#clocks.onJump(aheadMs)
   }
 }
