@@ -1,6 +1,6 @@
 /**
- * Summarizes measurements as medians, ranges and ratios, and formats them as a table. `Benchmark.ts`
- * defines contender, load and round.
+ * Summarizes measurements as medians, ranges and ratios, and formats them as a table. Each contender (a
+ * system being compared) is measured under each load (`inFlight`) in several rounds.
  *
  * A ratio is the median of the ratios of each round, not the ratio of two medians: the contenders of
  * one round ran under the same background load.
@@ -35,7 +35,7 @@ export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): Re
           contender,
           version,
           metric: metric.name,
-          ...spread(rounds.map(metric.compute)),
+          ...medianAndRange(rounds.map(metric.compute)),
           ...ratio(metric, distriRuns, rounds)
         }))
   })
@@ -56,7 +56,7 @@ const ratio = (
   return { ratio: median(ratios) }
 }
 
-const spread = (values: ReadonlyArray<number>) => ({
+const medianAndRange = (values: ReadonlyArray<number>) => ({
   median: median(values),
   min: Math.min(...values),
   max: Math.max(...values)
@@ -86,9 +86,9 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
   /** One metric's cells: its value, the range if it is the first metric, and the ratio if it has `better`. */
-  const columns = (metricIndex: number, value: string, spread: string, ratio: string) => [
+  const columns = (metricIndex: number, value: string, range: string, ratio: string) => [
     value,
-    ...(metricIndex === 0 ? [spread] : []),
+    ...(metricIndex === 0 ? [range] : []),
     ...(benchmark.metrics[metricIndex]!.better === undefined ? [] : [ratio])
   ]
   const names = benchmark.metrics.flatMap(({ name }, metricIndex) =>

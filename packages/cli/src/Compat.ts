@@ -11,9 +11,7 @@ import { pathToFileURL } from "node:url"
 import { describe, report } from "./Output.ts"
 import { unusable } from "./Program.ts"
 
-/**
- * The services of a release, by name. A shape describes the types of a service's payload, result and errors.
- */
+/** The services of a release, by name. A shape describes the types of a payload, a result and errors. */
 type Release = ReadonlyMap<string, Shape.Shape>
 
 const moduleArgument = (name: string, description: string) =>
@@ -74,6 +72,7 @@ const loadRelease = Effect.fnUntraced(function* (file: string) {
 /** Finds the exported services, including those nested in groups, namespaces, arrays and plain objects. */
 const findServices = (moduleExports: object): ReadonlyArray<Service.Any> => {
   const visited = new Set<unknown>([moduleExports])
+  // Iterating over a Set also visits the values that are added meanwhile.
   for (const value of visited) for (const child of childrenOf(value)) visited.add(child)
   return [...visited].filter(Rpc.isRpc)
 }

@@ -25,6 +25,7 @@ export interface Options {
  * @category layers
  */
 export const layer = (options: Options): Layer.Layer<Client> =>
+  // To the client, the gateway is the only node. `address` is a placeholder: the transport dials `url`.
   Client.layer({ seeds: [address], warm: 1 }).pipe(
     Layer.provide([Layer.effect(Transport, makeTransport(options)), SecureRandom.layerWebCrypto]),
     Layer.orDie

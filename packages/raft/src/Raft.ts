@@ -92,7 +92,7 @@ export const step = (raft: Raft, event: Event, env: { readonly random: () => num
     case "TransferRequested":
       return requestTransfer(state, event.to)
     case "CampaignRequested":
-      return campaign(state, false)
+      return campaign(state, /* transfer */ false)
     case "LeaderForgotten":
       if (state.role === "follower") state.leader = undefined
       return

@@ -15,6 +15,7 @@ export const serve = () =>
     "always"
   ])
 
+/** The script of each task. The query parameter `task` of this module's URL selects one. */
 const scripts: Readonly<Record<string, string>> = {
   decrement: `
     if tonumber(redis.call("GET", "stock")) < 1 then return redis.error_reply("sold out") end

@@ -9,8 +9,8 @@ import { makeFilledState, readFirstPage, applyOperation } from "./distri.ts"
 import { idOf, makePerson, randomBelow } from "./documents.ts"
 import { selectSizedTask } from "./task.ts"
 
-const byId = { _tag: "UpdateDocument", collection: "people" } as const
-const byFilter = { _tag: "UpdateDocuments", collection: "people" } as const
+const updateById = { _tag: "UpdateDocument", collection: "people" } as const
+const updateByFilter = { _tag: "UpdateDocuments", collection: "people" } as const
 
 /** A task that applies one write per call. `make` gets a random id, the call count and the current state. */
 const writeTask =
@@ -38,26 +38,27 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
       current = applyOperation(current, { _tag: "AddDocument", collection: "people", document })
     }
   },
-  update: writeTask((id, age) => ({ ...byId, id, set: { age } })),
+  update: writeTask((id, count) => ({ ...updateById, id, set: { age: count } })),
   // A conditional update.
-  guard: writeTask((id) => ({ ...byId, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
-  push: writeTask((id) => ({ ...byId, id, push: { tags: { $each: [id], $slice: -5 } } })),
+  guard: writeTask((id) => ({ ...updateById, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
+  push: writeTask((id) => ({ ...updateById, id, push: { tags: { $each: [id], $slice: -5 } } })),
   // As in a job queue: returns the first document by age, and moves it to the end.
   take: writeTask((_, count) => ({
-    ...byFilter,
+    ...updateByFilter,
     filter: {},
     sort: [["age", 1]],
     limit: 1,
     set: { age: 100 + count },
     returning: "after"
   })),
-  updateAll: writeTask((id, age) => ({
-    ...byFilter,
+  updateAll: writeTask((id, count) => ({
+    ...updateByFilter,
     filter: { _id: { $gte: id } },
     limit: 10,
-    set: { age }
+    set: { age: count }
   })),
-  transaction: writeTask((id, age, state) => {
+  // Reads one document in a preview (a dry run), then commits an update that validates the read's hash.
+  transaction: writeTask((id, count, state) => {
     const read = { collection: "people", filter: { _id: id } }
     const { hash } = Work.finish(
       preview(state, 0, { _tag: "Batch", operations: [] }, read)
@@ -65,7 +66,7 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
     return {
       _tag: "Batch",
       reads: [{ ...read, position: 0, hash }],
-      operations: [{ ...byId, id, set: { age } }]
+      operations: [{ ...updateById, id, set: { age: count } }]
     }
   })
 }

@@ -9,6 +9,7 @@ import { isRemote, startRemote } from "./remoteService.ts"
 
 export { connect } from "./httpClient.ts"
 
+/** Starts a gateway in front of a node. With `?service=remote`, the node runs in a process of its own. */
 export const serve = async () => {
   const port = await (isRemote(import.meta.url) ? startRemote("distri") : startLocal())
   const layer = Gateway.layer({ listen: "127.0.0.1:0", services: [Echo] }).pipe(

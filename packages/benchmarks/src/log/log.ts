@@ -21,6 +21,7 @@ const extraMetric = (key: string, name: string, better: "more" | "less"): Metric
   compute: ({ extraMetrics }) => extraMetrics![key]!
 })
 
+/** The URL of a contender's module, relative to this folder, with `options` as its query string. */
 const moduleUrl = (file: string, options: Readonly<Record<string, string>>) =>
   contenderUrl(import.meta.url, file, options)
 

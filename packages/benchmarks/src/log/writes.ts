@@ -21,7 +21,7 @@ export const makeKeyGenerator = (): (() => string) => {
 export interface Queries {
   /** Returns the number of stored values. */
   readonly count: () => Promise<number>
-  /** Returns the name that the leader was given in `Programs.start`. Absent for a single server. */
+  /** Returns the name of the leader's process, as given to `Programs.start`. Absent for a single server. */
   readonly leader?: () => Promise<string | undefined>
 }
 

@@ -11,7 +11,7 @@ const queryTask = (run: (people: Array<Person>) => unknown) => (size: number) =>
 const pipeline = (...stages: Array<Record<string, unknown>>) =>
   queryTask((people) => aggregate(people, stages))
 
-/** Ignores case, but unlike Distri's search, not accents. */
+/** Searches for a random street. Like Distri's search it ignores case, but it does not ignore accents. */
 const search = (anchor: string) =>
   queryTask((people) => {
     const $regex = new RegExp(anchor + randomStreet(people.length), "i")

@@ -64,10 +64,13 @@ export const parse = (text: string): Effect.Effect<Fields, string> =>
 
 const hexPrefix = "$hex:"
 
-/** A name that looks encoded is encoded too, so that decoding gives it back. */
+/**
+ * V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded
+ * before parsing. A name that contains `hexPrefix` is encoded too, so that decoding restores it.
+ */
 const needsHex = (text: string) => text.includes("\\") || text.includes(hexPrefix)
 
-/** V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded. */
+/** Encodes the field names that need it. A field name is a string literal that a colon follows. */
 const hexEncodeNames = (text: string) =>
   text.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, literal: string, colon?: string) =>
     colon !== undefined && needsHex(literal)
@@ -92,7 +95,7 @@ const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value =>
   if (entries.length === 2 && "$binary" in json && "$type" in json)
     return fromJson({ $binary: { base64: json.$binary, subType: json.$type } }, path)
   const [first, ...others] = entries
-  const convert = others.length === 0 && first !== undefined ? types.get(first[0]) : undefined
+  const convert = others.length === 0 && first !== undefined ? converters.get(first[0]) : undefined
   if (convert === undefined) return Object.fromEntries(entries)
   const value = convert(first![1])
   if (value !== undefined) return value
@@ -137,7 +140,7 @@ const binary = (operand: Value) => {
 const unsupported = () => undefined
 
 /** The converter for each type wrapper. It returns undefined if the operand cannot be stored. */
-const types = new Map<string, (operand: Value) => Value | undefined>(
+const converters = new Map<string, (operand: Value) => Value | undefined>(
   Object.entries({
     $oid: string,
     $uuid: string,

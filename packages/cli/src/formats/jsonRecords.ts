@@ -48,6 +48,7 @@ const parsePart = ({ line, ...part }: Part) =>
     ? unusable(`line ${line}: ${part.issue}`)
     : Effect.mapBoth(parse(part.text), {
         onSuccess: (document): Located => ({ document, line }),
+        // The parser counts lines from the start of the part. Convert its number to a line of the file.
         onFailure: (issue) =>
           new Unusable({
             issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) => String(line + Number(lineInPart) - 1))}`
@@ -57,6 +58,7 @@ const parsePart = ({ line, ...part }: Part) =>
 /** Well above the limit of a stored document, to allow for indentation and escapes. */
 const textMaxLength = 8 * 1024 * 1024
 
+/** Splits text that arrives in chunks into its top-level JSON objects, without parsing them. */
 class Splitter {
   #line = 1
   #isInArray = false

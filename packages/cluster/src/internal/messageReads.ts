@@ -1,4 +1,7 @@
-/** Implements the read operations of Effect Cluster's `MessageStorage`. */
+/**
+ * Implements the read operations of Effect Cluster's `MessageStorage`, on the collections of
+ * `collections.ts`. "Envelope" and "chunk" (one part of a streamed reply) are Effect Cluster's terms.
+ */
 import { Database } from "@distri/core/database/Database"
 import type { Found } from "@distri/core/database/Documents"
 import { PersistenceError } from "effect/cluster/ClusterError"
@@ -27,12 +30,13 @@ export const make = Effect.gen(function* () {
   const { barrier, getAll: getPage } = yield* Database
   const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
 
-  // Skips schema decoding, because callers that wait for a reply poll this often.
+  /** Reads the requests that exist. Skips schema decoding, because callers poll this often for a reply. */
   const getAll = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
     const all: Array<Found | null> = []
     while (all.length < ids.length) {
-      const next = ids.slice(all.length, all.length + 1000).map(String)
-      all.push(...(yield* getPage(Requests.collection, next, local)))
+      // `getPage` may return only the first documents, so continue after those that were read.
+      const pageIds = ids.slice(all.length, all.length + 1000).map(String)
+      all.push(...(yield* getPage(Requests.collection, pageIds, local)))
     }
     return all.filter((found) => found !== null).map(({ document }) => document as Request)
   })
@@ -49,7 +53,10 @@ export const make = Effect.gen(function* () {
       envelope: envelopeOf(request) as Envelope.Encoded,
       lastSentReply
     }))
-  /** `request.sent` is the sequence number of the last chunk. Without chunks there is at most one reply. */
+  /**
+   * The replies whose sequence number is above `sequence`. `request.sent` is set only once a chunk was sent;
+   * without chunks there is at most one reply.
+   */
   const repliesAfter = (request: Request, sequence = -1) => {
     if (request.sent === undefined) return Effect.map(lastReplyOf(request), Option.toArray)
     const filter = { request: request._id, sequence: { $gt: sequence } }

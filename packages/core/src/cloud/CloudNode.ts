@@ -228,6 +228,7 @@ const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServic
   NodeList.ListNodes
 )
 
+/** With `language: 1`, the node omits the services of language 2. */
 const builtInFor = ({ language }: CloudNodeOptions) =>
   language === 1
     ? builtIn.omit(...(DatabaseServicesV2.requests.keys() as Iterable<never>))
@@ -276,8 +277,8 @@ const assemble = Effect.fnUntraced(function* (
   const RpcServer = Server.layer(group.merge(builtInFor(options)), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
-  // Scales with `retainedMaxBytes`, so that the log is compacted before it is full. Otherwise a leader with a
-  // full log could wait forever for a snapshot.
+  // The log keeps up to twice this amount, so it stays below 3/4 of `retainedMaxBytes` and is compacted
+  // before it is full. Otherwise a leader with a full log could wait forever for a snapshot.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(RpcServer),

@@ -125,6 +125,7 @@ export class Placement extends Context.Service<
       const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
       const state = Algorithm.make()
 
+      /** Wraps `done` in a closure, so that callers of `pick` may call it without its ticket as `this`. */
       const makeTicket = (service: string, node: NodeId): Ticket => {
         const ticket = new DefaultTicket(state, now, service, node, now())
         return { node, done: (outcome, report) => ticket.done(outcome, report) }

@@ -60,9 +60,10 @@ export class Duplex<E = never> {
 
   #unacknowledgedReceived = Window.zero
   #batches: Array<Batch> = []
-  /** Decoded items that the reader has not pulled. Their bytes are acknowledged with the last item. */
+  /** Decoded items that the reader has not pulled. `#decodedBytes` is acknowledged once none is left. */
   #decoded: Array<unknown> = []
   #decodedBytes = 0
+  /** What the reader gets after the last item: an error, or `Done`. Undefined while the stream is open. */
   #end: Effect.Effect<never, E | Cause.Done> | undefined
   readonly #wakeReader = Latch.makeUnsafe(false)
   /** The number of items delivered to the reader. */
@@ -117,12 +118,13 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let [creditedItems, lastCreditNanos] = [0, 0n]
+    let [acknowledgedItems, lastAcknowledgedNanos] = [0, 0n]
     const decode = this.#decode(decoder)
+    /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
     const refill = Effect.gen({ self: this }, function* () {
-      lastCreditNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - creditedItems
-      creditedItems += items
+      lastAcknowledgedNanos = yield* Clock.monotonicTimeNanos
+      const items = this.received - acknowledgedItems
+      acknowledgedItems += items
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
@@ -133,16 +135,16 @@ export class Duplex<E = never> {
         }
         yield* decode
       }
-      return next()
+      return takeChunk()
     })
-    const next = () => {
+    const takeChunk = () => {
       const items = this.#decoded.splice(0, chunkSize) as Arr.NonEmptyArray<unknown>
       this.received += items.length
       return items
     }
     const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
-      this.#decoded.length > 0 && now - lastCreditNanos < acknowledgeEveryNanos
-        ? Effect.succeed(next())
+      this.#decoded.length > 0 && now - lastAcknowledgedNanos < acknowledgeEveryNanos
+        ? Effect.succeed(takeChunk())
         : refill
     )
     return Stream.fromPull(Effect.succeed(pull))
@@ -163,6 +165,7 @@ export class Duplex<E = never> {
         for (let at = 0; at < items.length;) {
           yield* this.#writable.await
           const batch = items.slice(at, at + batchSize)
+          // If a batch fails to encode or is too large, halve it until the item at fault is alone.
           const encoded = yield* Effect.exit(encode(batch))
           if (encoded._tag === "Success" && encoded.value.length <= maxBytes) {
             const amount = { items: batch.length, bytes: encoded.value.length }

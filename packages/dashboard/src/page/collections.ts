@@ -65,6 +65,7 @@ const subheading = (title: string, hint: string) =>
   h("div", { class: "title" }, h("h3", {}, title), muted(hint))
 
 class CollectionPanel implements Panel {
+  /** Aborts when the user closes this panel. */
   readonly #closed: AbortSignal
   /** Aborts the requests of the previous filter. */
   #search = new AbortController()
@@ -75,6 +76,7 @@ class CollectionPanel implements Panel {
   #readAtMs = 0
   #plan: string | undefined
   #error: string | undefined
+  /** The id of the document that is shown in full. */
   #openId: string | undefined
   #changes: ReadonlyArray<Change> = []
   #watchState = ""
@@ -187,6 +189,7 @@ class CollectionPanel implements Panel {
           await request("changes", this.#query, { signal })
         )) {
           this.#watchState = "live"
+          // While "Freeze tables" is on, changes are dropped.
           if (frozen.status) continue
           this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, changesMax)
           redraw()

@@ -87,7 +87,10 @@ export interface Panel {
   readonly view: () => ReadonlyArray<View>
 }
 
-/** Returns a function that renders the rows of a table in which one row can be open. */
+/**
+ * Makes a table in which one row at a time can be open. The returned function renders the row `name`, and
+ * below it the row's panel if it is open. `closed` aborts when the panel closes.
+ */
 export const accordion = (createPanel: (name: string, closed: AbortSignal) => Panel) => {
   let open: { name: string; panel: Panel; controller: AbortController } | undefined
   const toggle = (name: string) => {
@@ -138,7 +141,10 @@ export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
     ...Object.entries(paths).map(([name, d]) => h("path", { class: name, d }))
   )
 
-/** Missing samples are dotted, to tell them from zero. `marks` adds a bar wherever it is above zero. */
+/**
+ * A table cell with a line chart of `values`, from 0 to `scale`. Missing samples are dotted, to tell them
+ * from zero. A bar is drawn at each sample for which `marks` is above zero.
+ */
 export const sparkline = (label: string, values: Series, scale: number, marks: Series = []) => {
   const paths = { area: "", line: "", gap: "", marks: "" }
   values.forEach((value, index) => {

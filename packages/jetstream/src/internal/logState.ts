@@ -7,6 +7,7 @@ export class LogState {
   /** The highest index known to be committed. */
   commit = 0
   isClosed = false
+  /** Set once the JetStream stream that holds the log has lost entries. */
   regression: LogRegressed | undefined = undefined
   /** Opens when the stream needs to be compacted. */
   readonly full = Latch.makeUnsafe()
@@ -15,7 +16,7 @@ export class LogState {
     this.commit = Math.max(this.commit, committedIndex)
   }
 
-  /** Fails all further calls, because the stream has lost entries (JS5). */
+  /** Records that the stream has lost entries. All further calls to the log then fail (JS5). */
   regress(expected: string, found: string): void {
     this.regression ??= new LogRegressed({ index: LogIndex.make(this.commit), expected, found })
   }

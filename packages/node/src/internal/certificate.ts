@@ -26,7 +26,7 @@ export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions):
   const serial = sha256(subjectSpki, signerSpki).subarray(0, 16)
   // Makes the DER integer positive and free of leading zeros.
   serial[0] = (serial[0]! & 0x3f) | 0x40
-  // RFC 5280, 4.1: version 3, serial, algorithm, issuer, validity, subject, public key, extensions.
+  // RFC 5280, 4.1: version 3 (encoded as 2), serial, algorithm, issuer, validity, subject, key, extensions.
   const toBeSigned = sequence(
     tlv(0xa0, tlv(0x02, Buffer.of(2))),
     tlv(0x02, serial),

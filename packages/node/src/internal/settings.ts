@@ -67,6 +67,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
   return {
     name,
     advertise: self,
+    // A node with a loopback address listens only there. Any other node listens on all interfaces.
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,

@@ -51,7 +51,7 @@ export const respondToVote = (state: State, message: Vote, term: Term, granted: 
   else state.outbox.sendAfterPersist(response)
 }
 
-/** A granted vote needs no commit index: the winner commits earlier entries with one of its own term. */
+/** A granted vote needs no commit index: the winner commits earlier entries along with its first entry. */
 const noCommit = { commit: 0, commitTerm: 0 }
 
 /** The commit index and its term, as sent in vote requests and rejections. */
@@ -66,8 +66,8 @@ export const commitPosition = ({
  * Advances the commit index from a vote message (as `maybe_commit_by_vote` in tikv/raft-rs).
  *
  * A removed leader may be the only node that knows its removal is committed. The other nodes still need its
- * vote, and it rejects them because its log is longer. The commit index in the rejection ends this
- * deadlock.
+ * vote, and it rejects them because its log is longer. The commit index in the rejection ends this deadlock:
+ * they apply the removal, and no longer need that vote.
  */
 export const maybeCommitByVote = (state: State, { commit, commitTerm }: Vote | VoteResp): void => {
   if (state.role === "leader" || !state.log.maybeCommit(commit, commitTerm)) return

@@ -26,6 +26,7 @@ export const onSnapshotStatus = (
   if (state.role !== "leader") return
   const progress = state.tracker.get(peer)
   if (progress?.state !== "snapshot" || progress.pendingSnapshot !== index) return
+  // `becomeProbe` continues after `pendingSnapshot`, so clear that index if the snapshot did not arrive.
   if (!hasSucceeded) progress.pendingSnapshot = 0
   progress.becomeProbe()
   progress.isFlowPaused = true

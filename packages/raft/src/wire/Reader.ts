@@ -48,6 +48,7 @@ export class Reader {
     return this.enumIndex(2) === 1
   }
 
+  /** Reads an unsigned LEB128 integer: 7 bits per byte, lowest first, in at most 8 bytes. */
   varint(): number {
     let byte = this.byte()
     if (byte < 128) return byte
@@ -100,7 +101,8 @@ export class Reader {
         text += String.fromCharCode(byte)
       } else text += this.multiByteCharacter(end, text)
     }
-    if (this.error === undefined && text.length === length && length <= cachedStringMaxBytes)
+    const isAscii = text.length === length
+    if (this.error === undefined && isAscii && length <= cachedStringMaxBytes)
       stringCache = [text, ...stringCache.slice(0, cachedStringsMax - 1)]
     return text
   }
@@ -128,7 +130,10 @@ export class Reader {
     return 0
   }
 
-  /** Decodes one multi-byte character of a string that ends at `end`. `prefix` is the string so far. */
+  /**
+   * Decodes one multi-byte character of a string that ends at `end`. `prefix` is the string so far. The
+   * encoding is WTF-8: UTF-8 that also allows lone surrogates.
+   */
   private multiByteCharacter(end: number, prefix: string): string {
     const leadByte = this.byte()
     const continuationBytes = leadByte >= 0xf0 ? 3 : leadByte >= 0xe0 ? 2 : 1

@@ -108,6 +108,7 @@ export class Cloud implements World {
     if (message._tag === "Snap") return this.transferSnapshot(from, to, message)
     if (to === undefined) return
     this.network.send(this.nowMs, from.nodeIndex, to.nodeIndex, message)
+    // The sender learns of 5% of the sends that a partition blocks. The others fail silently.
     const reportsFailure = this.failureRandoms[from.nodeIndex]![to.nodeIndex]!.chance(0.05)
     if (reportsFailure && !this.network.isConnected(from.nodeIndex, to.nodeIndex)) {
       from.schedule(1, () => from.step({ _tag: "PeerUnreachable", peer: message.to }))

@@ -5,7 +5,8 @@
 import type { PartitionShape } from "../fault/isCut.ts"
 
 /**
- * Where a process crashes: immediately, or when it next reaches this point (after one second at the latest).
+ * Where a process crashes. With a point other than `now`, the process crashes when it next reaches that
+ * point, or after one second if it does not.
  */
 export type CrashPoint =
   | "now"
@@ -60,7 +61,7 @@ export interface Crash extends ScheduledFault {
   readonly point: CrashPoint
   /** The node starts again after this time. */
   readonly downMs: number
-  /** The fraction of unsynced batches that survives, in [0, 1]: always the first ones. */
+  /** The fraction of unsynced batches that survives, in [0, 1]. The survivors are the oldest batches. */
   readonly keepRatio: number
   /** Whether the first lost batch is partly written. */
   readonly isTorn: boolean

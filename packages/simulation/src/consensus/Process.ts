@@ -34,6 +34,7 @@ export class Process implements SimNode {
   readonly cloud: Cloud
   readonly injectedBugs: InjectedBugs
   id: IncarnationId
+  /** A read-only view of `core`. Undefined while the process is down. */
   raft: RaftView | undefined = undefined
   disk: Disk
   stateMachine: StateMachine
@@ -53,8 +54,8 @@ export class Process implements SimNode {
   private writer: Writer
   private pendingCrash: Crash | undefined = undefined
   /**
-   * The faults that pause this process, which resumes when all have ended. `undefined` stands for a pause by
-   * `liveness.ts`.
+   * The faults that pause this process, which resumes when all have ended. `undefined` stands for a pause
+   * without a fault, as the liveness check (`liveness.ts`) causes.
    */
   private readonly pauses = new Set<Fault | undefined>()
   private bufferedTasks: Array<Task> = []

@@ -4,6 +4,7 @@ import { founding as bootstrapState, type Restored } from "@distri/raft/Restored
 
 /** The initial disk contents: an empty snapshot at `index`, with `voterCount` voters in its configuration. */
 export const initialVoterState = (voterCount: number, index: number): Restored => {
+  // An id is `name/incarnation`, as `Process` builds it. All nodes start in their first incarnation.
   const incarnationIds = Array.from({ length: voterCount }, (_, n) => `n${n + 1}/1`)
   const { hardState, snapshot, entries } = bootstrapState(withVoters(incarnationIds))
   return {

@@ -1,4 +1,4 @@
-/** Log operations shared by the contract tests, with retries of transient errors. */
+/** Helpers for the contract tests, which every implementation of `ReplicatedLog` must pass. */
 import { LogIndex, type LogEntry, type ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

@@ -32,6 +32,7 @@ export class SimProcess {
   private readonly scheduler: Scheduler.Scheduler
   private state: "running" | "paused" | "ended" = "running"
   private bufferedTasks: Array<() => void> = []
+  /** The countdown of `afterTasks`, or `Infinity` if none is set. */
   private tasksUntilCallback = Infinity
   private callback: () => void = () => {}
 

@@ -139,6 +139,7 @@ export class SimStream {
     for (const packet of this.inFlight) if (packet.timer === undefined) this.transmit(packet)
   };
 
+  /** Sometimes ends the first packet at a random offset, so that readers see partial messages. */
   private *splitIntoPackets(bytes: Uint8Array): Iterable<Uint8Array> {
     const { random } = this.route.forward
     const isSplit = random.chance(this.route.forward.profile.splitRatio)
@@ -172,6 +173,7 @@ export class SimStream {
   private onArrival(): void {
     const { bytes } = this.inFlight.shift()!
     const { hash } = this.route.networkProcess.kernel
+    // Every arrival goes into the hash that identifies the run.
     hash.mix(this.route.forward.id)
     if (bytes !== undefined) hash.mixBytes(bytes)
     if (!this.endpoints.onPacket(bytes === undefined)) return

@@ -30,7 +30,7 @@ export type Services = Transport | Load | SecureRandom.SecureRandom
 export interface SimNode {
   /** n1, n2, ... */
   readonly name: string
-  /** The address to listen on. Only the `move` fault (`Fault.ts`) changes it between restarts. */
+  /** The address to listen on. It stays the same across restarts, except after a `move` fault. */
   readonly address: string
   /** The addresses of the other nodes. */
   readonly others: ReadonlyArray<string>

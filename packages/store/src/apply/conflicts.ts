@@ -1,7 +1,9 @@
 /**
- * Optimistic concurrency control. A transaction previews its reads and writes on a snapshot, and gets a hash
- * of each outcome. When its batch is applied, the outcomes are computed again. If a hash differs, another
- * write came in between: that is a conflict, and the batch is refused.
+ * Optimistic concurrency control. A transaction previews (dry-runs) its reads and writes on a snapshot, and
+ * gets a hash of each outcome. When its batch is applied, the outcomes are computed again. If a hash differs,
+ * another write came in between: that is a conflict, and the batch is refused.
+ *
+ * The hashes are part of the commands in the log, so the way they are computed must not change.
  *
  * Each query is rerun in full, so a phantom (a document that entered or left its range) is a conflict too.
  */
@@ -74,6 +76,7 @@ const addToHash = (hash: number, draft: Draft.Draft, collection: string, stored:
   return Fingerprint.of(`${hash} ${rev} ${id}`)
 }
 
+/** The document's revision before the current entry, or 0 if it was absent or has expired. */
 const previousRevision = ({ before, state }: Draft.Draft, name: string, id: string) => {
   const collection = Tree.get(before.collections, name)
   const stored = collection && Tree.get(collection.documents, id)

@@ -1,6 +1,9 @@
 /**
  * Applies the operations that add, update and delete one document. An expired document counts as absent. If a
  * write needs its id or one of its unique keys, the write removes the expired document first.
+ *
+ * A `Draft` is the working copy of the state while one log entry is applied. `Work` is a computation that can
+ * pause (see `Work.ts`). Refusals are returned as values, which the checks of `_tag` pass on.
  */
 import type { AddDocument, DeleteDocument, Update, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -44,7 +47,7 @@ export const update = (
   const before = unlessExpired(draft, Tree.get(collection.documents, id))
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
-  // `Changes.of` parses the operators into a tree, whose root is a `Branch`. Any other tag is a refusal.
+  // `Changes.of` parses the update operators into a tree, whose root is a `Branch`.
   const parsed = Work.andThen(checkBefore(op, before), (refused) => refused ?? Changes.of(op))
   return Work.andThen(parsed, (changes) =>
     changes._tag === "Branch"
@@ -68,6 +71,7 @@ export const updateStored = Work.fn(function* (
   const { _id: id } = document
   const collection = Draft.getCollection(draft, op.collection)!
   const existing = before ?? Tree.get(collection.documents, id)
+  // An upsert must not overwrite a live document with the same id.
   if (unlessExpired(draft, existing) !== before) return duplicateKey(collection, "_id", id)
   Work.spend(before?.bytes ?? 0)
   const environment = {
@@ -198,6 +202,7 @@ const makeRoom = (
   expired: ReadonlyArray<Stored>,
   delta: Collections.Delta
 ): Work.Work<Collection> => {
+  // The write can still be refused, and the removals must then leave the earlier state intact.
   Draft.savepoint(draft)
   return Work.andThen(
     // `expired` lists a document once for each key on which it conflicts.

@@ -26,7 +26,7 @@ export class LiveView {
   private readonly edit = Tree.makeEdit()
   private readonly byId = new Map<string, { key: OrderKey.OrderKey; bytes: number }>()
   private sorted: Tree.Tree<OrderKey.OrderKey, Found>
-  /** Invariant: the view holds exactly the matches at or before it, or all matches if it is undefined. */
+  /** The view holds exactly the matches that sort at or before this key. Undefined: it holds all matches. */
   private boundary: OrderKey.OrderKey | undefined
 
   constructor(query: Prepared, capacity: number) {
@@ -53,6 +53,7 @@ export class LiveView {
       this.byId.set(idOf(document), { key, bytes })
       this.bytes += bytes
       if (this.freeSlots >= 0) return
+      // Over capacity: evict the last document.
       this.remove(idOf(Tree.get(this.sorted, OrderKey.last(this.sorted))!.document))
       this.truncate()
     })

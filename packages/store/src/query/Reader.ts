@@ -99,6 +99,7 @@ class PageReader implements Reader<PageRead> {
     this.page = new PageBuilder(located, limit, skip)
     this.fallback = fallback
     this.matches = openMatches(search, access, prepared.sort, access.ordered ? after : undefined)
+    // One match more than the page needs shows whether another page follows.
     this.top = access.ordered ? undefined : new TopK(prepared.sort, skip + limit + 1, after)
   }
 
@@ -113,8 +114,8 @@ class PageReader implements Reader<PageRead> {
 
   private readOrdered(): Work.Work<Progress> {
     const { page, matches } = this
-    while (matches.next()) if (!page.add(matches.value)) return page.end(true)
-    return matches.ended ? page.end(false) : more
+    while (matches.next()) if (!page.add(matches.value)) return page.end(/* hasMore */ true)
+    return matches.ended ? page.end(/* hasMore */ false) : more
   }
 
   private readAndSort(top: TopK): Work.Work<Progress> {

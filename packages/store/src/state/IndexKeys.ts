@@ -5,6 +5,9 @@
  * distinct element and as a whole, because filters match both. A document with arrays under two indexed
  * paths is refused, because it would need a key for every combination.
  *
+ * For text search, a path may end in `$folded`, which indexes the text without case and accents, or in
+ * `$suffixes`, which adds a key for each suffix of that text (see `TextIndex.ts`).
+ *
  * A key is the encoded values at the indexed paths (`KeyText.ts`), then the document's id. The field `keys`
  * of an index definition is something else: as in MongoDB, it lists the paths.
  */
@@ -75,38 +78,39 @@ export const keysOf = (
 ): Keys | OperationRefused => {
   const paths = pathsOf(definition.keys)
   const { _id: id } = document
-  let prefix = ""
-  let suffix = ""
+  // Only the path at `arrayAt` may have several values. A key is `keyStart`, one such value, and `keyEnd`.
+  let keyStart = ""
+  let keyEnd = ""
   let arrayAt = -1
   for (let at = 0; at < paths.length; at += 1) {
     const value = indexedValueAt(document, paths[at]!)
     if (value === multiValued) {
       if (arrayAt >= 0) return refuseTwoArrays(definition.name, paths[arrayAt]!, paths[at]!)
       arrayAt = at
-    } else if (arrayAt < 0) prefix += KeyText.of(value ?? null)
-    else suffix += KeyText.of(value ?? null)
+    } else if (arrayAt < 0) keyStart += KeyText.of(value ?? null)
+    else keyEnd += KeyText.of(value ?? null)
   }
-  suffix += id
+  keyEnd += id
   // Every key repeats the values of the other paths, so check all sizes before building any key.
   if (arrayAt < 0)
-    return prefix.length + suffix.length > Limits.indexKeyMax
+    return keyStart.length + keyEnd.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, "")
-      : { _tag: "Keys", keys: [joinFlat(prefix, suffix)], multi: false }
+      : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false }
   const indexed = indexedValuesAt(document, paths[arrayAt]!)
   if (indexed === undefined) return refuseLongText(definition.name, paths[arrayAt]!)
   const all = encodeElements(indexed)
   if (all.length > Limits.indexEntriesMax)
     return refuseKeyCount(definition.name, paths[arrayAt]!, all.length)
-  const { bytes, longest } = measure(prefix, suffix, all)
-  if (prefix.length + longest.length + suffix.length > Limits.indexKeyMax)
+  const { bytes, longest } = measure(keyStart, keyEnd, all)
+  if (keyStart.length + longest.length + keyEnd.length > Limits.indexKeyMax)
     return refuseKeyLength(definition, document, longest)
   if (bytes > Limits.indexEntriesMaxBytes)
     return refuseTotalBytes(definition.name, paths[arrayAt]!, bytes)
-  return { _tag: "Keys", keys: all.map((each) => prefix + each + suffix), multi: true }
+  return { _tag: "Keys", keys: all.map((each) => keyStart + each + keyEnd), multi: true }
 }
 
 /** Unlike `+`, `join` creates a contiguous string, which comparisons read without following a pointer. */
-const joinFlat = (prefix: string, suffix: string) => [prefix, suffix].join("")
+const joinFlat = (keyStart: string, keyEnd: string) => [keyStart, keyEnd].join("")
 
 /** Returns the value at `path`, or `multiValued` if the path ends at an array or fans out through one. */
 export const singleValueAt = (
@@ -116,6 +120,7 @@ export const singleValueAt = (
   let reached: Value | undefined = document
   for (let at = 0; at < path.segments.length; at += 1) {
     const segment = path.segments[at]!
+    // A segment that is not a number applies to every element of an array.
     if (segment.index < 0 && Array.isArray(reached)) return multiValued
     reached = step(reached, segment)
   }
@@ -169,10 +174,13 @@ const encodeElements = (reached: ReadonlyArray<Value | undefined>): ReadonlyArra
   return all.size === 0 ? [KeyText.nullTag] : [...all].toSorted()
 }
 
-/** Measures the keys without building them. `longest` ignores whole arrays, which have no length limit. */
-const measure = (prefix: string, suffix: string, elements: ReadonlyArray<string>) => {
-  const sharedLength = prefix.length + suffix.length
-  const isWide = KeyText.isWide(prefix) || KeyText.isWide(suffix)
+/**
+ * Measures the keys without building them. A key with a character above U+00FF ("wide") takes two bytes per
+ * character. `longest` ignores whole arrays, which have no length limit.
+ */
+const measure = (keyStart: string, keyEnd: string, elements: ReadonlyArray<string>) => {
+  const sharedLength = keyStart.length + keyEnd.length
+  const isWide = KeyText.isWide(keyStart) || KeyText.isWide(keyEnd)
   let bytes = 0
   let longest = ""
   for (const each of elements) {

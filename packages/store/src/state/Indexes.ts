@@ -3,6 +3,9 @@
  *
  * An entry references the document directly, so an index read needs no second lookup. An update must
  * therefore rewrite all entries of the document, even those whose keys are unchanged.
+ *
+ * An entry's key is the encoded values at the indexed paths, then the document's id. The field `keys` of an
+ * index is something else: as in MongoDB, it lists the paths.
  */
 import type { OperationRefused } from "../command/Refusal.ts"
 import { invariant } from "../invariant.ts"
@@ -68,8 +71,8 @@ export const build = Work.fn(function* (
   max: BuildLimits
 ): Work.Steps<Index | OperationRefused> {
   const index = make(spec)
-  // `toSorted` cannot pause (see `Work.ts`), so each step sorts its own run of entries, and the runs are
-  // merged.
+  // A merge sort. `toSorted` cannot pause (see `Work.ts`), so each step between two pauses sorts only its own
+  // run of entries.
   const runs: Array<ReadonlyArray<Entry>> = []
   let run: Array<Entry> = []
   let { multi } = index

@@ -123,7 +123,7 @@ const readArray = (reader: Reader, items: Array<Value>, depth: number): Value =>
 
 const readFields = (reader: Reader, fields: Record<string, Value>, depth: number): Value => {
   let out: Record<string, Value> | undefined
-  // V8 runs this form of the loop without an array of names, and without looking up each name.
+  // V8 optimizes `for...in` with `hasOwnProperty`: it allocates no array of names, and looks none of them up.
   for (const name in fields) {
     if (!Object.prototype.hasOwnProperty.call(fields, name)) continue
     if (isTag(reader, name)) return readTagged(reader, fields, depth)

@@ -70,6 +70,7 @@ const replyGraceMs = 100
 export class Call<A, E> implements Request, Expirable {
   readonly countsTowardLimits: boolean
   readonly onOpen: Request["onOpen"]
+  /** When the timer expires this call. Starts as `params.deadlineMs`; `expire` may add `replyGraceMs`. */
   deadlineMs: number
   /** This call's position in `Deadlines`, which maintains it. */
   timerIndex = -1
@@ -93,7 +94,7 @@ export class Call<A, E> implements Request, Expirable {
   #fiber: Fiber.Fiber<unknown, unknown> | undefined
   /**
    * Set once an attempt may have run. The call then fails with this error even if a later attempt is
-   * rejected, because a rejection would imply that the call never ran.
+   * refused, because a refusal would imply that the call never ran.
    */
   #unknownOutcome: CallError | undefined
   #lastError: CallError | undefined
@@ -167,13 +168,13 @@ export class Call<A, E> implements Request, Expirable {
     if (this.#isDone) return ticket?.done({ _tag: "Refused" })
     this.#ticket = ticket
     const { request, payload, codec } = this.#params.call
-    // `request` has the compact encoding. A node that does not accept it needs another encoding.
+    // `request` is already encoded in the compact format. If the node does not accept that, encode it again.
     if (codec === undefined || codec.acceptsCompact(connection))
       return this.#send(connection, request)
     this.#fork(Effect.result(codec.encode(payload, connection)), (encoded) => {
       if (this.#isDone) return
       if (encoded._tag === "Success") this.#send(connection, encoded.success)
-      else this.#endAttempt(fromRejection(connection.node, this.#identity(), encoded.failure))
+      else this.#endAttempt(fromRefusal(connection.node, this.#identity(), encoded.failure))
     })
   }
 
@@ -215,7 +216,7 @@ export class Call<A, E> implements Request, Expirable {
   onReply(reply: Reply): void {
     const shared = this.#shared
     const { load, refusal } = reply.head
-    if (refusal !== undefined && !this.#isDone) return this.#onRejection(reply, refusal)
+    if (refusal !== undefined && !this.#isDone) return this.#onRefusal(reply, refusal)
     if (load.version !== shared.seen.version || load.log !== shared.seen.log)
       shared.seen = SeenVersion.update(shared.seen, load, shared.nowMs())
     // A stream gets a second reply when it ends. The first reply has already completed this call.
@@ -228,13 +229,13 @@ export class Call<A, E> implements Request, Expirable {
     this.#end(this.#decode(reply))
   }
 
-  #onRejection(reply: Reply, refusal: RpcError): void {
+  #onRefusal(reply: Reply, refusal: RpcError): void {
     const connection = this.#connection!
     this.#connection = undefined
-    // If the rejection shows that the node needs another encoding, resend to the same node.
+    // If the refusal shows that the node needs another encoding, resend to the same node.
     if (this.#params.call.codec?.renegotiate(connection, this.#request, reply) === true)
       this.#attempt({ connection, ticket: this.#ticket })
-    else this.#endAttempt(fromRejection(connection.node, this.#identity(), refusal))
+    else this.#endAttempt(fromRefusal(connection.node, this.#identity(), refusal))
   }
 
   onLost({ started }: RequestLost): void {
@@ -246,11 +247,8 @@ export class Call<A, E> implements Request, Expirable {
   // The `Expirable` interface, which the deadline timer calls.
 
   expire(): void {
-    if (
-      this.#connection !== undefined &&
-      this.#isSent &&
-      this.deadlineMs === this.#params.deadlineMs
-    ) {
+    const isGraceUnused = this.deadlineMs === this.#params.deadlineMs
+    if (this.#connection !== undefined && this.#isSent && isGraceUnused) {
       this.deadlineMs += replyGraceMs
       return this.#shared.deadlines.add(this)
     }
@@ -307,15 +305,16 @@ export class Call<A, E> implements Request, Expirable {
 
   /** If `node` is the second node lost during this call, returns an error that names both. */
   #secondLossError(node: NodeId | undefined): CallError | undefined {
-    const before = this.#firstLostNode
-    return before !== undefined && node !== undefined && before !== node
-      ? new UnknownOutcome({ ...this.#identity(), node, before })
+    const firstNode = this.#firstLostNode
+    return firstNode !== undefined && node !== undefined && firstNode !== node
+      ? new UnknownOutcome({ ...this.#identity(), node, before: firstNode })
       : undefined
   }
 
   #cancelAttempt(): void {
     this.#connection?.cancel(this.#requestId)
     this.#connection = undefined
+    // To Placement, `Refused` also means cancelled: it records no latency.
     this.#ticket?.done({ _tag: "Refused" })
     this.#fiber?.interruptUnsafe()
   }
@@ -353,6 +352,7 @@ export class Call<A, E> implements Request, Expirable {
 
 const answeredOutcome = { _tag: "Answered" } as const
 
+/** The failure of one attempt. `RetryPolicy` decides by `outcome` whether the call is retried. */
 export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
   readonly node: NodeId | undefined
   readonly outcome: O
@@ -374,8 +374,8 @@ interface CallIdentity {
   readonly idempotencyKey?: string
 }
 
-/** Classifies a node's rejection. A rejection that must not be retried is returned unchanged. */
-const fromRejection = (
+/** Classifies a node's refusal. A refusal that must not be retried is returned unchanged. */
+const fromRefusal = (
   node: NodeId,
   call: CallIdentity,
   refusal: RpcError

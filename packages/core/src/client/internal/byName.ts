@@ -69,6 +69,7 @@ export const make = (runCall: RunCall): Calls => {
     [data, service, params, options]: CallArguments
   ) => {
     const input = Stream.isStream(data) ? data : undefined
+    // If the data is a stream, the request that opens the call has an empty body.
     const openingArgs: CallArguments = [input ? new Uint8Array() : data, service, params, options]
     const streamKind = streamKindOf(input !== undefined, returnsStream)
     return Effect.succeed<Streaming.StreamingCall>({
@@ -92,27 +93,30 @@ export const make = (runCall: RunCall): Calls => {
   } as Calls
 }
 
-/** `unknownOutcome` is set if an earlier attempt of the call may have run. */
+/**
+ * Decodes a reply. `unknownOutcome` is set if an earlier attempt may have run. The call then fails with it,
+ * if the reply's error says nothing about that attempt.
+ */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)
   const error = parseJson(reply.body)
-  const outcome = resolveUnknownOutcome(target.service, unknownOutcome, error)
-  return outcome === error ? codecs.decode(reply) : Effect.fail(outcome)
+  const errorToReport = resolveUnknownOutcome(target.service, unknownOutcome, error)
+  return errorToReport === error ? codecs.decode(reply) : Effect.fail(errorToReport)
 }
 
-const cache = new Map<string, Omit<EncodedRequest, "body">>()
-const cacheMax = 1000
+const targetCache = new Map<string, Omit<EncodedRequest, "body">>()
+const targetCacheMax = 1000
 
 /** The cached target and codecs for calls of `service` without parameters. */
 const cachedTarget = (service: string) => {
-  if (!cache.has(service)) {
-    if (cache.size >= cacheMax) cache.clear()
-    cache.set(service, {
+  if (!targetCache.has(service)) {
+    if (targetCache.size >= targetCacheMax) targetCache.clear()
+    targetCache.set(service, {
       target: { service, mode: "bytes", params: [] },
       codecs: codecsOf(service)
     })
   }
-  return cache.get(service)!
+  return targetCache.get(service)!
 }
 
 const codecsOf = (service: string): Codecs => {

@@ -37,9 +37,7 @@ const timeoutMaxMs = 600_000
 /** The allowance for each parameter's framing in an encoded head, such as its length prefix. */
 const paramOverhead = 4
 
-/**
- * What to send: the encoded request, with the codecs for its reply.
- */
+/** What to send: the encoded request, with the codecs for its reply. */
 export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen"> {
   readonly request: EncodedRequest
   /**
@@ -75,7 +73,7 @@ interface Options {
  */
 export type RunCall = <A, E>(
   context: Context.Context<never>,
-  call: CallSpec,
+  spec: CallSpec,
   options: Options | undefined,
   decode: DecodeReply<A, E>
 ) => Effect.Effect<A, E | CallError>
@@ -115,6 +113,7 @@ export const makeRunCall = Effect.gen(function* () {
     decode: DecodeReply<A, E>
   ): Effect.Effect<A, E | CallError> =>
     Effect.callback((resume) => {
+      // Inside a handler, the deadline of the request being handled also limits the call.
       const { deadlineMs } = Context.get(context, CurrentRequest)
       const params = {
         service: spec.request.target.service,
@@ -133,21 +132,22 @@ export const makeRunCall = Effect.gen(function* () {
       return Effect.sync(() => call.interrupt())
     })
 
-  const runCall: RunCall = (context, call, options = noOptions, decode) => {
+  const runCall: RunCall = (context, spec, options = noOptions, decode) => {
     const { idempotencyKey, timeout } = options
-    const { request } = call
+    const { request } = spec
     const error = checkHead(request, idempotencyKey)
     if (error !== undefined) return Effect.fail(error)
     const startMs = nowMs()
     const timeoutMs =
       timeout === undefined ? defaultTimeoutMs : Math.min(millisOf(timeout), timeoutMaxMs)
     const { service } = request.target
-    const repeat = call.repeat ?? reportedRepeat(service)
+    const repeat = spec.repeat ?? reportedRepeat(service)
     if (repeat !== undefined)
-      return startCall(context, call, options, repeat, startMs, timeoutMs, decode)
+      return startCall(context, spec, options, repeat, startMs, timeoutMs, decode)
+    // No known node lists the service. If that is still so after connecting, assume that a retry is unsafe.
     return Effect.flatMap(Effect.timeoutOption(ensureConnection, timeoutMs), () => {
       const reported = reportedRepeat(service) ?? "once"
-      return startCall(context, call, options, reported, startMs, timeoutMs, decode)
+      return startCall(context, spec, options, reported, startMs, timeoutMs, decode)
     })
   }
   return withSpans(runCall)
@@ -156,24 +156,24 @@ export const makeRunCall = Effect.gen(function* () {
 /** Runs a traced call in a client span. A stream (a call with `onOpen`) gets its span in `streaming.ts`. */
 const withSpans =
   (runCall: RunCall): RunCall =>
-  (context, call, options, decode) =>
-    Tracing.spanOf(context) === undefined || call.onOpen !== undefined
-      ? runCall(context, call, options, decode)
+  (context, spec, options, decode) =>
+    Tracing.spanOf(context) === undefined || spec.onOpen !== undefined
+      ? runCall(context, spec, options, decode)
       : Tracing.withCallSpan(
-          Effect.withFiber(({ context }) => runCall(context, call, options, decode)),
-          call.request.target.service
+          Effect.withFiber(({ context }) => runCall(context, spec, options, decode)),
+          spec.request.target.service
         )
 
-/** Records the duration of calls, except streams and long polls, which do not count toward the limits. */
+/** Records the duration of each call that counts toward a node's limits, so not of streams or long polls. */
 export const withDurations =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
-  (context, call, options, decode) => {
-    const result = runCall(context, call, options, decode)
-    if (!call.countsTowardLimits) return result
-    const { service } = call.request.target
-    // The name in an untyped call may be user input, so only a known service gets its own series.
+  (context, spec, options, decode) => {
+    const result = runCall(context, spec, options, decode)
+    if (!spec.countsTowardLimits) return result
+    const { service } = spec.request.target
+    // The name in an untyped call may be user input, so only a known service gets its own metric label.
     return timed(result, () =>
-      (call.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)) ? service : Tracing.other
+      (spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)) ? service : Tracing.other
     )
   }
 
@@ -308,6 +308,7 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
     delete: (entry) => {
       if (entry.timerIndex < 0) return
       remove(entry)
+      // Wake the loop, so that it drops its timer and the process can exit.
       if (isClosed && entries.length === 0) wakeUp.openUnsafe()
     }
   } satisfies Deadlines

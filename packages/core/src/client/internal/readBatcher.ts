@@ -89,15 +89,15 @@ class ReadQueue {
     read: Read
   ): void {
     const { deadlineMs } = fiber.getRef(CurrentRequest)
-    const last = this.#open.get(collection)
+    const open = this.#open.get(collection)
     const canJoin =
-      last !== undefined &&
-      last.reads.length < batchMax &&
-      last.deadlineMs === deadlineMs &&
-      last.options.consistency === options.consistency &&
-      last.options.maxLag === options.maxLag &&
-      last.options.timeout === options.timeout
-    if (canJoin) return void last.reads.push(read)
+      open !== undefined &&
+      open.reads.length < batchMax &&
+      open.deadlineMs === deadlineMs &&
+      open.options.consistency === options.consistency &&
+      open.options.maxLag === options.maxLag &&
+      open.options.timeout === options.timeout
+    if (canJoin) return void open.reads.push(read)
     const { currentDispatcher } = fiber
     const context = read.trace ? withoutSpan(fiber.context) : fiber.context
     if (this.#pending.length === 0)
@@ -157,6 +157,7 @@ class ReadQueue {
         reads[at]?.onResult?.(Exit.succeed(Option.fromNullOr(found)))
       // If the documents did not all fit into one reply, request the rest.
       const rest = reads.slice(all.length)
+      // After an empty reply, resending the batch would make no progress.
       return all.length > 0 ? this.#send(batch, rest) : this.#sendEach(batch, rest)
     }
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))

@@ -16,20 +16,20 @@ export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report
   const instruments = yield* Instruments.make(node)
   const run = Effect.runSyncExitWith(yield* Effect.context<never>())
   // Exporters read synchronously. A source that suspends, as a custom `Load` may, reads as NaN.
-  const from: From = (source, select) => () => {
+  const sample: Sample = (source, select) => () => {
     const exit = run(source)
     return Exit.isSuccess(exit) ? Number(select(exit.value)) : NaN
   }
   registerRequests(instruments, yield* Server)
-  registerProcess(instruments, from, report)
-  yield* registerLog(instruments, from)
+  registerProcess(instruments, sample, report)
+  yield* registerLog(instruments, sample)
   registerDatabase(instruments, yield* Database)
 })
 
 /** Makes the callback of a gauge, which runs `source` and selects a value. A boolean becomes 0 or 1. */
-type From = <A>(source: Effect.Effect<A>, select: (value: A) => number | boolean) => () => number
+type Sample = <A>(source: Effect.Effect<A>, select: (value: A) => number | boolean) => () => number
 
-/** Their counters are published even while they are 0, so that an alert sees the first increase. */
+/** The refusals to count. A counter is published even at 0, so that an alert sees its first increase. */
 const refusals: ReadonlyArray<RpcError["_tag"]> = [
   "Overloaded",
   "Draining",
@@ -65,30 +65,33 @@ const registerRequests = (
 
 const registerProcess = (
   { gauge }: Instruments.Instruments,
-  from: From,
+  sample: Sample,
   { clientCount, load, state }: NodeReport
 ) => {
-  const isReady = from(state, (state) => state === "ready")
-  const heap = from(load, ({ heapRatio }) => heapRatio)
-  const delay = from(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
+  const isReady = sample(state, (state) => state === "ready")
+  const heap = sample(load, ({ heapRatio }) => heapRatio)
+  const delay = sample(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
   gauge("distri.node.ready", "1 if the node accepts requests.", isReady)
   gauge("distri.node.connections", "Open connections of clients.", clientCount)
   gauge("distri.node.heap.utilization", "Used heap, as a fraction of its limit.", heap)
   gauge("distri.node.event_loop.delay", "Recent 99th percentile.", delay, { unit: "s" })
 }
 
-const registerLog = Effect.fnUntraced(function* ({ gauge }: Instruments.Instruments, from: From) {
+const registerLog = Effect.fnUntraced(function* (
+  { gauge }: Instruments.Instruments,
+  sample: Sample
+) {
   const { status } = yield* LogMember
   const { version } = yield* Database
   const { nodes } = yield* NodeTable
-  const applied = from(version, (version) => version)
-  const hasLeader = from(status, ({ leader }) => leader !== undefined)
-  const isLeader = from(status, ({ role }) => role === "leader")
-  const term = from(status, ({ term }) => term)
-  const voters = from(status, ({ voters }) => voters.length)
-  const tolerance = from(status, ({ faultTolerance }) => faultTolerance)
+  const applied = sample(version, (version) => version)
+  const hasLeader = sample(status, ({ leader }) => leader !== undefined)
+  const isLeader = sample(status, ({ role }) => role === "leader")
+  const term = sample(status, ({ term }) => term)
+  const voters = sample(status, ({ voters }) => voters.length)
+  const tolerance = sample(status, ({ faultTolerance }) => faultTolerance)
   // A follower's commit index covers only the entries that it has, so the leader's report counts too.
-  const lag = from(status, ({ commit, leader }) => {
+  const lag = sample(status, ({ commit, leader }) => {
     const reported = SubscriptionRef.getUnsafe(nodes).get(leader as NodeId)?.info.version ?? 0
     return Math.max(0, Math.max(commit, reported) - applied())
   })

@@ -1,4 +1,7 @@
-/** Provides `OtherNodes` to the database, from the members of the log and the reports of the nodes. */
+/**
+ * Provides `OtherNodes`, through which the database finds the nodes that do not support language 2
+ * (`outdated`), and requests a transaction's advisory lock from the leader (`reserveOnLeader`).
+ */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
@@ -11,8 +14,7 @@ import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { callNode } from "../NodeCall.ts"
 
-/** `isPinned`: this node has the option `language: 1`. */
-export const layer = (self: NodeId, isPinned: boolean) =>
+export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
   Layer.effect(
     OtherNodes,
     Effect.gen(function* () {
@@ -40,7 +42,7 @@ export const layer = (self: NodeId, isPinned: boolean) =>
         Effect.repeat({
           schedule: Schedule.spaced("50 millis"),
           times: 20,
-          // A node that has just started is about to report its services.
+          // If only running nodes without a service list remain, wait up to 1 s: they have just started.
           while: (all) =>
             all.length > 0 && all.every(({ view }) => view?.status === "up" && !hasReported(view))
         }),
@@ -54,20 +56,20 @@ export const layer = (self: NodeId, isPinned: boolean) =>
         )
       )
 
-      const awaitOtherLeader = (known: string) =>
+      const awaitLeaderChange = (oldLeader: string) =>
         Effect.repeat(Effect.delay(status, "250 millis"), {
-          while: ({ leader }) => leader === known
+          while: ({ leader }) => leader === oldLeader
         })
 
       return {
-        outdated: isPinned ? Effect.succeed([describeOutdated(self)]) : outdated,
+        outdated: isPinnedToLanguage1 ? Effect.succeed([describeOutdated(self)]) : outdated,
         reserveOnLeader: (reservation) =>
           Effect.flatMap(status, ({ leader = self }) =>
             leader === self
               ? Effect.succeed(false)
               : Effect.raceFirst(
                   Effect.isSuccess(callNode(pool.connectToNode(leader))(Reserve, reservation)),
-                  Effect.as(awaitOtherLeader(leader), false)
+                  Effect.as(awaitLeaderChange(leader), false)
                 )
           )
       }

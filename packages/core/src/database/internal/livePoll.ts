@@ -33,6 +33,7 @@ export const livePoll = Effect.fnUntraced(function* (
   const prepared = prepare(query)
   if (prepared._tag !== "Prepared") return yield* reject(prepared)
   const { project = (document) => document, sort } = prepared
+  // Read whole documents and project them here, because the boundary needs its sort fields.
   const { projection: _, ...unprojected } = query
 
   /** Reads the page. `boundary` is its last document, if more matches follow. */
@@ -52,6 +53,7 @@ export const livePoll = Effect.fnUntraced(function* (
       Effect.repeat({
         until: ({ events }) => pacer.run(() => touchesPage(sort, boundary, events))
       }),
+      // The changes are no longer buffered, so assume that they affect the page.
       Effect.catchTag("ResumeExpired", () => Effect.void)
     )
   }
@@ -79,10 +81,13 @@ const touchesPage = Work.fn(function* (
 ): Work.Steps<boolean> {
   if (boundary === undefined) return events.length > 0
   const keyOf = (document: Fields) => Work.wait(OrderKey.of(sort, document, jsonBytes(document)))
-  const last = yield* keyOf(boundary)
+  const boundaryKey = yield* keyOf(boundary)
   for (const { after, before } of events)
     for (const document of [before, after])
-      if (document !== undefined && OrderKey.compare(sort, yield* keyOf(document), last) <= 0)
+      if (
+        document !== undefined &&
+        OrderKey.compare(sort, yield* keyOf(document), boundaryKey) <= 0
+      )
         return true
   return false
 })

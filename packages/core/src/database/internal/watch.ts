@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Watches, never, Scope.Scope> {
   const { changes, replica, home, read } = options
   const open = makeOpen(options)
-  const next = makeNext(changes, replica)
+  const nextEvents = makeNextEvents(changes, replica)
   // A wait for `Infinity` ends only when the replica stops.
   yield* replica.applied(Infinity).pipe(
     Effect.tapError((error) => Effect.sync(() => changes.stop(error))),
@@ -88,7 +88,7 @@ export const make = Effect.fnUntraced(function* (
     Stream.unwrap(
       Effect.map(open(collection, filter, after), (watch) => {
         const resumedFrom = typeof after === "string" ? watch.position : undefined
-        const events = Effect.mapError(next(watch, true), (error) =>
+        const events = Effect.mapError(nextEvents(watch, /* wait */ true), (error) =>
           // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
           // consumer fell behind.
           error._tag === "ResumeExpired" && watch.position !== resumedFrom
@@ -122,10 +122,13 @@ export const make = Effect.fnUntraced(function* (
     }: WatchPoll): Effect.fn.Return<WatchReply, WatchError> {
       const watch = yield* open(collection, filter, after, limit)
       const start = currentToken(watch)
-      const buffered = yield* next(watch, false)
+      const buffered = yield* nextEvents(watch, /* wait */ false)
       if (buffered.length > 0 || waitMs === 0)
         return { node: home, start, events: buffered, token: currentToken(watch) }
-      const awaited = yield* Effect.timeoutOption(next(watch, true), yield* capWaitMs(waitMs))
+      const awaited = yield* Effect.timeoutOption(
+        nextEvents(watch, /* wait */ true),
+        yield* capWaitMs(waitMs)
+      )
       const events = Option.getOrElse(awaited, () => buffered)
       return { node: home, start, events, token: currentToken(watch) }
     })
@@ -140,9 +143,11 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
     })
 
-  // A position in another log is invalid, unless this node's log is the outdated one. Check that first.
+  // A position in another log is invalid. But this node's own log may be the outdated one, so the node
+  // confirms its log before it rejects the position.
   const rejectOtherLog = Effect.andThen(confirmLog, Effect.fail(new ResumeInvalid()))
 
+  /** `after` is a resume token, or the version of an earlier read, or undefined to start from now. */
   const startPosition = Effect.fnUntraced(function* (
     collection: string,
     after: WatchPoll["after"],
@@ -184,7 +189,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
 }
 
 /** Returns the next events of a watch and advances it. The result is empty only if `wait` is false. */
-const makeNext = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) => {
+const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) => {
   /**
    * Waits until there may be events after `index`. If the buffer already has newer changes, waits until the
    * replica publishes the state that includes them. Otherwise waits for a matching change.
@@ -203,6 +208,8 @@ const makeNext = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) 
         state = replica.current()
         return WatchFilter.readInSteps(ring, state, watcher, watch.position, limits)
       })
+      // `Forgotten`: the buffer has evicted unread changes. `Dropped`: the collection was deleted. Otherwise
+      // the tag is `Seen`. `scan.seen` holds the matching events, also those before a drop.
       if (scan._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldestIndex(ring.oldest) })
       const last = scan.seen.at(-1)

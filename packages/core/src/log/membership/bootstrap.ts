@@ -34,8 +34,8 @@ import { nodeOf, voterCountFor } from "./pure/VoterPolicy.ts"
 const eagerPollMs = 150
 const pollMs = 500
 /**
- * For this long after a start, polls withdraw the request to leave that this node may have made before it
- * restarted.
+ * Before it restarted, this node may have asked to leave. For this long after a start, its polls withdraw
+ * that request.
  */
 const rejoinMs = 3000
 /** If every address refuses connections for this long, this node considers itself isolated. */
@@ -56,11 +56,14 @@ export interface Discovery {
 
 interface Options {
   readonly cluster: ClusterId
+  /** This node's Raft id, `name/incarnation`. `nodeOf` extracts the name. */
   readonly id: string
   readonly durability: JoinRequest["durability"]
   readonly votersMax: number
+  /** The backup that a new cloud starts from. */
   readonly initial?: InitialState | undefined
   readonly transport: RaftTransport["Service"]
+  /** Returns undefined while this node has no log. */
   readonly raftNode: () => RaftNode | undefined
   /** Assigns this node's storage to `log`, and starts Raft from the state `restored`. */
   readonly initialize: (log: LogId, restored: Restored) => Effect.Effect<void>
@@ -95,7 +98,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const abandonedLogs = new Set<LogId>()
   let discovery: Discovery = toDiscovery([], [])
   /** The start and end of the current period in which every address has refused connections. */
-  let refusedMs: readonly [number, number] | undefined
+  let refusedPeriodMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
     const result = yield* poll({
@@ -108,6 +111,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     })
     const { replies, isRefused, unreachable } = result
     const current = raftNode()
+    // The log that this node has joined, if it has not received any data of it yet.
     const emptyLog = current?.isEmpty === true ? LogId.make(current.log) : undefined
     const joinableLog = current === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
     const isSuperseded =
@@ -120,7 +124,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     )
     if (!isSuperseded && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
+    refusedPeriodMs = isRefused ? [refusedPeriodMs?.[0] ?? nowMs(), nowMs()] : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
       if (yield* abandon) abandonedLogs.add(emptyLog!)
       return yield* Effect.logWarning(abandonedWarning)
@@ -146,7 +150,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 
   const run = Effect.gen(function* () {
     if (isActiveMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
-      refusedMs = undefined
+      refusedPeriodMs = undefined
       resetWait()
       return yield* coarseSleep(pollMs)
     }
@@ -156,7 +160,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     yield* Effect.sleep((isEager ? eagerPollMs : pollMs) * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isIsolated = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= isolatedAfterMs
+  const isIsolated = () =>
+    refusedPeriodMs !== undefined && refusedPeriodMs[1] - refusedPeriodMs[0] >= isolatedAfterMs
   return { run, discovery: () => discovery, isIsolated } satisfies Bootstrap
 })
 
@@ -279,7 +284,7 @@ const toDiscovery = (
   replies: ReadonlyArray<JoinResponse>,
   unreachable: ReadonlyArray<string>
 ): Discovery => {
-  // Prefer the leader's reply, then the reply of a node that knows the leader.
+  // Prefer the leader's reply (only the leader sets `wanted`), then that of a node that knows the leader.
   const best =
     replies.find(({ wanted }) => wanted !== undefined) ??
     replies.find(({ leader }) => leader !== undefined) ??

@@ -3,9 +3,9 @@
  * without the cloud key, the secret that all nodes hold.
  *
  * A random data key encrypts the shares, and is stored encrypted under each master key. There is one master
- * key per cloud key, so two during a rotation. A starting node re-encrypts the data key, and leaves the
- * shares as they are. If the cloud key was replaced in one step, as after a theft, no master key decrypts
- * the data key. The node then adds a new data key, and older grants become unusable.
+ * key per cloud key, so two during a rotation. A starting node re-encrypts the data key under its current
+ * master keys, and leaves the shares as they are. If the cloud key was replaced without a rotation, as after
+ * a theft, no master key decrypts the data key. The node then adds a new one, and older grants are unusable.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -45,6 +45,7 @@ export class Vault extends Context.Service<
 const make = Effect.gen(function* () {
   const { awaitCollections, keys } = yield* Directory
   const masterKeys = (yield* cloudKeys).sealing.map(Redacted.value)
+  /** The data keys that this node has decrypted, by id. */
   const dataKeys = new Map<string, Uint8Array>()
 
   const sealDataKey = (_id: string, key: Uint8Array) =>

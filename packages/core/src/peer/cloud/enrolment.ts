@@ -3,6 +3,8 @@
  *
  * A peer enrols (joins) with an invite, a single-use token that carries its name. It receives a credential:
  * a certificate for its public key, `card.by`.
+ *
+ * `transaction` takes no snapshot and no lock: it reruns a handler whose commit hit a conflict.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -40,8 +42,8 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Paylo
   const invite = readInvite(token)
   if (invite === undefined) return yield* new InviteInvalid()
   const peer = { id: signerOf(card), name: invite.name }
-  // Check the name before reading the invite, but report its error last. If another key has just taken
-  // the name with this invite, the caller then gets `InviteUsed`.
+  // Check the name before looking up whether the invite was used, but report the name's error last. If
+  // another key has just taken the name with this invite, the caller then gets `InviteUsed`.
   const cardResult = yield* Effect.result(prepareAddCard(peer, card))
   const redemption = yield* orUndefined(invites.get(invite.id))
   if (redemption !== undefined && redemption.document.peer !== peer.id)
@@ -85,7 +87,7 @@ export const getPeer = Effect.fnUntraced(function* (peer: string) {
   return found[0] ?? (yield* new UnknownPeer({ peer }))
 })
 
-/** `edition` is the version of the peer's catalog. */
+/** Returns a peer's card and `edition`, which counts the changes to the resources that it has published. */
 export const findPeer = Effect.fnUntraced(function* (peer: string) {
   const { card, edition } = (yield* getPeer(peer)).document
   return { card, edition }

@@ -2,7 +2,8 @@
  * Stores grants, and counts their views. The rules are in `pure/Quota.ts`.
  *
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
- * the log. So two nodes that both read "one view left" cannot both allow that view (PE1).
+ * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `transaction`
+ * reruns the handler whose commit was refused.
  *
  * Field names are a stored format. `slot` is a grant's unique key: the hash of owner, viewer and resource
  * name. `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
@@ -62,22 +63,22 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   const terms = yield* Terms.verify(payload.terms, owner, cloud)
   const { contentId, expiresMs, id: _id, name, viewer, views } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
-  const key = hashParts(owner, viewer, name)
-  const previousId = (yield* findGrantByKey(key))?._id ?? null
+  const slot = hashParts(owner, viewer, name)
+  const previousId = (yield* findGrantByKey(slot))?._id ?? null
   const existing = yield* orUndefined(grants.get(_id))
   // This call is a retry, and the grant is already stored.
-  if (existing?.document.slot === key) return
+  if (existing?.document.slot === slot) return
   if (existing !== undefined || previousId !== payload.replaces) return yield* new Conflict()
   yield* checkContentUnchanged(terms)
   if (expiresMs !== null && expiresMs <= (yield* logTimeMs)) return yield* new Expired()
-  if (previousId === null && (yield* grants.count({ owner, slot: { $ne: key } })) >= grantsMax)
+  if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
   const parties = { owner, ownerName, viewer, viewerName: (yield* getPeer(viewer)).document.name }
   const quota = { limit: views, used: 0, isRevoked: false, expiresMs }
   const grant = {
     _id,
-    slot: key,
+    slot,
     ...parties,
     name,
     contentId,
@@ -86,13 +87,15 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
     changes: 0
   }
   const share = yield* (yield* Vault).seal(_id, payload.share)
+  // Only an active grant has a share.
   const wasActive = previousId !== null && Option.isSome(yield* shares.get(previousId))
   yield* commit(
     ...(previousId === null ? [] : [grants.operations.delete(previousId)]),
     ...(wasActive ? [shares.operations.delete(previousId)] : []),
     grants.operations.add({ ...grant, until: toDateTime(expiresMs, endedGrantTtlMs) }),
     shares.operations.add({ _id, share, until: toDateTime(expiresMs) }),
-    requests.operations.deleteAll({ _id: key })
+    // The grant answers the viewer's request for it, if there is one.
+    requests.operations.deleteAll({ _id: slot })
   )
 }, transaction)
 
@@ -103,6 +106,7 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
   const quota = Quota.change(oldQuota, change, yield* appliedTimeMs)
   if (typeof quota === "string") return yield* grantEndedError(quota)
   if (quota !== oldQuota) {
+    // `change.changes` is the count that the owner last read, so a difference means a change in between.
     if (changeCount !== change.changes) return yield* new Conflict()
     yield* commitQuota(stored, { quota, changes: changeCount + 1 })
   }
@@ -113,8 +117,9 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
   const { appliedTimeMs, shares, views } = yield* Directory
   const _id = hashParts((yield* currentPeer).id, grant, nonce)
-  // The order of these reads matters. If the share is gone, the grant, read later, shows why. If a retry
-  // with this nonce has meanwhile used the last view on another node, the final read finds its reply.
+  // These reads share no snapshot, so their order matters. The grant is read after the share, so if the
+  // share is gone, the grant shows why. The stored reply is read last, so it is found even if a retry with
+  // this nonce has meanwhile used the last view on another node.
   const share = (yield* orUndefined(shares.get(grant)))?.document.share
   const stored = yield* getGrantAs("viewer", grant)
   const storedReply = yield* orUndefined(views.get(_id))

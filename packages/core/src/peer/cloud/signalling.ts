@@ -4,6 +4,8 @@
  * A `ConnectRequest` is a document in the collection `calls` that only its two peers see, and that expires
  * after a few seconds. There is no directory of addresses, because it would reveal every user's location to
  * every client.
+ *
+ * `transaction` takes no snapshot and no lock: it reruns a handler whose write hit a conflict.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -26,12 +28,12 @@ export const connectPeer = Effect.fnUntraced(function* ({
   avoid: failedRelay,
   ...request
 }: Payload<typeof ConnectPeer>) {
-  const { calls } = yield* Directory
+  const { calls: connectRequests } = yield* Directory
   const { id: from } = yield* currentPeer
   const { name } = (yield* getPeer(request.to)).document
   const _id = request.session
   yield* (
-    calls
+    connectRequests
       .add({
         ...request,
         _id,
@@ -43,7 +45,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       // On a retry, the request is already stored.
       .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
   )
-  const firstMatch = yield* calls
+  const firstMatch = yield* connectRequests
     .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
     .pipe(
       Stream.filter((event) => event.kind !== "ready"),
@@ -62,15 +64,15 @@ export const answerPeer = Effect.fnUntraced(function* ({
   addresses,
   session
 }: Payload<typeof AnswerPeer>) {
-  const { calls } = yield* Directory
-  const request = yield* orUndefined(calls.get(session))
+  const { calls: connectRequests } = yield* Directory
+  const request = yield* orUndefined(connectRequests.get(session))
   if (request?.document.to === (yield* currentPeer).id && request.document.answer === null)
-    yield* calls.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
+    yield* connectRequests.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
 }, transaction)
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than
- * `failedRelay`. The leader comes last of all, because relaying would slow down the log on its thread.
+ * `failedRelay`. The leader is the last choice, because relaying would take time from its work on the log.
  */
 const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)

@@ -115,16 +115,17 @@ const withGrant = Effect.fnUntraced(function* <A, R>(
 ) {
   const { call } = yield* Client
   const { name, owner } = selector
+  // If the resource does not exist, report that instead of the missing grant.
   const checkPublished = Effect.filterOrFail(
     call(ListCatalog, { owner, name }),
     ({ items }) => items.length > 0,
     () => new NoSuchResource({ resource: name })
   )
   const find = Effect.tapErrorTag(call(FindGrant, selector), "NoSuchGrant", () => checkPublished)
-  const before = yield* find
-  return yield* Effect.catchTag(use(before), ["NoSuchGrant", "ContentDamaged"], (error) =>
+  const first = yield* find
+  return yield* Effect.catchTag(use(first), ["NoSuchGrant", "ContentDamaged"], (error) =>
     Effect.flatMap(find, (latest) =>
-      latest.status.id === before.status.id && latest.contentId === before.contentId
+      latest.status.id === first.status.id && latest.contentId === first.contentId
         ? Effect.fail(error)
         : use(latest)
     )

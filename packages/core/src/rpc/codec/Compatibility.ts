@@ -128,6 +128,7 @@ class Comparison {
       some: mismatchAt("some", descriptions)
     }
     const readers = membersOf(this.#reader, readerType)
+    // A result that starts with `atThisPath.all` means that the two members are unrelated types.
     const perMember = membersOf(this.#writer, writerType).map(
       (member) =>
         readers
@@ -136,6 +137,7 @@ class Comparison {
           .find((mismatches) => mismatches[0] !== atThisPath.all) ?? [atThisPath.all]
     )
     const mismatches = perMember.flat()
+    // The severity stays `all` only if every member always fails.
     if (perMember.every(alwaysFails)) return [...new Set(mismatches)]
     return [
       ...new Set(
@@ -241,6 +243,7 @@ const mismatchAt = (
 
 const fieldsOf = ({ fields = [] }: Type) => new Map(fields.map((field) => [field.name, field]))
 
+/** The values of a record or the items of an array, as an optional field. */
 const restOf = ({ rest }: Type): Field | undefined =>
   rest === undefined ? undefined : { name: "", type: rest, isOptional: true }
 
@@ -267,6 +270,7 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
 /** The kinds that arrive unchanged if the reader's type is `unknown`. */
 const jsonKinds = ["unknown", "string", "number", "boolean", "null"]
 
+/** Whether every value that passes the writer's check also passes the reader's. */
 const implies = (writerCheck: Check, readerCheck: Check): boolean =>
   writerCheck.id === readerCheck.id &&
   Object.entries(readerCheck.bounds).every(([name, bound]) =>

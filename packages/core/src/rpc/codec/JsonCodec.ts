@@ -128,6 +128,7 @@ const makeJsonDecoder = (schema: Schema.Top) => {
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
       rounding === undefined ? message : `${message}\n${rounding}`
     )
+    // Encoding the payload again leaves out the dropped fields, so only the remaining ones are checked.
     if (rounding !== undefined)
       yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
     return payload

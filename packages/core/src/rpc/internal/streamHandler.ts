@@ -38,6 +38,7 @@ export const run = Effect.fnUntraced(function* (
   const incoming =
     input && duplex.read(input, 1).pipe(Stream.catch((error) => Stream.fromEffect(abort(error))))
   const { inputField } = Parts.of(service)
+  // The input stream is either the whole payload or the payload's field `inputField`.
   const payload =
     inputField === undefined
       ? (incoming ?? payloadWithoutStream)
@@ -53,6 +54,7 @@ export const run = Effect.fnUntraced(function* (
     if (input !== undefined) {
       // Fail when the handler next reads its input, so that the caller learns how many items were processed.
       duplex.abort(Effect.fail(failure))
+      // A handler that also streams output might not read again, so it gets only one more grace period.
       yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }
     return yield* Effect.fail(failure)

@@ -9,7 +9,7 @@ export interface Route {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE"
   /** The last segment may be `{id}`. */
   readonly path: string
-  /** The user needs all of them. If absent, the route needs no login. */
+  /** The user needs all of these permissions. If the field is absent, the route needs no login. */
   readonly permissions?: ReadonlyArray<Permission>
   /** Skips the check of the `Host` header, so that health probes can use any host name. */
   readonly allowsAnyHost?: boolean
@@ -17,6 +17,7 @@ export interface Route {
   readonly isUnlimited?: boolean
   /** Decodes the body for `handle`. If absent, the body is not read. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
+  /** Handles the request and writes the response. An `Exchange` is one request with its response. */
   readonly handle: (exchange: Exchange, body: unknown) => Effect.Effect<void, Failure>
 }
 

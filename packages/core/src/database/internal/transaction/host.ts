@@ -15,8 +15,9 @@ import { keysOf, type TransactionHost } from "./protocol.ts"
 import * as Reservations from "./reservations.ts"
 
 /**
- * The node is not notified when a transaction ends, so a full cache evicts its least recently used snapshot,
- * however recent. A transaction that loses its snapshot is retried.
+ * Makes the cache of the transactions' snapshots. The node is not notified when a transaction ends, so a full
+ * cache evicts its least recently used snapshot, even one that was just read. It also evicts a snapshot once
+ * `staleBytesMax` of documents were replaced or deleted. A transaction that loses its snapshot is retried.
  */
 export const makeSnapshots = (staleBytesMax: number) =>
   SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })

@@ -43,7 +43,7 @@ export const Reservation = Schema.Struct({
 })
 export type Reservation = typeof Reservation.Type
 
-/** The keys of the documents or collections that the outcome of a request depends on. */
+/** The reservation keys of a request: what its read depends on, or without a read, what it updates. */
 export const keysOf = ({ read, write }: PreviewRequest): ReadonlyArray<string> => {
   if (read !== undefined) return [keyOf(read.collection, read.filter["_id"])]
   const operations = write?._tag === "Batch" ? write.operations : [write]
@@ -61,6 +61,7 @@ const keyOf = (collection: string, id: unknown) =>
 /** The key of the whole collection that `key` belongs to. */
 export const collectionKeyOf = (key: string): string => key.slice(0, key.indexOf("/") + 1)
 
+/** What the serving node does for a transaction. */
 export interface TransactionHost<E = never> {
   /** Fails with a conflict if the snapshot is no longer kept. */
   readonly preview: (
@@ -71,10 +72,11 @@ export interface TransactionHost<E = never> {
   readonly reserve: (reservation: Reservation) => Effect.Effect<void>
 }
 
+/** What a transaction needs in order to run: a host, and `execute` for the commit. */
 export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
   /**
-   * Waits for the existing reservations of `keys`. Needed if previews do not run on the node that queues
-   * them.
+   * Waits for the existing reservations of `keys`. A preview waits only for the reservations on its own node,
+   * so this is needed if another node queues the reservations.
    */
   readonly awaitReserved?: (keys: ReadonlyArray<string>) => Effect.Effect<unknown>
 }

@@ -1,6 +1,10 @@
 /**
  * Implements `RunTransaction`, and an `execute` that checks updates against their schema (`validators.ts`),
  * for clients and nodes alike.
+ *
+ * Transactions are optimistic. An attempt buffers its writes, and runs each read as a preview: a dry run of
+ * the writes so far on one snapshot, followed by the read. It then commits the writes and the hashes of the
+ * reads as one `Batch`, which the database refuses if a hash has changed. `attempts.ts` retries the body.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
@@ -55,6 +59,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     if (hasValidator(write)) {
       const outcome = yield* unwrapBatchError(preview({ write }))
       yield* validate(write, outcome)
+      // The database refuses the batch if its outcome differs from the one that was validated.
       write = { ...write, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
@@ -137,7 +142,8 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       const refused =
         write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notByIdError
       if (refused !== undefined) return yield* refuse(refused)
-      // Upgrade documents of an older schema first. The commit validates `find`, so `ifRev` is not needed.
+      // If the document has an older schema, first replace it with its upgraded form. The replacement needs
+      // no `ifRev`, because the commit validates the read that found the document.
       for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, find))
         operations.push(replacement)
       operations.push(write)

@@ -70,15 +70,15 @@ export class OutputHandler {
     for (const { reason, token } of output.refused) this.#onRefused(token, reason)
     if (output.persist !== undefined) {
       const { afterPersist: messages, batch, mustSync, snapshot } = output.persist
-      // In-memory storage holds only snapshots, because Raft has the entries. On disk, a change of only the
-      // commit index is written with the next entries.
+      // In-memory storage holds only snapshots, because Raft has the entries. On disk, `mustSync` is false if
+      // only the commit index has changed; that change is written with the next entries.
       const needsDisk = this.#options.isMemory ? snapshot !== undefined : mustSync
       if (!needsDisk && this.#node.disk.isIdle) this.#onPersisted({ batch, messages, snapshot })
       else this.#node.disk.add(output.persist)
       // Report completed batches to Raft before it produces the next one.
       this.reportDurable()
     }
-    this.#apply(output.commits)
+    this.#publishCommits(output.commits)
     this.#reads.push(...output.reads)
     if (output.status !== undefined) this.#node.committed.hasChanges = true
   }
@@ -124,7 +124,7 @@ export class OutputHandler {
     this.#node.committed.reset(snapshot.index)
   }
 
-  #apply(commits: ReadonlyArray<Entry>): void {
+  #publishCommits(commits: ReadonlyArray<Entry>): void {
     const last = commits.at(-1)
     if (last === undefined) return
     // Apply membership changes one at a time, to record the configuration after each.

@@ -33,6 +33,7 @@ export interface Compaction {
   readonly keepFrom: LogIndex
 }
 
+/** The state after one write of Raft. A snapshot in the batch replaces all earlier entries. */
 export const afterBatch = (state: LogState, batch: StoredBatch): LogState | string => {
   const { entries, snapshot, truncateFrom } = batch
   let { lastIndex } = state

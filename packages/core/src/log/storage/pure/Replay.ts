@@ -20,9 +20,9 @@ export class Replay {
   checksum = 0
   /** Undefined until the first record is applied. */
   state: LogState | undefined
-  /** The highest entry index seen. The caller resets it to 0 before each segment. */
+  /** The highest entry index in the current segment. The caller resets it to 0 before each segment. */
   highestIndex: LogIndex = 0
-  /** The index before the first of `entries`. */
+  /** The log index that precedes `entries[0]`. */
   private baseIndex: LogIndex = 0
   private entries: Array<Entry> = []
 

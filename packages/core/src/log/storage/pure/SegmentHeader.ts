@@ -47,8 +47,8 @@ export const encodeSegmentHeader = ({ salt, bytes }: SegmentHeader): Uint8Array 
 }
 
 /**
- * Returns `{ newer }` with the format version if a newer release wrote the header, or undefined if it is
- * damaged.
+ * Decodes a header. If a newer release wrote it, returns its format version as `newer`. If it is damaged,
+ * returns undefined.
  */
 export const decodeSegmentHeader = (
   page: Uint8Array
