@@ -1,4 +1,7 @@
-/** Runs PostgreSQL on loopback. Memory storage turns `fsync` off. Needs Debian's package `postgresql`. */
+/**
+ * Runs PostgreSQL on loopback, for the benchmarks that compare Distri with it. With the storage "memory",
+ * `fsync` is off. Needs Debian's package `postgresql`.
+ */
 import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"

@@ -62,7 +62,10 @@ interface Copy {
   readonly version: number
 }
 
-/** Nodes apply only committed entries, so the highest version has everything that the others have. */
+/**
+ * Saves the copy of the running node with the highest version. Nodes apply only committed entries, so that
+ * copy has everything that the others have.
+ */
 const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   const all = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
     unusable(`${issue}\nto read the folder of a stopped node, use --from DIR`)
@@ -81,6 +84,7 @@ const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
     force
   )
   const absent = newest.voters.filter((voter) => !replied.some(({ node }) => node === voter))
+  // `survives` is the number of further voters that may fail. It is negative without a majority.
   const leader = replied.find(({ role, survives }) => role === "leader" && survives >= 0)
   const caveats = [
     absent.length > 0 && `These voters did not reply, and may be ahead: ${absent.join(", ")}.`,
@@ -96,7 +100,7 @@ const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   }
 }, Effect.provide(CloudClient))
 
-/** Orders the folders as a Raft election does: by the term of the last entry, then by its index. */
+/** Saves the newest folder, compared as in a Raft election: by the last entry's term, then by its index. */
 const fromFolders = Effect.fnUntraced(
   function* (folders: ReadonlyArray<string>, file: string, force: boolean) {
     const opened = yield* Effect.forEach(folders, (source) =>

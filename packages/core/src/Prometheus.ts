@@ -1,7 +1,7 @@
 /**
  * Renders the metrics of this process, Distri's and the application's, in the text format of Prometheus.
  *
- * A metric's name ends in its unit, and a counter's then in `_total`, as with an OpenTelemetry collector.
+ * As in an OpenTelemetry collector, a name gets its unit as a suffix, and a counter's name also `_total`.
  * The package's index leaves this module out, because it loads Effect's HTTP modules.
  */
 import * as Effect from "effect/Effect"
@@ -19,6 +19,7 @@ export const text: Effect.Effect<string> = Effect.withFiber((fiber) => {
   return Effect.succeed(PrometheusMetrics.formatUnsafe(fiber.context, { metricNameMapper }))
 })
 
+/** Keyed by OpenTelemetry's unit codes. */
 const unitSuffixes = new Map([
   ["s", "_seconds"],
   ["By", "_bytes"]

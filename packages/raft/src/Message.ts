@@ -42,7 +42,7 @@ export interface AppResp extends Header {
 
 /**
  * Shows that the leader is alive. `read` is the sequence number of the last read that waits for a quorum
- * (see `reading/ReadQueue.ts`), or 0 if there is none.
+ * (see `reading/ReadQueue.ts`), or 0 if there is none. The response repeats it.
  */
 export interface Heartbeat extends Header {
   readonly _tag: "Heartbeat"
@@ -57,8 +57,8 @@ export interface HeartbeatResp extends Header {
 
 /**
  * Vote requests and rejections carry the sender's commit index and the term of that entry; granted votes
- * carry (0, 0). Without them, nodes that have a membership change in their log could wait forever for the
- * vote of the only node that knows the change is committed.
+ * carry (0, 0). This lets a node learn that a membership change in its log is committed while there is no
+ * leader. Otherwise it could wait forever for the vote of the only node that knows this.
  */
 interface CommitPosition {
   readonly commit: LogIndex

@@ -67,6 +67,7 @@ export class State implements RaftView {
   constructor(config: RaftConfig, restored: Restored) {
     checkConfig(config)
     this.config = config
+    // `breaks` is the deprecated name of `injectedBugs`.
     this.injectedBugs = config.injectedBugs ?? config.breaks ?? {}
     this.id = config.id
     this.term = restored.hardState.term

@@ -10,7 +10,7 @@ export const tick = (state: State): void => {
   else tickFollower(state)
 }
 
-/** Campaigns when the randomized election timeout expires (Raft §5.2). */
+/** For followers and candidates: campaigns when the randomized election timeout expires (Raft §5.2). */
 const tickFollower = (state: State): void => {
   state.electionElapsed++
   if (isPromotable(state) && state.electionElapsed >= state.randomizedElectionTicks) {
@@ -33,7 +33,10 @@ const tickLeader = (state: State): void => {
   }
 }
 
-/** Gives up a leadership transfer that timed out, and resumes any membership change that it blocked. */
+/**
+ * Gives up a leadership transfer that timed out. A transfer blocks proposals, so the leader may still have to
+ * leave a joint configuration.
+ */
 const abortTransfer = (state: State): void => {
   state.transferee = undefined
   proposeLeaveJoint(state)

@@ -28,6 +28,7 @@ export const connect: Contender["connect"] = async (serverPort) => {
     })
   }
   const runtime = ManagedRuntime.make(layer(own!))
+  // Clients of 256 entities, with the ids "0" to "255".
   const probes = Array.makeBy(256, String).map(await runtime.runPromise(Probe.client))
   const text = "x".repeat(100)
   let count = 0
@@ -38,7 +39,8 @@ export const connect: Contender["connect"] = async (serverPort) => {
     Effect.runPromise
   )
 
-  const timerDelays = Effect.forEach(
+  // Runs five `Nap` workflows, 100 ms apart. Each sleeps, and returns how many milliseconds late it woke.
+  const timerLateness = Effect.forEach(
     Array.range(0, 4),
     (index) => Effect.delay(Nap.execute({ id: count++ }), index * 100),
     { concurrency: "unbounded" }
@@ -46,7 +48,7 @@ export const connect: Contender["connect"] = async (serverPort) => {
   return async (load) => {
     const run = await loopEffect(ask)(load)
     // How late a durable timer fires: the median of five.
-    const lateMs = (await runtime.runPromise(timerDelays)).toSorted((a, b) => a - b)[2]!
+    const lateMs = (await runtime.runPromise(timerLateness)).toSorted((a, b) => a - b)[2]!
     return { ...run, extraMetrics: { lateMs } }
   }
 }

@@ -46,6 +46,7 @@ export const connect: Contender["connect"] = async (port) => {
       return { operations: inFlight, seconds, p50Us: NaN, p99Us: NaN }
     }
 
+  // `contention.ts` describes the tasks. The default case is the task "transaction".
   switch (new URL(import.meta.url).searchParams.get("task")) {
     case "decrement":
       await setStock(initialStock)

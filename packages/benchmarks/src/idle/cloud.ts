@@ -25,7 +25,7 @@ export const connect: Contender["connect"] = async (port) => {
   }
 }
 
-/** Disconnects right after asking, because nodes send a connected client an update every 2 seconds. */
+/** Disconnects right after asking: a connected client would make the nodes send an update every 2 s. */
 const leaderOf = (port: number): Promise<string> => {
   const client = Client.layer({ seeds: [Cloud.addressOf(port)] })
   return Effect.flatMap(Client, (connectedClient) =>

@@ -36,7 +36,8 @@ const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   return written
 })
 
-const guard = countFlag(
+/** Parses to the field `ifRev` of a command, or to no field if the flag is absent. */
+const revisionGuard = countFlag(
   "if-rev",
   "Fails unless the document is at this revision (distri db get --rev)"
 ).pipe(Flag.map((rev) => (rev === undefined ? {} : { ifRev: LogIndex.make(rev) })))
@@ -98,15 +99,15 @@ export const update = Command.make(
     replace: booleanFlag("replace", "Replaces the whole document with CHANGES"),
     upsert: booleanFlag("upsert", "Adds the document if it is missing"),
     condition: textFlag("if", "FILTER", "Fails unless the document matches this filter"),
-    guard
+    guard: revisionGuard
   },
   Effect.fnUntraced(function* ({ changes, condition, filter, guard, replace, yes, ...target }) {
+    // With --filter the only argument is CHANGES, which the parser puts into `id`.
     if (filter !== undefined && target.id !== undefined && changes === undefined) {
       if (replace || target.upsert || condition !== undefined || "ifRev" in guard)
         return yield* unusable(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
-      // Without an ID, the parser puts CHANGES into `id`.
       const counts = yield* updateAll(target.collection, filter, target.id, yes)
       return yield* report(
         counts,
@@ -140,10 +141,13 @@ export const update = Command.make(
   withClient
 )
 
-/** MongoDB's shell takes a filter where these commands take an id. */
+/** Detects a filter that was given as the ID, as is usual in MongoDB's shell. */
 const looksLikeFilter = (id = "") => /^\{(\s*\}|.*:)/s.test(id)
 
-/** Follows the cursor, so that a document that still matches after its update is not updated again. */
+/**
+ * Updates all matches in batches. Each batch starts at the cursor of the previous one, so a document that
+ * still matches after its update is not updated again.
+ */
 const updateAll = Effect.fnUntraced(function* (
   collection: string,
   filterArgument: string,
@@ -190,7 +194,7 @@ export const deleteCommand = Command.make(
     id: optionalArgument("ID", "The _id of the document"),
     filter: textFlag("filter", "FILTER", "Deletes all documents that match, instead of one"),
     yes,
-    guard
+    guard: revisionGuard
   },
   Effect.fnUntraced(function* ({ collection, filter, guard, id, yes }) {
     if (id !== undefined && filter === undefined && !looksLikeFilter(id))
@@ -212,7 +216,7 @@ export const deleteCommand = Command.make(
   withClient
 )
 
-/** Counts the documents that match, and fails unless the action is confirmed. */
+/** Returns the number of documents that match. Without --yes, fails with that number in the message. */
 const confirm = Effect.fnUntraced(function* (
   action: "update" | "delete",
   collection: string,
@@ -270,6 +274,7 @@ export const index = Command.make(
     dropped: textFlag("drop", "NAME", "Deletes this index")
   },
   Effect.fnUntraced(function* ({ collection, dropped, fields, name, unique }) {
+    // Rejects --unique or --name without FIELDS, and FIELDS in MongoDB's form, such as {city:1}.
     if (fields === undefined ? unique || name !== undefined : /[{:]/.test(fields))
       return yield* unusable(
         `name the fields of the new index, as in: distri db index ${collection} city,age`

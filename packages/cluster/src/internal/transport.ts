@@ -1,5 +1,5 @@
 /**
- * Carries Effect's RPC between runners over the nodes' own connections.
+ * Carries Effect's RPC between runners (the processes of Effect Cluster) over the nodes' own connections.
  *
  * The caller opens a channel, sends its messages one batch at a time, and long-polls for the responses. Any
  * failure ends the channel and fails its requests, as a broken socket would. The next request opens another.
@@ -67,8 +67,8 @@ const makeServer = RpcServer.Protocol.make(
     const context = yield* Effect.context<never>()
     let lastId = 0
 
-    const find = ([owner, id]: ReadonlyArray<string>) => {
-      const channel = owner === incarnation ? channels.get(Number(id)) : undefined
+    const find = ([keyIncarnation, id]: ReadonlyArray<string>) => {
+      const channel = keyIncarnation === incarnation ? channels.get(Number(id)) : undefined
       if (channel === undefined) return Effect.fail(new CallFailed({ started: false }))
       channel.isActive = true
       return Effect.succeed({ id: Number(id), outbox: channel.outbox })
@@ -80,7 +80,8 @@ const makeServer = RpcServer.Protocol.make(
     const send = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
       const { id } = yield* find(body)
       const [, , senderVersion, ...messages] = body
-      // A message may announce a stored request, which the runner then looks for in its replica.
+      // A message may refer to a request that the sender stored in the database. If this node's copy is
+      // behind the sender's, catch up first, so that the runner finds the request.
       if ((yield* version) < Number(senderVersion))
         yield* Effect.ignore(Effect.timeout(barrier, "1 second"))
       for (const message of messages) yield* deliver(id, JSON.parse(message))
@@ -95,6 +96,7 @@ const makeServer = RpcServer.Protocol.make(
     yield* serve(topics.receive, receive)
     yield* serve(topics.open, () => open)
 
+    // Closes the channels that had no request since the previous pass.
     yield* Effect.sync(() => {
       for (const [id, channel] of channels) {
         if (!channel.isActive && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
@@ -151,34 +153,35 @@ type RequestId = string | number
 /** The caller's end of a channel. It renumbers requests, since Effect's ids differ between simulations. */
 class Channel {
   readonly outbox = new Outbox()
-  readonly numbers = new Map<RequestId, number>()
+  /** Maps Effect's id of each pending request to its id on the wire. `requests` maps back. */
+  readonly wireIds = new Map<RequestId, number>()
   readonly requests = new Map<RequestId, { readonly clientId: number; readonly id: RequestId }>()
-  lastNumber = 0
+  lastWireId = 0
 
   send(clientId: number, message: RpcMessage.FromClientEncoded): Effect.Effect<void> {
     if (message._tag === "Request") {
-      const number = ++this.lastNumber
-      const encoded = toJson("a request", { ...message, id: number }, messageBytesMax)
+      const wireId = ++this.lastWireId
+      const encoded = toJson("a request", { ...message, id: wireId }, messageBytesMax)
       // Eager, so that the channel cannot be replaced before it has recorded the request.
       return Effect.orDie(
         Effect.mapEager(encoded, (text) => {
-          this.numbers.set(message.id, number)
-          this.requests.set(number, { clientId, id: message.id })
+          this.wireIds.set(message.id, wireId)
+          this.requests.set(wireId, { clientId, id: message.id })
           this.outbox.push(text)
         })
       )
     }
-    const requestId = "requestId" in message ? this.numbers.get(message.requestId) : undefined
+    const requestId = "requestId" in message ? this.wireIds.get(message.requestId) : undefined
     if (requestId === undefined) return Effect.void
     if (message._tag === "Interrupt") this.forget(requestId)
     this.outbox.push(JSON.stringify({ ...message, requestId }))
     return Effect.void
   }
 
-  forget(number: RequestId): void {
-    const request = this.requests.get(number)
-    if (request !== undefined) this.numbers.delete(request.id)
-    this.requests.delete(number)
+  forget(wireId: RequestId): void {
+    const request = this.requests.get(wireId)
+    if (request !== undefined) this.wireIds.delete(request.id)
+    this.requests.delete(wireId)
   }
 }
 

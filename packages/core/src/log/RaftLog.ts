@@ -132,6 +132,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     isLeaving: false,
     started: yield* Deferred.make<void>()
   }
+  /** Calls the log of another node. `local`, below, serves the same requests on this node. */
   const remote = LogClient.make(transport, cluster)
   const { durability } = storage
   const shared = {
@@ -182,6 +183,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
 
+  // `begun` is the log that the storage recovered. Without one, Bootstrap's `run` creates or joins a log.
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
   storage.releaseEntries?.()
   yield* Effect.forkScoped(guard(run))
@@ -211,8 +213,8 @@ interface LifecycleOptions {
 }
 
 /**
- * Returns `start`, which creates `state.raftNode` and runs it until the scope closes, and `abandon`, which
- * stops it if the bootstrap node died before it replicated anything (`membership/bootstrap.ts`). Exported
+ * `start` creates `state.raftNode`, and runs it until the scope closes. `abandon` stops it again, and is used
+ * if the node that created the log died before it replicated anything (`membership/bootstrap.ts`). Exported
  * for tests.
  */
 export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOptions) {
@@ -270,7 +272,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     const isBootstrapping = isVoterOfNewLog(raftNode, restored)
     const startup = Effect.gen(function* () {
       if (!isBootstrapping) yield* checkDataFolder(raftNode, transport, remote, config.tickMs)
-      // In both cases there is no leader to wait for.
+      // A new log has no leader to wait for, and neither has a sole voter.
       if (isBootstrapping || isOnlyVoter(restored.snapshot.configuration, id))
         yield* campaignNow(raftNode)
     })
@@ -323,8 +325,8 @@ const tickLoop = (raftNode: RaftNode, tickMs: number) =>
 
 /** Whether this node has just bootstrapped the log, which has had no election yet. */
 const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: Restored) => {
-  // A log that was restored from a backup starts at a later index, so it counts as new while it is in term 1,
-  // which lasts until its first election.
+  // A new, empty log has only its initial snapshot, at index 1. A log that was restored from a backup starts
+  // at a later index, so it counts as new while it is in term 1, which lasts until its first election.
   const isNewLog =
     initialStateOf(raftNode.log) === undefined
       ? snapshot.index === 1 && entries.length === 0
@@ -357,6 +359,7 @@ const checkDataFolder = Effect.fnUntraced(function* (
   /** The commit index that the node at `address` reports, or 0 without a reply. */
   const commitIndexAt = (address: string) =>
     barrierAt(address, LogId.make(raftNode.log)).pipe(
+      // That node has another log, `found`. A log that was restored more recently replaces this node's.
       Effect.tapErrorTag("LogRegressed", ({ found }) =>
         replaces(found, raftNode.log) ? Effect.die(replacedError(address)) : Effect.void
       ),

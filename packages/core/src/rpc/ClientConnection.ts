@@ -33,8 +33,9 @@ import { CurrentDenyList, nodeName, denialMessage } from "./DenyList.ts"
 import * as Wire from "./Wire.ts"
 
 /**
- * The connection closed before the reply arrived, or the node stopped responding and the request can be
- * retried. If `started` is false, the request was never sent and is safe to send to another node.
+ * The request will get no reply: the connection closed, or the node stopped responding and the request was
+ * abandoned for a retry. If `started` is false, the request was never sent and is safe to send to another
+ * node.
  *
  * @category errors
  * @since 0.1.0
@@ -115,7 +116,7 @@ export interface ClientConnection {
   readonly sendReport: (report: UpdateInfo) => Effect.Effect<void, RequestLost>
   /** Sends a heartbeat, which means that the last report is still current. */
   readonly sendHeartbeat: Effect.Effect<void, RequestLost>
-  /** Requests the node's load. The node replies without running a handler. */
+  /** Requests the node's load, with its mean handler time for `service`. The node runs no handler. */
   readonly probe: (service: string) => Effect.Effect<Wire.LoadHead, RequestLost>
   /** Completes when no request is pending. */
   readonly awaitIdle: Effect.Effect<void>
@@ -236,6 +237,7 @@ const startConnection = Effect.fnUntraced(function* (
     }),
     upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
   })
+  // Lets the transport read a chunk of a large reply directly into that reply's buffer.
   connection.placeLarge?.((first, bytes) =>
     pending.bufferForChunk(Wire.chunkRequestId(first), bytes)
   )
@@ -247,6 +249,7 @@ const startConnection = Effect.fnUntraced(function* (
     lastReceivedMs = nowMs()
     return handleFrames(frames)
   }
+  // `earlyFrames` arrived together with the hello, so they come first.
   yield* Effect.suspend(() => handleFrames(earlyFrames) ?? Effect.void).pipe(
     Effect.andThen(consume(connection, onFrames)),
     Effect.ignore,
@@ -367,6 +370,7 @@ export const sendRequest = (
           target,
           size: body.length,
           remainingMs,
+          // Claims to have seen no database version (see `RequestHead` in `Head.ts`).
           log: "",
           seen: 0,
           idempotencyKey: undefined,
@@ -383,6 +387,7 @@ export const sendRequest = (
     })
   )
 
+/** Sends a body that is too large for the request's own frame, as a series of chunks. */
 const upload = (
   connection: Connection,
   isPending: () => boolean,

@@ -93,7 +93,7 @@ export const make = (
     )
   const baseContext = Tracing.withoutSpan(Context.merge(context, registration.context))
   const codecFor = bodyCodecsOf(service)
-  const handle = makeInvoke(service, registration)
+  const invoke = makeInvoke(service, registration)
   const { toResponse, withItemChecks } = makeEncoders(service, node, random)
   const runHandler = (
     codec: BodyCodec,
@@ -101,10 +101,10 @@ export const make = (
     request: Request,
     stream?: StreamHandler.ServerStream
   ) => {
-    if (stream === undefined) return handle(payload, request)
-    const items = { input: codec.input, output: codec.output && withItemChecks(codec.output) }
-    return StreamHandler.run(service, stream, items, payload, (fullPayload) =>
-      handle(fullPayload, request)
+    if (stream === undefined) return invoke(payload, request)
+    const itemCodecs = { input: codec.input, output: codec.output && withItemChecks(codec.output) }
+    return StreamHandler.run(service, stream, itemCodecs, payload, (fullPayload) =>
+      invoke(fullPayload, request)
     )
   }
 
@@ -229,11 +229,13 @@ const makeEncoders = (
   random: SecureRandom.SecureRandom["Service"]
 ) => {
   const service = definition._tag
+  /** Logs the cause on this node. The caller gets only a `reference`, by which to find that log line. */
   const defectResponse = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
     yield* Effect.logError(`${service} failed (${reference})`, cause)
     return refusalResponse(new ServiceFailed({ service, node, reference }))
   })
+  /** A handler's `redirect` also arrives here, because it is raised as a defect (`RequestContext.ts`). */
   const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
     const error = redirectOf(cause, node)
@@ -312,6 +314,7 @@ const makeLossWarning = (service: string, schema: Schema.Top) => {
   }
 }
 
+/** If the handler called `redirect`, returns the error that sends the caller to another node. */
 const redirectOf = (cause: Cause.Cause<unknown>, node: string): NotReady | undefined => {
   const defect = Cause.squash(cause)
   if (!(defect instanceof Redirect)) return undefined

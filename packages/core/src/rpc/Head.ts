@@ -42,9 +42,10 @@ const Count = Schema.Number.check(
  * - `compact`: `CompactCodec`.
  * - `tolerant`: `TolerantCodec`, for a node whose schemas differ from the caller's.
  *
- * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need none, but a
- * streaming call puts its `StreamKind` (`codec/Parts.ts`) there. A node of a release without streams sees a
- * wrong fingerprint and rejects the call, so it never receives a stream frame that it cannot decode.
+ * `fingerprint` is a hash of the service's schemas. The modes `bytes` and `tolerant` need no hash, so in
+ * these modes a streaming call sends its `StreamKind` (`codec/Parts.ts`) in this field. A node of a release
+ * without streams then sees a wrong fingerprint and rejects the call, so it never receives a stream frame
+ * that it cannot decode.
  *
  * @category schemas
  */
@@ -218,7 +219,7 @@ const targetCache = new Bytes.DecodeCache((): Target => {
 })
 
 const logIdCache = new Bytes.DecodeCache(() => Bytes.readText(nameMaxLength))
-/** Cached, because the log id rarely changes. */
+/** Cached, because the log id rarely changes. The 2 bytes are the text's length prefix. */
 const readLogId = () => logIdCache.read(Bytes.peekLength() + 2)
 
 const refusalCodec = binaryCodec(RpcError)

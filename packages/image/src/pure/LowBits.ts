@@ -68,6 +68,7 @@ export function* embed(
   for (let start = 0; start < count; start += sliceLength) {
     const end = Math.min(start + sliceLength, count)
     for (let position = start; position < end; position++) {
+      // With `shift` 1, a byte takes two words, and `position & shift` selects the first or the second.
       target[position] =
         (target[position]! & keepMask) |
         table[(bytes[position >> shift]! << shift) | (position & shift)]!

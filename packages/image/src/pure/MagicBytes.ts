@@ -49,6 +49,7 @@ export const formatOf = (bytes: Uint8Array): Format => {
   if (bytes.length === 0) return "nothing"
   if (hasBytesAt(bytes, 0, 0xff, 0xd8, 0xff)) return "jpeg"
   if (hasBytesAt(bytes, 0, 0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a)) return "png"
+  // "RIFF", a length, "WEBP".
   if (
     hasBytesAt(bytes, 0, 0x52, 0x49, 0x46, 0x46) &&
     hasBytesAt(bytes, 8, 0x57, 0x45, 0x42, 0x50)
@@ -56,6 +57,7 @@ export const formatOf = (bytes: Uint8Array): Format => {
     return "webp"
   }
   if (hasBytesAt(bytes, 0, 0x47, 0x49, 0x46, 0x38)) return "gif"
+  // "ftyp", the header of a HEIF container.
   if (hasBytesAt(bytes, 4, 0x66, 0x74, 0x79, 0x70)) return heifFormatOf(bytes)
   // TIFF starts with its byte order ("II" or "MM") and its version: 42, or 43 for BigTIFF.
   for (const version of [42, 43])
@@ -66,6 +68,7 @@ export const formatOf = (bytes: Uint8Array): Format => {
       return "tiff"
   if (hasBytesAt(bytes, 0, 0x42, 0x4d) && hasBytesAt(bytes, 6, 0, 0, 0, 0)) return "bmp"
   if (hasBytesAt(bytes, 0, 0xff, 0x0a) || hasBytesAt(bytes, 4, 0x4a, 0x58, 0x4c, 0x20)) return "jxl"
+  // Text has no control characters other than whitespace (tab to carriage return).
   return bytes.subarray(0, 64).every((byte) => byte >= 0x20 || (byte >= 0x09 && byte <= 0x0d))
     ? "text"
     : "something else"

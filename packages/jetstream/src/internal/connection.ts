@@ -39,7 +39,7 @@ export const codes = {
 
 export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: Error }> {
   override get message() {
-    // The client's text for this case is "jetstream is not enabled", even during an election.
+    // Without responders the NATS client says "jetstream is not enabled", which misleads during an election.
     return this.hasNoResponders ? "no responders" : this.cause.message
   }
 
@@ -52,7 +52,7 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
     return this.cause.cause instanceof RequestError && this.cause.cause.isNoResponders()
   }
 
-  /** Only an operator can remove the cause. */
+  /** Retrying cannot help: an operator has to change the credentials or the servers' setup. */
   get isPermanent() {
     return (
       this.cause instanceof AuthorizationError ||
@@ -63,10 +63,11 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
   }
 }
 
+/** Runs a call of the NATS client as an Effect. */
 export const attempt = <A>(call: () => Promise<A>) =>
   Effect.tryPromise({ try: call, catch: (cause) => new NatsError({ cause: cause as Error }) })
 
-/** Like `attempt`, but fails as soon as the connection is lost or replaced: no reply can arrive then (JS8). */
+/** Like `attempt`, but fails once the connection is lost or replaced: no reply can arrive then (JS8). */
 export const attemptWhileConnected = <A>({ changed }: ConnectionState, call: () => Promise<A>) =>
   Effect.raceFirst(
     Effect.andThen(changed, () => Effect.fail(new NatsError({ cause: new Error("disconnected") }))),

@@ -41,7 +41,8 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
     (rows) => Effect.sync(() => rows.return?.())
   )
   yield* trySqlite(() => query.next())
-  // Errors are ignored: a statement can fail while another process tries to take the lock.
+  // A new exclusive transaction retakes the lock. Errors are ignored: a statement can fail while another
+  // process tries to take the lock.
   const renew = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
     Effect.ignore(execute(sql))
   )
@@ -51,6 +52,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
 /** Holds lock 2 until `descriptor`, an open descriptor of the folder, is closed. */
 export const lockDescriptor = (directory: string, descriptor: number) =>
   Effect.try(() =>
+    // The child inherits `descriptor` as its descriptor 3. With `-n` it fails instead of waiting.
     childProcess.spawnSync("flock", ["-n", "3"], {
       stdio: ["ignore", "ignore", "pipe", descriptor]
     })

@@ -82,6 +82,7 @@ export const becomeLeader = (state: State): void => {
   state.leader = state.id
   const self = state.tracker.get(state.id)
   invariant(self !== undefined, "RA10: a leader is a member when it is elected")
+  // The leader tracks its own progress like a follower's, so that it counts towards the quorum.
   self.becomeReplicate()
   self.recentActive = true
   state.pendingConfIndex = state.log.lastIndex

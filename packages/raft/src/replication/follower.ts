@@ -8,7 +8,7 @@ import type { State } from "../State.ts"
 
 /**
  * Acknowledges the log up to `index`, once it is durable (RA11). With a `hint`, rejects the message instead:
- * `index` is then its `prevIndex`, and `hint` is the last entry that can still match.
+ * `index` is then the message's `prevIndex`, and `hint` the last local entry that may match the leader's log.
  */
 const respond = (
   state: State,
@@ -57,8 +57,8 @@ export const onAppend = (state: State, message: App): void => {
   if (prevIndex < log.commit) return respond(state, message, log.commit)
   const lastNewIndex = log.maybeAppend(prevIndex, prevTerm, entries)
   if (lastNewIndex === undefined) {
-    const from = Math.min(prevIndex, log.lastIndex)
-    return respond(state, message, prevIndex, log.findConflictByTerm(from, prevTerm))
+    const searchFrom = Math.min(prevIndex, log.lastIndex)
+    return respond(state, message, prevIndex, log.findConflictByTerm(searchFrom, prevTerm))
   }
   // Entries after `lastNewIndex` have not been compared with the leader's log.
   log.commitTo(Math.min(message.commit, lastNewIndex))
@@ -66,6 +66,7 @@ export const onAppend = (state: State, message: App): void => {
 }
 
 export const onHeartbeat = (state: State, message: Heartbeat): void => {
+  // The leader caps `commit` at the index that this node has acknowledged, so the logs match up to it.
   state.log.commitTo(message.commit)
   state.outbox.send({
     _tag: "HeartbeatResp",

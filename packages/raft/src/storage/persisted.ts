@@ -5,8 +5,8 @@ import { receive } from "../receive.ts"
 import type { State } from "../State.ts"
 
 /**
- * Marks the batches up to `batch` as durable, and delivers this node's own votes and acknowledgements that
- * waited for them (RA11).
+ * Marks the batches up to the sequence number `batch` as durable. A node counts its own vote or append only
+ * once that is durable (RA11), so this then delivers the responses that the node addressed to itself.
  */
 export const onPersisted = (state: State, batch: number): void => {
   state.log.onPersisted(batch)

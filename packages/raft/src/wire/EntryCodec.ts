@@ -15,7 +15,10 @@ import type { Writer } from "./Writer.ts"
 /** Pass the node's configuration to a decoder if `entryMaxBytes` is not the default. */
 export type EntryLimit = Pick<RaftConfig, "entryMaxBytes">
 
-/** Decodes a message or record that contains entries. The second signature lets it be passed to `map`. */
+/**
+ * Decodes a message or record that contains entries. The second signature lets a decoder be passed to
+ * `Array.map`, whose second argument is an index.
+ */
 export interface Decode<A> {
   (bytes: Uint8Array, limit: EntryLimit): A | Malformed
   (bytes: Uint8Array): A | Malformed

@@ -60,6 +60,7 @@ export const check = <State, Input, Output>(
       if (report._tag === "Unknown") stillUndecided.push(partition)
     }
     undecided = stillUndecided
+    // Negated, so that a `maxSteps` of NaN also ends the loop.
     if (!(budget < maxSteps)) break
   }
   if (undecided.length === 0) return { _tag: "Linearizable", steps }
@@ -113,6 +114,7 @@ const checkPartition = <State, Input, Output>(
     const { steps } = search
     if (verdict === "linearizable") return { _tag: "Linearizable", steps }
     if (verdict === "unknown") return { _tag: "Unknown", steps, partitions: [partition] }
+    // For the report: the longest valid order found, the state after it, and the possible next operations.
     const prefix = replay(model, partition, operations, search.longestOrder)
     const last = prefix.at(-1)
     const state = last === undefined ? model.initial(partition, operations) : last.state

@@ -41,6 +41,7 @@ export class Operator {
     this.scheduleNext()
   }
 
+  /** Queues the plans for `fault`. `MembershipChange` explains its kinds, and the second node, `peer`. */
   add(fault: MembershipChange): void {
     const node = this.cloud.nodeByName(fault.node)
     const peer = this.cloud.nodeByName(fault.peer)
@@ -71,7 +72,7 @@ export class Operator {
     }
   }
 
-  /** Drops all plans. Changes that are already in the log still complete. */
+  /** Called when all faults end. Drops all plans. Changes that are already in the log still complete. */
   heal(): void {
     this.plans = []
     this.isLivenessPhase = true
@@ -96,8 +97,8 @@ export class Operator {
     if (leader === undefined) return
     const { configuration } = leader.raft!
     if (configuration.votersOutgoing.length > 0) {
-      // Leave the joint configuration. With `autoLeave` the leader does so itself; sometimes propose it
-      // anyway.
+      // The configuration is joint, and a change without steps leaves it. With `autoLeave` the leader
+      // proposes that change itself, but the operator sometimes does so as well.
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
     }

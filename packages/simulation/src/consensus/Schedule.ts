@@ -1,6 +1,7 @@
 /**
  * A schedule generates the options of a Raft simulation from its seed. `swarm` mixes random kinds of faults.
- * The other schedules repeat one scenario, to find races that `swarm` rarely hits.
+ * The other schedules repeat one scenario, to find races that `swarm` rarely hits. `Fault.ts` explains the
+ * fields of the faults.
  */
 import type { Fault } from "./Fault.ts"
 import type { RunOptions } from "./Report.ts"

@@ -19,7 +19,8 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
 }
 
 /**
- * Whether liveness can be required. False if lost disks leave no quorum, or a removed node disrupts it.
+ * Whether liveness can be required. False if the voters that still have their disks are no quorum, or if a
+ * removed node disrupts the cluster.
  */
 export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
@@ -65,8 +66,8 @@ export const checkCommits = (cloud: Cloud, acknowledgedIndex: LogIndex): string 
 const stallSlotMs = 2_200
 
 /**
- * Schedules event loop stalls on each node in turn, each shorter than an election timeout. Returns how many
- * milliseconds to wait for all of them.
+ * Schedules three event loop stalls on each node in turn. Each is shorter than an election timeout, but
+ * together they are longer. Returns how many milliseconds to wait for all of them.
  */
 export const scheduleStalls = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs

@@ -222,6 +222,7 @@ export const drawFaults = (
   if (generators.length === 0) return []
   let weights: ReadonlyArray<number>
   let total: number
+  // Each generator takes part in this run with probability 0.6. Repeats until at least one does.
   do {
     weights = generators.map(() => (random.chance(0.6) ? random.next() : 0))
     total = weights.reduce((sum, weight) => sum + weight, 0)
@@ -236,10 +237,12 @@ export const drawFaults = (
     at += 2 * intervalMs * random.next()
   ) {
     let roll = random.next() * total
-    const kind = weights.findIndex((weight) => (roll -= weight) < 0)
+    const generatorIndex = weights.findIndex((weight) => (roll -= weight) < 0)
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const faultRandom = new Random(seed, `faults/${faultCount++}`)
-    faults.push(...[generators[Math.max(kind, 0)]!(faultRandom, Math.round(at), names)].flat())
+    faults.push(
+      ...[generators[Math.max(generatorIndex, 0)]!(faultRandom, Math.round(at), names)].flat()
+    )
   }
   return faults
 }

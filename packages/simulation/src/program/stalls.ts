@@ -16,6 +16,7 @@ export const findStalls = (world: World): ReadonlyArray<string> =>
     )
   ].filter((problem) => problem !== undefined)
 
+/** A node without a `fiber` is down. A node has `services` once its layer is built. */
 const describeNodeStall = ({ fiber, name, services }: Machine): string | undefined =>
   fiber === undefined || services !== undefined
     ? undefined

@@ -1,4 +1,9 @@
-/** Applies the operations that create, alter and delete collections and indexes. */
+/**
+ * Applies the operations that create, alter and delete collections and indexes.
+ *
+ * A `Draft` is the state while a log entry is applied. The numbers passed to `writtenResult` count the
+ * matched and the modified documents. `Work` lets a long operation, such as an index build, pause.
+ */
 import type {
   AlterCollection,
   CreateCollection,
@@ -8,7 +13,7 @@ import type {
 } from "../command/Command.ts"
 import { collectionsMax } from "../command/Limits.ts"
 import * as Collections from "../state/Collections.ts"
-import type { IndexDefinition } from "../state/State.ts"
+import type { Collection, IndexDefinition } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
@@ -16,6 +21,7 @@ import { countUnexpired, expireUntil } from "./expiry.ts"
 
 /** @category combinators */
 export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Draft.Outcome => {
+  // A collection's `uid` is the index of the log entry that creates it.
   const { collections, index: uid } = draft.state
   const { collection: name, indexes = [] } = op
   if (Draft.getCollection(draft, name) !== undefined)
@@ -36,7 +42,7 @@ export const alter = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = (op.indexes ?? []).map(toIndexDefinition)
   // Expired documents must not reappear when the expiry field changes.
-  let remaining = yield* Work.wait(expireUntil(draft, before, () => false))
+  let remaining = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
     if (!requested.some(isSameAs(index)))
       remaining = Collections.withoutIndex(remaining, index.name)
@@ -76,7 +82,7 @@ export const createIndex = Work.fn(function* (
     Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
-  const unexpired = yield* Work.wait(expireUntil(draft, before, () => false))
+  const unexpired = yield* Work.wait(removeAllExpired(draft, before))
   const built = yield* Work.wait(Collections.withIndex(unexpired, requested))
   if (built._tag !== "Put") return built
   Draft.putCollection(draft, before, built.collection)
@@ -93,6 +99,9 @@ export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Dr
   Draft.putCollection(draft, before, Collections.withoutIndex(before, index))
   return Draft.writtenResult(draft, 0, 0)
 }
+
+const removeAllExpired = (draft: Draft.Draft, collection: Collection) =>
+  expireUntil(draft, collection, () => false)
 
 const isSameAs = (one: IndexDefinition) => (other: IndexDefinition) =>
   one.name === other.name && one.unique === other.unique && equals(one.keys, other.keys)

@@ -23,7 +23,7 @@ export interface Check {
   readonly interval?: Interval
 }
 
-/** Whether `check` is true of an array. @category predicates */
+/** Whether an array passes the check, as a whole or through one of its elements. @category predicates */
 export const testArray = ({ testsElements, test }: Check, items: ReadonlyArray<Value>): boolean => {
   if (test(items)) return true
   if (testsElements) for (let at = 0; at < items.length; at += 1) if (test(items[at])) return true
@@ -64,13 +64,13 @@ export const oneOf = (operands: ReadonlyArray<Value>): Check => {
   return { test: (value) => primitives.has(value), testsElements: true }
 }
 
-/** @category constructors */
+/** An exact prefix: case and accents matter. @category constructors */
 export const prefix = (text: string): Check => ({
   test: (value) => typeof value === "string" && value.startsWith(text),
   testsElements: true
 })
 
-/** Ignores case and accents. The operand has already passed through `fold`. @category constructors */
+/** Ignores case and accents. `folded` is the operand after `fold` removed them. @category constructors */
 export const contains = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).includes(folded),
   testsElements: true
@@ -84,6 +84,7 @@ export const startsWith = (folded: string): Check => ({
 
 /** @category constructors */
 export const type = (types: ReadonlyArray<TypeName>): Check => {
+  // `rank` returns the index of a value's type in `typeNames`.
   const byRank = typeNames.map((name) => types.includes(name))
   return { test: (value) => value !== undefined && byRank[rank(value)]!, testsElements: true }
 }

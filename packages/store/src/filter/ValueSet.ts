@@ -1,6 +1,6 @@
 /**
- * A hash set for the operands of the filter operators `$in` and `$all`. A lookup traverses the value once, at
- * any set size.
+ * A hash set for the operands of the filter operators `$in` and `$all`. The cost of a lookup depends on the
+ * size of the value, not on the size of the set.
  */
 import * as KeyText from "../state/KeyText.ts"
 import { isDate, rank } from "../value/Compare.ts"
@@ -16,6 +16,7 @@ export interface ValueSet {
 
 /** @category constructors */
 export const make = (values: ReadonlyArray<Value>): ValueSet => {
+  // One map for each type (`rank` numbers the types), because keys of different types can collide.
   const byType: Array<Map<unknown, number> | undefined> = []
   let size = 0
   for (const value of values) {

@@ -1,9 +1,9 @@
 /**
  * Compiles a filter's syntax tree to a predicate on documents.
  *
- * A chain of closures is as fast as generated code. Nearly every path resolves to a single non-array value;
- * this is the fast path, and tests on the same path share one lookup. With arrays each test runs
- * separately, because different elements may satisfy different tests.
+ * The predicate is a chain of closures, which is as fast as generated code. A field path, such as `a.b`,
+ * nearly always resolves to a single non-array value. In that case all tests of the field share one lookup.
+ * With arrays each test runs separately, because different elements may satisfy different tests.
  *
  * A `Test` is an operator in the syntax tree (`Expression.ts`). A `Check` is its compiled form for one value.
  */
@@ -158,6 +158,7 @@ const checkPath = (
   const { inherited, name } = first
   if (segments.length === 1)
     return (document) => {
+      // `inherited`: a prototype has a property of this name, which the lookup must not return.
       const value = inherited ? own(document as Fields, name) : (document as Fields)[name]
       return typeof value === "object" && Array.isArray(value)
         ? testArray(value)
@@ -174,6 +175,7 @@ const checkPath = (
     let value = member(document as Fields, first)
     for (let at = 1; at < segments.length; at += 1) {
       const segment = segments[at]!
+      // If a segment that is not an array index meets an array, the path continues in every element.
       if (segment.index < 0 && Array.isArray(value)) return testThroughArray(document)
       value = step(value, segment)
     }

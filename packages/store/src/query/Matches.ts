@@ -2,8 +2,8 @@
  * Iterates over the candidates (the documents that an index scan yields) that match the filter and have not
  * expired, without duplicates.
  *
- * Stops when its budget of candidates is used up or a pause is due (see `Work.ts`), so that other work can
- * run.
+ * So that other work can run, `next` returns false early when it has examined its budget of candidates, or
+ * when a pause is due (see `Work.ts`). If `ended` is still false, a later call continues the iteration.
  */
 import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"

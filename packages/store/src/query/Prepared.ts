@@ -41,8 +41,8 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
     matcher: filter === undefined ? Matcher.always : Matcher.make(filter.node),
     sort,
     project: projection?.project,
-    // A cursor identifies its collection by the log index of its creation. Collections created in one batch
-    // share that index, so the hash includes the name.
+    // A cursor identifies its collection by the log index at which the collection was created. Collections
+    // created in one batch share that index, so the hash also includes the name.
     fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...hashedParts]))
   }
 }

@@ -2,7 +2,7 @@
  * Changes the documents, indexes and options of a collection, and keeps its size and checksum up to date.
  *
  * The caller must set the collection's `version` (`State.ts` explains the fields), and check unique keys with
- * `uniqueConflicts` before `put`.
+ * `uniqueConflicts` before `put`. Functions that return `Work` can pause (see `Work.ts`).
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -46,7 +46,11 @@ export interface Put {
   readonly collection: Collection
 }
 
-/** How writing one document changes a collection's totals and indexes. @category models */
+/**
+ * How writing one document changes a collection's totals and indexes. `bytes` may be negative.
+ *
+ * @category models
+ */
 export interface Delta {
   readonly _tag: "Growth"
   readonly documents: number
@@ -160,8 +164,8 @@ export const uniqueConflicts = (
 }
 
 /**
- * Computes the effect of replacing `before` with `stored`, which has the same id. The result stays valid if
- * other documents are removed.
+ * Computes the effect of replacing `before` with `stored`, which has the same id. For a new document,
+ * `before` is undefined. The result stays valid if other documents are removed.
  *
  * @category getters
  */

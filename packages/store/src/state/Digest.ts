@@ -37,7 +37,8 @@ const hashState = (state: State, sessionsSum: number): string => {
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
     collectionSummary(collection)
   )
-  const all = [
+  // `keys` holds the stored results of writes with an idempotency key, and `keysSum` sums their hashes.
+  const hashedParts = [
     index,
     time,
     language,
@@ -48,7 +49,7 @@ const hashState = (state: State, sessionsSum: number): string => {
     Fingerprint.add(keysSum, sessionsSum),
     collections
   ]
-  return Fingerprint.toHex(Fingerprint.of(JSON.stringify(all)))
+  return Fingerprint.toHex(Fingerprint.of(JSON.stringify(hashedParts)))
 }
 
 const collectionSummary = ({

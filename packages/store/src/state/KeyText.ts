@@ -7,8 +7,8 @@
  * it, U+0000 and U+0001 are escaped as U+0001 followed by U+0002 or U+0003. A number is eight characters
  * below U+0100, so that typical keys take one byte per character.
  *
- * Snapshots do not contain the encodings. But their lengths decide whether a write exceeds the limits of an
- * index, so all nodes must encode alike.
+ * Snapshots do not contain the encodings. But the length of an encoding decides whether a write exceeds the
+ * limits of an index, so all nodes must encode alike.
  */
 import { date, isDate, sortedNames } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
@@ -110,6 +110,7 @@ const view = new DataView(new ArrayBuffer(8))
 
 /** Encodes a float so that it sorts bytewise: flips the sign bit, or all bits if the number is negative. */
 const encodeFloat = (value: number): string => {
+  // -0 is encoded as 0, because the two are equal.
   view.setFloat64(0, value === 0 ? 0 : value)
   const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) < 0)
   return String.fromCharCode(
@@ -178,6 +179,7 @@ const readText = (reader: Reader): string => {
 const readNumber = (reader: Reader): number => {
   for (let at = 0; at < 8; at += 1) view.setUint8(at, reader.text.charCodeAt(reader.at + at))
   reader.at += 8
+  // Reverses `encodeFloat`. If the encoding's top bit is clear, the number was negative.
   const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) >= 0)
   view.setInt32(0, high)
   view.setInt32(4, low)

@@ -11,6 +11,7 @@ import { foldTable } from "./foldTable.ts"
 
 /** @category combinators */
 export const fold = (text: string): string => {
+  // Reports the cost, so that a long scan can pause (see `Work.ts`).
   Work.spend(text.length)
   // ASCII case mapping is the same in every version of Unicode.
   if (isAscii(text)) return text.toLowerCase()
@@ -30,6 +31,7 @@ export const fold = (text: string): string => {
 
 let replacements: ReadonlyMap<number, string> | undefined
 
+/** Parses `foldTable`, whose header describes the format, and adds the Hangul syllables. */
 const loadReplacements = () => {
   const loaded = new Map<number, string>()
   for (const entry of foldTable.trim().replaceAll("\n", " ").split(" ")) {

@@ -11,7 +11,8 @@
  */
 
 /**
- * An ownership token. Writes mutate the nodes created under the same edit, and copy all others.
+ * An ownership token for copy-on-write. A write mutates the nodes that were created under its edit, and
+ * copies all others. The nodes of a bulk build have no edit, so every write copies them.
  *
  * @category models
  */

@@ -30,7 +30,11 @@ export type Compute = (
   document: Document
 ) => Work<Computed>
 
-/** Validates the operand, such as the 2 in `mul: { price: 2 }`. @category models */
+/**
+ * Validates the operand, such as the 2 in `mul: { price: 2 }`, and returns the function that applies it.
+ *
+ * @category models
+ */
 export type Operator = (operand: Value) => Compute | Issue.Issue
 
 /** @category constructors */
@@ -84,7 +88,12 @@ export const currentDate: Operator = (operand) => {
   return (_, { nowMs }) => succeed(date(nowMs + offsetMs))
 }
 
-/** The half of `rename` that copies the field at the path `source`, if it exists. @category operators */
+/**
+ * Computes the target field of a `rename`: the value at the path `source`, if there is one. Does not remove
+ * the source field.
+ *
+ * @category operators
+ */
 export const copyFrom = (source: string): Compute | Issue.Issue => {
   const path = parsePath(source)
   if (path._tag === "Issue") return Issue.make(path.issue)

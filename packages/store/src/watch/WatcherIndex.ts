@@ -1,5 +1,6 @@
 /**
- * Indexes the idle watchers of one collection by their filters, to find those that a change may wake.
+ * Holds the watchers that wait for a change to one collection. Indexes them by their filters, to find those
+ * that a change may wake.
  *
  * If a filter tests a path for equality with primitive values, as `{ to: "ada" }` does, its watcher is
  * looked up by the document's values at that path. So a change costs the same with 10 such watchers as with
@@ -78,6 +79,7 @@ export class WatcherIndex<W> {
       [...this.#paths.values()],
       [...this.#unkeyed],
       (found, { byValue, path }) => {
+        // Resolving a path can traverse the whole document. `Work.ts` explains the cost and the pauses.
         Work.spend(bytes)
         const sets = new Set<Set<W> | undefined>()
         for (const reached of valuesAt(document, path))

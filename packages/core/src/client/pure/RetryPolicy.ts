@@ -50,7 +50,7 @@ export type Decision =
   | { readonly _tag: "Ambiguous" }
 
 export interface State {
-  /** With `once`, a request that may have started is not retried. */
+  /** The service's idempotency level. With `once`, a request that may have started is not retried. */
   readonly repeat: Repeat
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
@@ -86,9 +86,10 @@ export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => (
 })
 
 /**
- * Whether the next attempt is abandoned if its node sends nothing for 3 s (CL26). A call does this at most
- * once. After 3 s a silent node is marked as suspect and placement avoids it, so a retry goes to a silent
- * node only if there is no other, and then it is better to wait.
+ * Whether the next attempt is abandoned if its node sends nothing for 3 s (CL26).
+ *
+ * A call does this at most once. Placement avoids nodes that have been silent for 3 s. So if the retry also
+ * goes to such a node, there is no other, and it is better to wait.
  */
 export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0

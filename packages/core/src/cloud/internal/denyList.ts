@@ -30,13 +30,16 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   const denyList = yield* CurrentDenyList
   const versionNow = yield* databaseVersion
   // The log id and database version show how recent this node's deny list is. `DenyList` needs them
-  // synchronously, so only an effect that is already an `Exit` can be used.
+  // synchronously. If `versionNow` returns an effect that has yet to run, they count as unknown.
   denyList.localVersion = () => {
     const now = versionNow()
     return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as LogVersion) : undefined
   }
+  // Each document of the collection is one refused name. Its revision is the version that refused it.
   follow?.(denyListCollection, (versions) => denyList.set(versions))
 
+  // Whenever another node refuses this one, waits for the grace period. If no node is connected then,
+  // `guard` halts this node.
   yield* denyList.selfDenied.await.pipe(
     Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
@@ -48,12 +51,13 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
     Effect.forkScoped
   )
 
-  const hasApplied = Effect.zipWith(
+  const hasAppliedCommitted = Effect.zipWith(
     version,
     member.status,
     (applied, { commit }) => applied >= commit
   )
-  return Effect.repeat(Effect.andThen(running, hasApplied), {
+  // If the database has stopped for good, `running` fails and ends the wait.
+  return Effect.repeat(Effect.andThen(running, hasAppliedCommitted), {
     until: (isDone) => isDone,
     schedule: pollSchedule
   }).pipe(Effect.ignore)

@@ -9,7 +9,10 @@ import type { ReadOptions } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
 import { reject, type Reads } from "./reads.ts"
 
-/** Aggregations run concurrently up to this much memory each. Larger ones restart and run one at a time. */
+/**
+ * Every aggregation first runs with this memory limit, concurrently with others. If it exceeds the limit, it
+ * starts again with `memoryMaxBytes`, and only one such aggregation runs at a time.
+ */
 const smallMaxBytes = 128 * 1024
 
 export const make = (
@@ -24,6 +27,7 @@ export const make = (
     options: ReadOptions = {}
   ) {
     if (grouping._tag !== "Grouping") return yield* reject(grouping)
+    /** Returns undefined if the groups need more than `maxBytes`. */
     const attempt = Effect.fnUntraced(function* (readOptions: ReadOptions, maxBytes: number) {
       const state = yield* stateFor(readOptions)
       const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))

@@ -1,8 +1,8 @@
 /**
  * Keeps commands out of the log that an older node would not understand (WR10).
  *
- * The first write that uses the latest language enables it, if every node supports it. Until then, the cloud
- * can roll back to the earlier release.
+ * If every node supports the latest language, the first write that uses it enables it, by proposing the
+ * command `SetLanguage`. Until then, the cloud can roll back to the earlier release.
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -39,14 +39,15 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     const outdated = yield* nodes.outdated
     if (outdated.length === 0)
       yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
-    // Catch up before refusing: another node may have enabled it and run an earlier attempt of this write.
+    // The write is about to be refused, so catch up with the log first. Another node may have enabled the
+    // language, and run an earlier attempt of this write.
     else if (isRequired)
       yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.applied)
     return isEnabled() ? [] : outdated
   })
 
-  const prepare = (operations: ReadonlyArray<Operation>, input: Duration.Input) => {
-    const timeout = Duration.fromInputUnsafe(input)
+  const enableWithin = (operations: ReadonlyArray<Operation>, timeLimit: Duration.Input) => {
+    const timeout = Duration.fromInputUnsafe(timeLimit)
     return enable(operations.some(requiresLatest), timeout).pipe(
       Effect.timeout(timeout),
       // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
@@ -65,9 +66,9 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     one: (operation, sender, id, timeout, caller) => {
       if (isEnabled() || !usesLatest({ language: Language.of(operation), operation }))
         return propose.one(operation, sender, id, timeout, caller)
-      return Effect.flatMap(prepare([operation], timeout), ({ remaining, outdated }) =>
-        Effect.flatMap(Effect.fromResult(adapt(operation, outdated)), (adapted) =>
-          propose.one(adapted, sender, id, remaining, caller)
+      return Effect.flatMap(enableWithin([operation], timeout), ({ remaining, outdated }) =>
+        Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
+          propose.one(downgraded, sender, id, remaining, caller)
         )
       )
     },
@@ -75,8 +76,8 @@ export const withLanguageGate = Effect.fnUntraced(function* (
       if (isEnabled() || !proposals.some(({ command }) => usesLatest(command)))
         return propose.all(proposals, timeout)
       const operations = proposals.map(({ command }) => command.operation)
-      return Effect.flatMap(prepare(operations, timeout), ({ remaining, outdated }) =>
-        proposeValid(propose, proposals.map(adaptProposal(outdated)), remaining)
+      return Effect.flatMap(enableWithin(operations, timeout), ({ remaining, outdated }) =>
+        proposeValid(propose, proposals.map(downgradeProposal(outdated)), remaining)
       )
     }
   }
@@ -100,17 +101,19 @@ const mayBeInexact = (state: State, operation: Operation): boolean => {
   if (operation._tag !== "UpdateDocument" || operation.inc === undefined) return false
   const found = get(state, operation.collection, operation.id)
   const document = found._tag === "Got" ? found.stored?.document : undefined
-  return Object.entries(operation.inc).some(([text, operand]) => {
-    const path = parsePath(text)
+  return Object.entries(operation.inc).some(([pathText, operand]) => {
+    const path = parsePath(pathText)
     const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
-    const by = Math.abs(Number(operand)) || 1
+    const amount = Math.abs(Number(operand)) || 1
     return (
-      by > 2 ** 40 || (typeof value === "number" && Math.abs(value) > 2 ** 50 * Math.min(1, by))
+      amount > 2 ** 40 ||
+      (typeof value === "number" && Math.abs(value) > 2 ** 50 * Math.min(1, amount))
     )
   })
 }
 
-const adapt = (
+/** If any node is outdated, converts the operation to language 1, or fails if that is impossible. */
+const downgrade = (
   operation: Operation,
   outdated: ReadonlyArray<string>
 ): Result.Result<Operation, InvalidCommand> => {
@@ -120,8 +123,8 @@ const adapt = (
     : Result.succeed(Language.withoutSchemaChecks(operation))
 }
 
-const adaptProposal = (outdated: ReadonlyArray<string>) => (proposal: Proposal) =>
-  Result.map(adapt(proposal.command.operation, outdated), (operation): Proposal => {
+const downgradeProposal = (outdated: ReadonlyArray<string>) => (proposal: Proposal) =>
+  Result.map(downgrade(proposal.command.operation, outdated), (operation): Proposal => {
     const command = { ...proposal.command, language: Language.of(operation), operation }
     return { id: proposal.id, command, data: CommandCodec.encode(command) }
   })

@@ -53,6 +53,7 @@ export const make = <E>(
   collection: string,
   declaredFields: DeclaredFields | undefined
 ) => {
+  /** Sends one update. If it is rejected at a non-object value, sends another that replaces that value. */
   const write = Effect.fnUntraced(function* (
     document: Document,
     changes: Difference | undefined,
@@ -64,11 +65,13 @@ export const make = <E>(
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
     const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined
+    // `mergedPaths` lists the objects whose fields the update sets one by one.
     if (path === undefined || !changes?.mergedPaths.includes(path))
       return yield* Effect.fail(failure)
     // The database stores the rejection under `idempotencyKey`, so the second update needs its own key. A
     // retry gets the stored rejection, and derives the same second key.
     const key = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
+    // The suffix can make the key too long.
     if (key !== undefined && !Canonical.isId(key)) return yield* Effect.fail(failure)
     const nextHints: DifferenceOptions = {
       ...hints,

@@ -24,8 +24,8 @@ import * as WriteAheadLog from "./WriteAheadLog.ts"
 export type LogWriter = Pick<LogStorage["Service"], "begin" | "write" | "compact" | "isFull">
 
 /**
- * `initial` is undefined for an empty folder. `onSnapshot` is called with the new state after a record
- * that refers to a new snapshot has become durable.
+ * `tail` is the position at which appending resumes. `initial` is undefined for an empty folder. After a
+ * record that refers to a new snapshot has become durable, the writer calls `onSnapshot` with the new state.
  *
  * @category constructors
  */
@@ -70,6 +70,7 @@ export const make = Effect.fnUntraced(function* (
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
       runUnlessFailed("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log is initialized only once")
+        // `head` is the state before `entries`, so it ends just before the first of them.
         const lastIndex = (entries[0]?.index ?? snapshot.index + 1) - 1
         const head: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
         const firstBatch = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
@@ -79,7 +80,7 @@ export const make = Effect.fnUntraced(function* (
 
     write: (batches: ReadonlyArray<Batch>) =>
       runUnlessFailed("the log could not be written", () => {
-        // At most the commit index has changed. It is written with the next record.
+        // If no batch needs a sync, at most the commit index has changed. The next record stores it.
         if (!batches.some(({ mustSync }) => mustSync)) {
           for (const { hardState } of batches)
             state = assertConsistent(withHardState(currentState(), hardState))

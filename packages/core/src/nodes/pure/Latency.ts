@@ -13,7 +13,7 @@
 
 /** The time constant of the decay: a sample's weight falls to 1/e in this time. */
 const decayMs = 10_000
-/** The same constant as a number of later samples per node. The faster of the two decays applies. */
+/** The weight also falls to 1/e after this many further samples per node. The faster decay applies. */
 const decaySamples = 100
 /** The estimate while no node has a sample. */
 const defaultMs = 100
@@ -39,7 +39,9 @@ interface Entry {
  */
 export interface Latencies {
   readonly entries: Map<string, Entry>
+  /** The number of samples so far, of all nodes together. */
   sampleCount: number
+  /** The estimates of all nodes at `sortedAtMs`, in ascending order. The median is read from here. */
   sorted: ReadonlyArray<number>
   sortedAtMs: number
 }
@@ -114,6 +116,7 @@ const decayTowardsMedian = (
 /** The median estimate of all nodes except `entry`. Of two middle values, takes the lower. */
 const medianOfOthers = ({ sorted }: Latencies, entry: Entry | undefined): number | undefined => {
   if (entry === undefined) return sorted[(sorted.length - 1) >> 1]
+  // The median's index in `sorted` without `entry`. From `entry.rank` on, the real index is one higher.
   const middle = (sorted.length - 2) >> 1
   return middle < 0 ? undefined : sorted[entry.rank <= middle ? middle + 1 : middle]
 }

@@ -22,7 +22,8 @@ import { invariant } from "../../invariant.ts"
 import type { CollectionInfo, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /**
- * The load in a report older than this is ignored, and a lower incarnation may replace the report.
+ * A report is stale once its node has been silent for this long. Its load is then ignored, and a report of a
+ * lower incarnation may replace it.
  *
  * @category configuration
  */
@@ -34,7 +35,7 @@ const forgetAfterMs = 600_000
 const nodesMax = 1_024
 
 /**
- * Affects placement only, never membership of the log.
+ * The failure detector's opinion of a node. It affects placement only, never membership of the log.
  *
  * @category models
  */
@@ -98,8 +99,8 @@ export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map(
  */
 export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number>): number => {
   let dueMs = Infinity
-  for (const [node, { disconnectedAtMs, heardAtMs: reportedAtMs, status }] of nodes) {
-    const heardAtMs = Math.max(reportedAtMs, heartbeats.get(node) ?? reportedAtMs)
+  for (const [node, { disconnectedAtMs, heardAtMs: recordedAtMs, status }] of nodes) {
+    const heardAtMs = Math.max(recordedAtMs, heartbeats.get(node) ?? recordedAtMs)
     const thresholdMs =
       status === "down"
         ? forgetAfterMs
@@ -150,12 +151,13 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   // If a clock was set back, the running process has the lower incarnation. Other nodes forward reports of
   // both incarnations, so the winner must not depend on arrival order, or the two would alternate forever.
   const isHigher = info.incarnation > previous.info.incarnation
-  const [higherSeenAtMs, lowerSeenAtMs] = isHigher
+  const [higherHeardAtMs, lowerHeardAtMs] = isHigher
     ? [heardAtMs, previous.heardAtMs]
     : [previous.heardAtMs, heardAtMs]
-  const isHigherStale = nowMs - higherSeenAtMs >= staleAfterMs && lowerSeenAtMs > higherSeenAtMs
-  // The higher incarnation wins unless it is stale. A report of the loser is ignored.
-  if (isHigher === isHigherStale) return { ...state, nowMs }
+  const isHigherStale = nowMs - higherHeardAtMs >= staleAfterMs && lowerHeardAtMs > higherHeardAtMs
+  // The higher incarnation wins unless it is stale.
+  const replacesPrevious = isHigher ? !isHigherStale : isHigherStale
+  if (!replacesPrevious) return { ...state, nowMs }
   return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.disconnectedAtMs))
 }
 

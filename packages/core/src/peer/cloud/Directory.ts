@@ -39,7 +39,7 @@ import { CatalogEntry, GrantId, GrantStatus, PeerName, ResourceRequest } from ".
 import { Signed } from "../Signed.ts"
 
 const _id = Schema.String
-/** The database deletes the document at this time, by the timestamps of the replicated log. */
+/** The database deletes the document at this time, by the timestamps of the replicated log. Null: never. */
 const ExpiryTime = Schema.NullOr(Schema.DateTimeUtcFromDate)
 const indexOn = <const Key extends string>(key: Key, unique = false) => ({
   name: key,
@@ -59,7 +59,7 @@ export const collections = {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
     indexes: [indexOn("name", true)]
   }),
-  /** The invites that were used. */
+  /** The invites that were used, each with the peer that used it. */
   invites: Collection.make(`${systemPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
@@ -105,7 +105,8 @@ export const collections = {
     expires: "until"
   }),
   /**
-   * The `TakeView` replies of the last 2 minutes, for retries. `_id` is `hashParts(viewer, grant, nonce)`.
+   * The `TakeView` replies of the last 2 minutes, so that a retry gets the same reply and uses no second
+   * view. `_id` is `hashParts(viewer, grant, nonce)`.
    */
   views: Collection.make(`${systemPrefix}views`, {
     document: Schema.Struct({
@@ -162,11 +163,12 @@ export class Directory extends Context.Service<
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
       const creationFiber = yield* Collections.ensure(Object.values(collections))
-      // A grant, a name or a key that does not decode must not look absent.
+      // If a document does not decode, the read fails. A grant, a name or a key must not look absent.
       const clients = Record.map(collections, (collection: Collection.Any) =>
         Collection.over(documents, collection, { onUndecodable: "fail" })
       )
-      // An idle log has no recent time, so this writes an entry that changes nothing.
+      // `time` is the timestamp of the last entry, which is old if the log is idle. So this first writes an
+      // entry that changes nothing.
       const readLogTime = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
       return Directory.of({
         ...(clients as unknown as Pick<Directory["Service"], keyof Collections>),
@@ -216,7 +218,10 @@ const StoreError = Schema.Union([WriteError, ReadError, WatchError, DocumentDeco
 type StoreError = typeof StoreError.Type
 const isStoreError = Schema.is(StoreError)
 
-/** Retries the body of a handler until no other write comes between its reads and its commit. */
+/**
+ * The retry loop of optimistic concurrency: runs `body` again until no other write comes between its reads
+ * and its commit. It adds no isolation of its own, and is unrelated to `Client.transaction`.
+ */
 export const transaction = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, Exclude<E, StoreError> | DatabaseError, R | Directory> =>
@@ -228,7 +233,7 @@ export const transaction = <A, E, R>(
     )
   )
 
-/** Backs off if this node can retry the transaction. Otherwise redirects the caller, or fails. */
+/** Backs off if this node can retry the body. Otherwise sends the caller to another node, or fails. */
 const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
   const backoff = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
   switch (error._tag) {
@@ -252,6 +257,7 @@ const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Dire
           orElse: () => beforeRetry(new Unavailable({ reason: "Joining" }))
         })
       )
+    // A redirect ends the handler. If it returns instead, the caller gets the error.
     case "Unavailable":
       return Effect.andThen(redirectUnavailable(error), error)
     case "Ambiguous":

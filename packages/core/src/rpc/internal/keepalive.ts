@@ -14,7 +14,7 @@ import type { PendingRequests } from "./pendingRequests.ts"
 /** The connection is closed after this much silence, despite pings. */
 const silentMaxMs = 10_000
 const pingAfterMs = 4_500
-/** A node closes a connection on which it receives nothing for a minute. */
+/** Keeps an idle connection open: a node closes a connection after a silent minute. */
 const keepaliveEveryMs = 25_000
 
 /** Closes the connection if the node stays silent. Pings only while no other frames arrive. */
@@ -45,6 +45,7 @@ export const closeWhenSilent = (
       }
       yield* Effect.forkChild(ping)
       const pingSentMs = nowMs()
+      // Sleeps until a frame has arrived since the ping, or the silence reaches `silentMaxMs`.
       yield* coarseSleepUntil(() =>
         lastReceivedMs() > pingSentMs ? pingSentMs : lastReceivedMs() + silentMaxMs
       )

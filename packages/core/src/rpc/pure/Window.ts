@@ -1,10 +1,10 @@
 /**
  * Flow control of one direction of a stream.
  *
- * The window is what the writer has sent and the reader has not acknowledged. The writer sends a batch of
- * items only while the window is below both limits in `max`, so the reader holds at most `max` plus one batch
- * (SR2). Both ends track the window, and the reader rejects a batch beyond it, so the limits are part of the
- * protocol.
+ * The window is the amount in flight: what the writer has sent and the reader has not acknowledged. (Unlike
+ * in TCP, it is not the remaining credit.) The writer sends a batch of items only while the window is below
+ * both limits in `max`, so the reader holds at most `max` plus one batch (SR2). Both ends track the window,
+ * and the reader rejects a batch that arrives while it is full, so the limits are part of the protocol.
  */
 
 export interface Amount {

@@ -1,4 +1,4 @@
-/** Derives the events of nodes from two consecutive polls. */
+/** Compares two consecutive polls of the nodes, and derives the dashboard's events, such as "restarted". */
 import { groupBy } from "effect/Array"
 import { duration, list } from "../../page/format.ts"
 import type { CloudEvent, Level } from "../api.ts"
@@ -13,7 +13,7 @@ export const nodeEvents = (
   nodes: ReadonlyArray<TrackedNode>
 ): ReadonlyArray<CloudEvent> => {
   const all = nodes.flatMap((node) =>
-    // "stopped answering" is dated at the last reply, so that it sorts before the events that it causes.
+    // Events get the time of the node's last reply, so "stopped answering" sorts before its consequences.
     Array.from(changesOf(before.get(node.row.name), node), ([level, what]) => ({
       name: node.row.name,
       atMs: node.repliedAtMs,
@@ -36,7 +36,7 @@ function* changesOf(
     if (now !== undefined) yield ["ok", "joined"]
     return
   }
-  // One missed poll raises no alarm, and later ones must not repeat it.
+  // Reports silence once, at the second missed poll in a row. A single missed poll is tolerated.
   if (node.missed === 2)
     yield was.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped answering"]
   if (now === undefined) return

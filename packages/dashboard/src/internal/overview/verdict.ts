@@ -20,7 +20,7 @@ export interface Facts {
 
 /** Without a leader for this long, the level rises from warning to critical. */
 const electionMaxMs = 8000
-const unaffected = "Services that need no database are unaffected."
+const servicesUnaffected = "Services that need no database are unaffected."
 
 const verdict = (level: Level, summary: string, detail: string): Verdict => ({
   level,
@@ -47,25 +47,25 @@ export const verdictOf = (facts: Facts): Verdict => {
     )
   // The number of further voter failures that the cloud tolerates.
   const { survives } = leader
-  const voter = isLogExternal ? "engine server" : "node"
+  const noun = isLogExternal ? "engine server" : "node"
   if (survives > 0)
     return verdict(
       "ok",
-      `Writes go on. ${survives === 1 ? `One more ${voter}` : `${survives} more ${voter}s`} may be lost.`,
-      concern(facts) ?? `All ${nodes.length} nodes answer.`
+      `Writes go on. ${survives === 1 ? `One more ${noun}` : `${survives} more ${noun}s`} may be lost.`,
+      nodeProblem(facts) ?? `All ${nodes.length} nodes answer.`
     )
   return verdict(
     "warning",
-    `Writes go on. No other ${voter} may be lost.`,
-    concern(facts) ??
+    `Writes go on. No other ${noun} may be lost.`,
+    nodeProblem(facts) ??
       (voters.length < 3
-        ? `A cloud needs three ${voter}s to survive the loss of one.`
+        ? `A cloud needs three ${noun}s to survive the loss of one.`
         : "The leader has lost contact with a voter.")
   )
 }
 
 const engineDown = ({ leaderlessForMs }: Facts): Verdict => {
-  const detail = `If this lasts, check the servers of the engine. ${unaffected}`
+  const detail = `If this lasts, check the servers of the engine. ${servicesUnaffected}`
   return verdict(
     leaderlessForMs < electionMaxMs ? "warning" : "critical",
     "The engine has no majority, or no node leads yet.",
@@ -91,14 +91,14 @@ const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdic
     return verdict(
       "critical",
       `Writes have stopped: ${tally}, ${needed} are needed.`,
-      `Start ${which} again. ${unaffected}`
+      `Start ${which} again. ${servicesUnaffected}`
     )
   }
   return leaderlessForMs < electionMaxMs
     ? verdict(
         "warning",
         "Writes wait: the voters are electing a leader.",
-        `This takes a few seconds. ${unaffected}`
+        `This takes a few seconds. ${servicesUnaffected}`
       )
     : verdict(
         "critical",
@@ -110,7 +110,7 @@ const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdic
 const names = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }) => row.name))
 
 /** Describes the most urgent problem of an individual node, if there is one. */
-const concern = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
+const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
   const missing = nodes.filter(({ reply }) => reply === undefined)
   if (missing.length > 1) return `${names(missing)} do not answer.`
   const [node] = missing
@@ -127,9 +127,9 @@ const concern = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
       return `${row.name} answers, but cannot reach the leader. Check its network.`
   }
   if (absentVoters.length > 0) return `The dashboard has no report of ${list(absentVoters)}.`
-  const strained = nodes.filter(({ row }) => row.overLimit.length > 0)
-  if (strained.length === 0) return undefined
-  if (strained.length > 1) return `${names(strained)} need attention.`
-  const symptoms = limits.filter(({ metric }) => strained[0]!.row.overLimit.includes(metric))
-  return `${names(strained)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
+  const overLimitNodes = nodes.filter(({ row }) => row.overLimit.length > 0)
+  if (overLimitNodes.length === 0) return undefined
+  if (overLimitNodes.length > 1) return `${names(overLimitNodes)} need attention.`
+  const symptoms = limits.filter(({ metric }) => overLimitNodes[0]!.row.overLimit.includes(metric))
+  return `${names(overLimitNodes)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
 }

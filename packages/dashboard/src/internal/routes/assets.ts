@@ -24,6 +24,7 @@ const route = (path: string, type: string, file: URL) =>
     method: "GET",
     path,
     handle: (exchange) =>
+      // The read is cached for all requests, so a client that disconnects must not interrupt it.
       Effect.flatMap(Effect.uninterruptible(text), (body) =>
         exchange.send(200, `text/${type}; charset=utf-8`, body, headers)
       )

@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function* (
     if (problem !== undefined) return Effect.fail(problem)
     const preflightHeaders = preflight(exchange)
     if (preflightHeaders !== undefined) return exchange.sendEmpty(preflightHeaders)
-    // After the CORS steps, so that a page of another origin can read the status.
+    // The limit is checked after the CORS steps, so that a page of another origin can read the status.
     if (isOverLimit && !route?.isUnlimited) return atLimit("requestsMax")
     if (route !== undefined) return runRoute(settings.auth, route, exchange)
     const { path, request } = exchange
@@ -87,10 +87,10 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
       ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
       : Effect.void
     return Effect.flatMap(body, (payload) => {
-      const authorize = (current: typeof user) => {
+      const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
           const denial = auth.denial(
-            current,
+            currentUser,
             action === "call" ? { action, name, payload } : { action, name }
           )
           if (denial !== undefined) return Effect.fail(new Problem(403, denial))
@@ -98,6 +98,7 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
         return Effect.void
       }
       exchange.user = user
+      // A long-lived response, such as a stream, repeats both checks while it is open.
       exchange.recheck = Effect.flatMap(authenticate, authorize)
       return Effect.flatMap(authorize(user), () => handle(exchange, payload))
     })

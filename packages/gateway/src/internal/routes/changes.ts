@@ -58,7 +58,10 @@ export const changesRoute = (
       { bufferSize: 1 }
     )
 
-  /** Validates the token and emits an SSE comment, so that the HTTP status is sent before the next change. */
+  /**
+   * Validates the resume token with one poll, and emits an SSE comment. The HTTP status is sent with the
+   * first output, so the comment lets the client see it before the next change.
+   */
   const confirmResume = (filter: Fields, after: ResumeToken) =>
     client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
       Effect.as([": resumed\n\n"]),

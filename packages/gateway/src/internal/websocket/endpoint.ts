@@ -36,7 +36,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   settings: Settings,
   { draining }: Resources
 ) {
-  /** The user of each connection, by the client name in the connection's `Proof`. */
+  /** The user of each connection, by connection id. The id is also the client name in its proof. */
   const users = new Map<string, User>()
   const context = yield* startServer(settings, users, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
@@ -56,6 +56,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
     const id = nextConnectionId++
+    // `serve` runs this to log in, and `holdOpen` repeats it to notice revoked credentials.
     exchange.recheck = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
       users.set(String(id), user)
     )
@@ -77,7 +78,7 @@ const upgradeRequired = new Problem(
 
 /** The most long polls and streams in flight on one connection. */
 const connectionWaitsMax = 256
-/** A client suspects a node that is silent for 3 s. */
+/** Below 3 s, the silence after which a client marks a node as suspect. */
 const heartbeatInterval = "2 seconds"
 
 const startServer = Effect.fnUntraced(function* (
@@ -156,6 +157,7 @@ const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, nam
   const open = Effect.callback<ByteSocket>((resume) =>
     upgrader.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
       response.detachSocket(socket)
+      // The response is detached, so this sends nothing. It records the status for the request's telemetry.
       response.writeHead(101)
       // With the proof of a client, the handshake refuses a caller that claims to be a node.
       const proof = { _tag: "Client", id: name as PeerId, name } as const
@@ -169,6 +171,7 @@ const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, nam
 const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
   const base = toByteSocket(webSocket)
   webSocket.pause()
+  // Skips the pong while the send buffer is full. Otherwise a client that never reads could make it grow.
   webSocket.on("ping", (data) => socket.writableNeedDrain || webSocket.pong(data))
   return {
     ...base,

@@ -42,6 +42,7 @@ export const model = <Value extends Primitive>(
   initial: Value
 ): Model<Value, Input<Value>, Output<Value>> => ({
   initial: () => initial,
+  // If the client received no reply, `outcome` is undefined and any result is possible.
   step: (state, input, outcome) => {
     switch (input.kind) {
       case "write":

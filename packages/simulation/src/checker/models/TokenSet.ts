@@ -51,6 +51,7 @@ export const model = <Token extends string | number>(): Model<
   }
   return {
     initial: () => 0n,
+    // If the client received no reply, `outcome` is undefined and any result is possible.
     step: (state, input, outcome) => {
       switch (input.kind) {
         case "add":

@@ -1,7 +1,7 @@
 /**
  * Checks RA16, first half: a node with a committed but unapplied membership change does not campaign (start
- * an election), because it would request votes from an outdated configuration. Winning a pre-vote starts
- * another round of requests, so the check runs whenever a non-follower has a new role or term.
+ * an election), because it would request votes from an outdated configuration. A node that wins a pre-vote
+ * requests votes again, as a candidate. So the check runs whenever a non-follower has a new role or term.
  */
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Role } from "@distri/raft/Output"

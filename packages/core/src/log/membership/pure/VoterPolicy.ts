@@ -85,7 +85,7 @@ const silentLearnerMs = 30_000
  */
 const votersMinWhenShrinking = 3
 
-/** Replicas poll only the leader, so a new leader needs this long to learn the size of the cloud. */
+/** A new leader learns of the replicas only when they poll it, so it needs this long to count the nodes. */
 const sizeKnownAfterMs = 15_000
 
 /** Extracts the node name from `node/incarnation`. */
@@ -121,15 +121,16 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
   const { configuration, leaving, sinceElectionMs = Infinity, limits, members, self } = cluster
   const { learners, voters } = configuration
   const responsive = responsiveCandidates(cluster)
-  const isReplaced = (id: IncarnationId) =>
+  const hasNewIncarnation = (id: IncarnationId) =>
     responsive.some((candidate) => candidate.id !== id && nodeOf(candidate.id) === nodeOf(id))
   const silentMs = (id: IncarnationId) => members.get(id)?.silentMs ?? Infinity
   const observedSilentMs = (id: IncarnationId) => members.get(id)?.observedSilentMs ?? 0
-  const isLost = (id: IncarnationId) =>
+  const isSilentAndReplaceable = (id: IncarnationId) =>
     observedSilentMs(id) >= limits.silentVoterMs &&
     responsive.some(({ id: other }) => !isMember(other))
   const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
 
+  // A new leader may underestimate the size of the cloud, so at first it shrinks only to `votersMax`.
   const votersMin = Math.min(
     sinceElectionMs < sizeKnownAfterMs ? Infinity : votersMinWhenShrinking,
     limits.votersMax
@@ -140,7 +141,7 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
   )
   const learner =
-    learners.find((id) => leaving.has(id) || isReplaced(id)) ??
+    learners.find((id) => leaving.has(id) || hasNewIncarnation(id)) ??
     // Free the slot for a responsive node. The learner can rejoin later.
     learners.find((id) => observedSilentMs(id) >= silentLearnerMs) ??
     // The learner is no longer needed, for example because the voter it was to replace has stayed.
@@ -148,8 +149,8 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
   if (learner !== undefined) return { kind: "Remove", node: learner }
   const isRemovable = (id: IncarnationId) => id !== self && keepsQuorumWithout(cluster, id)
   const voter =
-    bySilence.find((id) => isRemovable(id) && (leaving.has(id) || isReplaced(id))) ??
-    bySilence.find((id) => isRemovable(id) && (hasSurplus || isLost(id)))
+    bySilence.find((id) => isRemovable(id) && (leaving.has(id) || hasNewIncarnation(id))) ??
+    bySilence.find((id) => isRemovable(id) && (hasSurplus || isSilentAndReplaceable(id)))
   return voter === undefined ? undefined : { kind: "Remove", node: voter }
 }
 
@@ -181,7 +182,7 @@ const nextPromotion = (cluster: ClusterState): ConfChangeStep | undefined => {
     const member = members.get(id)
     return (
       member !== undefined &&
-      // Require an acknowledgement as a learner: the node may have died right after its last poll.
+      // The learner must have acknowledged an entry: it may have died right after its last poll.
       member.match > 0 &&
       member.silentMs < limits.presentMs &&
       member.match + limits.promotableEntries >= lastIndex

@@ -1,5 +1,5 @@
 /**
- * Tracks this node's latest snapshot, and lets Raft compact entries before a snapshot of them is written.
+ * Tracks this node's latest snapshot, and lets Raft compact entries that no written snapshot covers yet.
  *
  * Writing a snapshot takes time proportional to the database's size, and few snapshots are ever read. So Raft
  * gets a placeholder, and the real snapshot is written when another node needs it.
@@ -57,6 +57,7 @@ export class Snapshots {
     const entry = log.entry(index)
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined
+    // Raft's current snapshot may be replaced by a placeholder, so remember it if it is a real one.
     this.#lastWritten = this.latest
     const keepFrom = index + 1
     // Prefer a real snapshot if it covers the compacted entries.

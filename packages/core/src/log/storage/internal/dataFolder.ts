@@ -18,8 +18,8 @@ export const segmentName = (sequence: number): string => `${String(sequence).pad
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
 /**
- * A restore writes a snapshot before the log's first record (BK8). In between, this marker file tells
- * recovery that the missing segments were never written, rather than lost.
+ * A restore from a backup writes a snapshot first, and then the log's first record (BK8). If the node crashes
+ * in between, this marker file tells recovery that the missing segments were never written, rather than lost.
  */
 export const initializingName = "initializing"
 

@@ -45,6 +45,7 @@ export interface Header {
   readonly checksum: number
 }
 
+/** Stored big-endian. All other numbers in the header are little-endian. */
 const magic = 0x64726563
 
 /**
@@ -175,6 +176,7 @@ export const scanSegment = (
   acceptTorn = false
 ): { readonly records: ReadonlyArray<ScannedRecord>; readonly scanEnd: ScanEnd } => {
   const records: Array<ScannedRecord> = []
+  // The first page is the segment's header.
   let position = pageBytes
   while (position + headerBytes <= bytes.length) {
     const header = readHeader(bytes, position, salt)
