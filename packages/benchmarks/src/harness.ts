@@ -53,6 +53,7 @@ export const measure = async (
   const runners: Array<Runner> = []
   try {
     for (const [index, [name, module]] of benchmark.contenders.entries()) {
+      // The first contender is Distri.
       const profileFolder = index === 0 ? options.profileFolder : undefined
       runners.push(
         await startRunner(name, module, profileFolder).catch((error) =>
@@ -144,6 +145,7 @@ const startRunner = async (name: string, module: URL, profileFolder?: string): P
   const children: Array<ChildProcess> = []
   const launch = (...args: ReadonlyArray<string>) => {
     const child = startProcess([module.href, ...args], profileFolder)
+    // Newest first, so that `stop` ends the client before its server.
     children.unshift(child)
     return child
   }

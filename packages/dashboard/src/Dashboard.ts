@@ -32,8 +32,8 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
   /** Default `127.0.0.1:7300`. Port 0 takes a free port. */
   readonly listen?: string | undefined
   /**
-   * The secret that the login asks for: at least 16 random characters. Required if the cloud has a key, if
-   * `listen` is not a loopback address, or if `hosts` is set.
+   * The secret that the login asks for: at least 16 random characters. Required if the cloud has a key (it
+   * authenticates its connections), if `listen` is not a loopback address, or if `hosts` is set.
    */
   readonly token?: string | undefined
   /** Lets the page call the application's services. Default false: the page is read-only. */
@@ -68,9 +68,9 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     listen = "127.0.0.1:7300",
     tls,
     token,
-    ...others
+    ...unknownOptions
   } = options
-  const [unknown] = Object.keys(others)
+  const [unknown] = Object.keys(unknownOptions)
   if (unknown !== undefined) throw new TypeError(`a dashboard has no option named ${unknown}`)
   const intervalMs = Duration.toMillis(interval)
   if (intervalMs < 100) throw new TypeError("the option interval must be at least 100 ms")
@@ -110,6 +110,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   return Dashboard.of({ url })
 })
 
+/** Returns why the dashboard must not start with this token, or without one. */
 const tokenIssue = (token: string | undefined, isExposed: boolean, hasKey: boolean) => {
   if (token !== undefined)
     return /^[!-~]{16,}$/.test(token)
@@ -121,6 +122,7 @@ const tokenIssue = (token: string | undefined, isExposed: boolean, hasKey: boole
     : undefined
 }
 
+/** `timingSafeEqual` needs inputs of equal length, so the tokens are hashed first. */
 const digest = (text: string) => hash("sha256", text, "buffer")
 
 const tokenAuthenticator =

@@ -9,8 +9,8 @@
  * decoded cover -> cropped to the size the body needs -> low bits replaced -> uncompressed PNG
  * ```
  *
- * With the default options a request neither decodes nor compresses, so time and file size depend on the
- * body, not on the cover. A sample is one colour byte of a pixel. A job is one `hide` or `find`.
+ * With the default options, `hide` neither decodes nor compresses a picture, so time and file size depend on
+ * the body, not on the cover. A sample is one colour byte of a pixel. A job is one `hide` or `find`.
  */
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
@@ -119,11 +119,11 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
     if (isUncompressed) return yield* Sliced.run(writeStoredPng(samples, size))
     const unusedSamples = samples.subarray(CoverSize.samplesFor(body.length, bits))
-    // PNG row filters halve the size of a photograph, but do not help with encrypted bits. So they are tried
-    // first only if the body leaves most samples unused: once before clearing those samples, and once after.
-    for (const isFiltered of 2 * unusedSamples.length > samples.length
-      ? [true, true, false]
-      : [false, true]) {
+    // Compresses with or without PNG row filters, until a file is small enough. The filters halve the size of
+    // a photograph, but do not help with encrypted bits, so they come first only if most samples are unused.
+    // They are then tried twice: before the unused samples are cleared, and after.
+    const isMostlyUnused = 2 * unusedSamples.length > samples.length
+    for (const isFiltered of isMostlyUnused ? [true, true, false] : [false, true]) {
       const file = yield* compressPng(samples, size, isFiltered)
       if (file.length <= fileMaxBytes) return file
       // Clearing the unused low bits removes sensor noise, which makes a photograph a third smaller.
@@ -161,7 +161,7 @@ const fromPixels = (pixels: Cover.Pixels): ResolvedCover => ({
 const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Array | undefined) {
   const digest = yield* Digest.Digest
   const cache = CoverCache.make(coverCacheMaxBytes)
-  const fallback = fromPixels(
+  const configuredOrDefault = fromPixels(
     configuredFile === undefined
       ? yield* defaultCover
       : yield* Effect.andThen(Cover.inspect(configuredFile), Cover.decode(configuredFile))
@@ -169,7 +169,7 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
   return Effect.fnUntraced(function* (
     file: Uint8Array | undefined
   ): Effect.fn.Return<ResolvedCover, CoverError> {
-    if (file === undefined) return fallback
+    if (file === undefined) return configuredOrDefault
     const size = yield* Cover.inspect(file)
     const hash = yield* digest.digestHex(Digest.sha256, file)
     const cached = cache.get(hash)

@@ -34,6 +34,7 @@ export const take = (
   options: JetStreamOptions
 ): Stream.Stream<Uint8Array, JetStreamError, SecureRandom.SecureRandom> =>
   Effect.gen(function* () {
+    // Runs a temporary database that only reads the log: it never acts as the leader.
     const follower = { leads: Effect.succeed(false), members: Stream.never }
     const log = Log.make(yield* open(options), new LogState(), follower)
     const context = yield* Layer.build(
@@ -69,6 +70,7 @@ export const restore: (
   const id = yield* (yield* SecureRandom.SecureRandom).ulid
   const streams = yield* open(options, Streams.newIdentity(id, backup.cluster, backup.version))
   const { api, log, state } = streams
+  // `open` uses the new id only if it creates the streams.
   if (streams.id !== id)
     return yield* refuse(
       `the stream ${log.name} already holds a database, so nothing was copied; name another stream, or delete ${log.name} and ${state.name}`
@@ -83,6 +85,7 @@ export const restore: (
   )
 }, Effect.scoped)
 
+/** Uploads and verifies the snapshot, and only then lists it in the manifest, which makes it visible. */
 const install = Effect.fnUntraced(function* (
   streams: Streams.Streams,
   { bytes, digest, state, version }: Backup.Backup

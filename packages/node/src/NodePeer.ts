@@ -53,7 +53,8 @@ export interface Home {
 }
 
 /**
- * Generates the keys of a peer in `folder`, and has the cloud certify them. `text` contains the invite.
+ * Generates the keys of a peer in `folder`, and has the cloud certify them. `text` contains the invite,
+ * possibly among other words.
  *
  * The keys are stored first, so the call can be retried after any failure. Set `again` to re-enrol an
  * existing peer that missed a rotation of the cloud key. The peer keeps its identity.
@@ -63,8 +64,8 @@ export interface Home {
  */
 export const enrol = Effect.fnUntraced(
   function* (text: string, { again = false, folder, seeds }: Home & { readonly again?: boolean }) {
-    const line = Invite.lineIn(String(text)) ?? ""
-    const invite = Invite.read(line)
+    const encodedInvite = Invite.lineIn(String(text)) ?? ""
+    const invite = Invite.read(encodedInvite)
     if (invite === undefined) return yield* new InviteInvalid()
     const { name } = invite
     const nodes = yield* Effect.fromResult(Address.list(String(seeds ?? invite.nodes)))
@@ -78,6 +79,7 @@ export const enrol = Effect.fnUntraced(
 
     const { call } = yield* connectAnonymously(nodes, invite)
     const cloud = yield* call(CloudName, undefined)
+    // The private keys: Ed25519 for signing, and X25519 for key exchange.
     const secrets =
       existingFile?.name === name
         ? existingFile
@@ -87,7 +89,7 @@ export const enrol = Effect.fnUntraced(
     const card = yield* cardOf(keysOf(file))
     yield* PeerFile.write(folder, {
       ...file,
-      credential: yield* call(Enrol, { invite: line, card })
+      credential: yield* call(Enrol, { invite: encodedInvite, card })
     })
     return { id: signerOf(card), name } satisfies PeerInfo
   },
@@ -153,8 +155,9 @@ const connectAnonymously = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns why the invite must not replace the peer in the folder, or `undefined` if it may. A rotated cloud
- * key is indistinguishable from another cloud, so that case requires `again`.
+ * Returns why the invite must not replace the peer in the folder, or `undefined` if it may. If the credential
+ * lacks the invite's CA certificate (`authority`), the invite is from another cloud, or the cloud key was
+ * rotated. The two cases are indistinguishable, so the caller must confirm with `again`.
  */
 const findEnrolmentConflict = (
   { credential, name, nodes }: PeerFile.PeerFile,
@@ -169,6 +172,7 @@ const findEnrolmentConflict = (
     : `${folderTakenMessage}, or use the option "again" if that cloud has a new key`
 }
 
+/** Reads the enrolled peer in `folder`, and builds its layers. They always use the latest credential. */
 const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
   yield* checkFolder(folder)
   const disk = yield* Disk
@@ -187,16 +191,16 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
       credential,
       tls: Credentials.make(key)
     }))
-  let current = yield* Effect.mapError(parse(file.credential), () =>
+  let active = yield* Effect.mapError(parse(file.credential), () =>
     PeerFile.damagedFileError(folder)
   )
 
   const installCredential = Effect.fnUntraced(
     function* (credential: string) {
-      if (credential === current.credential) return
+      if (credential === active.credential) return
       const next = yield* parse(credential)
       yield* PeerFile.write(folder, { ...file, credential })
-      current = next
+      active = next
     },
     Effect.provideService(Disk, disk),
     Effect.catch(({ message }) =>
@@ -204,11 +208,11 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     )
   )
   const IdentityLayer = Layer.mergeAll(
-    layerNodeTransport(() => current.tls),
+    layerNodeTransport(() => active.tls),
     Layer.succeed(PeerKeys, { ...keysOf(file), renewed: installCredential }),
     Layer.effect(
       PeerTransport,
-      TlsPeerTransport.make(() => current.tls)
+      TlsPeerTransport.make(() => active.tls)
     )
   )
   const ClientLayer = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), IdentityLayer)

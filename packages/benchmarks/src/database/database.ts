@@ -47,6 +47,7 @@ export const database: ReadonlyArray<Benchmark> = [
     loadLabel: "documents",
     metrics: [usPerOperation],
     loads: sizes,
+    // Here the contenders are the tasks of `growth.ts`, all on Distri.
     contenders: [
       "get",
       "find",

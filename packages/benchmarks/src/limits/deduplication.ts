@@ -1,4 +1,7 @@
-/** The scenarios at the limits of idempotency keys, sessions and their stored results. */
+/**
+ * The scenarios at the limits of idempotency keys, sessions and their stored results. A scenario returns its
+ * steps by name.
+ */
 import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import type { WriteOptions } from "@distri/core/database/Documents"
@@ -47,16 +50,16 @@ const command = (session: string, seq: number, ack = 0) =>
  */
 export const results: Scenario = (client) => {
   const perSession = Limits.unacknowledgedMax - 1
-  const ids: Array<string> = []
+  const sessionIds: Array<string> = []
   const send = (commands: () => ReadonlyArray<Uint8Array>) =>
     Effect.suspend(() => client.call(ExecuteAll, { commands: commands() }, longTimeout))
   const fillSession = client.call(OpenSession, undefined, { timeout: "3 seconds" }).pipe(
-    Effect.tap((id) => Effect.sync(() => ids.push(id))),
+    Effect.tap((id) => Effect.sync(() => sessionIds.push(id))),
     Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
   )
   const writeInEachSession = (seq: number, ack: number) =>
     Effect.andThen(
-      send(() => ids.map((id) => command(id, seq, ack))),
+      send(() => sessionIds.map((id) => command(id, seq, ack))),
       client.collectStats
     )
   return {
@@ -67,7 +70,10 @@ export const results: Scenario = (client) => {
         runTimes(1000, 1, () => fillSession)
       )
     ),
-    "1,000 more writes": send(() => times(1000, (n) => command(ids[n % ids.length]!, 2000 + n))),
+    // From here on, the sequence numbers are above those that `fillSession` has used.
+    "1,000 more writes": send(() =>
+      times(1000, (n) => command(sessionIds[n % sessionIds.length]!, 2000 + n))
+    ),
     "each session acknowledges one": writeInEachSession(3000, 1),
     "half of the results are acknowledged": writeInEachSession(3001, 512)
   }

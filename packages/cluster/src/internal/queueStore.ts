@@ -1,7 +1,8 @@
 /**
  * Implements Effect's `PersistedQueueStore` on the `Jobs` collection. A worker leases a job by setting its
  * due time (`at`) to `leaseMs` from now, and renews the lease while it works. If the worker dies, the job
- * becomes due again.
+ * becomes due again. Each lease writes a new random `claim` into the job, and the worker's later updates are
+ * conditional on it, so a worker cannot change a job that another has taken over.
  */
 import { Database } from "@distri/core/database/Database"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
@@ -62,15 +63,16 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: Che
       const item = yield* toJson(`an element of the queue ${name}`, { id, element })
       yield* checkRoom
       const _id = hashOf(name, id)
+      // Jobs with the same due time are ordered by the database version at their offer.
       const position = yield* version
       const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
       const operations: Array<SingleOperation> = [
         { _tag: "AddDocument", collection, document },
         { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
       ]
-      const ended = { _id, state: { $ne: "pending" } }
+      const endedJob = { _id, state: { $ne: "pending" } }
       if (deduplicate === "untilExecuted")
-        operations.unshift({ _tag: "DeleteDocuments", collection, filter: ended })
+        operations.unshift({ _tag: "DeleteDocuments", collection, filter: endedJob })
       yield* Effect.catchIf(
         documents.execute({ _tag: "Batch", operations }),
         (error) => reasonOf(error)._tag === "DuplicateKey",
@@ -97,7 +99,7 @@ const dueIn = (delay: Duration.Input) => ({
 const completed = { set: { state: "completed", item: "" }, ...dueIn(0) }
 const failed = { set: { state: "failed" }, ...dueIn(0) }
 
-/** An interrupted attempt does not count. */
+/** The update that records how an attempt ended. An interrupted attempt does not count. */
 const outcomeOf = (
   exit: Exit.Exit<unknown, unknown>,
   { attempts }: Job,
@@ -118,12 +120,12 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
   // One local worker per queue claims at a time, so that a due job causes one write per node, not per worker.
   const mutexes = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
 
-  const update = ({ _id: id, claim }: Job, changes: Operators) =>
+  const updateIfClaimed = ({ _id: id, claim }: Job, changes: Operators) =>
     documents
       .execute({ _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes })
       .pipe(ignoreObsolete)
   const settle = (job: Job, outcome: Operators) =>
-    update(job, { ...outcome, unset: ["claim"] }).pipe(
+    updateIfClaimed(job, { ...outcome, unset: ["claim"] }).pipe(
       Effect.catch(({ message }) =>
         Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
       )
@@ -153,7 +155,7 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     return Option.some(job)
   }, Effect.uninterruptible)
 
-  const next = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
+  const awaitAndClaim = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
     while (true) {
       yield* awaitDue(queue)
       const job = yield* claimNext(queue, options)
@@ -166,8 +168,8 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
   return Effect.fnUntraced(function* (options: TakeOptions) {
     const queue = hashOf(options.name)
     const mutex = yield* RcMap.get(mutexes, queue)
-    const job = yield* mutex.withPermits(1)(next(queue, options))
-    const renew = Effect.ignore(update(job, dueIn(leaseMs)))
+    const job = yield* mutex.withPermits(1)(awaitAndClaim(queue, options))
+    const renew = Effect.ignore(updateIfClaimed(job, dueIn(leaseMs)))
     yield* renew.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
     const { element, id } = JSON.parse(job.item) as { element: unknown; id: string }
     return { id, element, attempts: job.attempts }
@@ -186,6 +188,7 @@ const makeAwaitDue = Effect.gen(function* () {
       const leftMs = (found[0]?.document.at.getTime() ?? Infinity) - nowMs
       if (leftMs <= 0) return
       const waitMs = Math.ceil(Math.min(leftMs, 5000))
+      // A long poll: returns early if one of the queue's pending jobs changes.
       yield* poll({ collection, filter, after: { version }, limit: 1, waitMs }).pipe(
         Effect.catchTag("ResumeExpired", () => Effect.void)
       )

@@ -5,13 +5,13 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
-const Current = Context.Reference<{ readonly operations: Array<SingleOperation>; isOpen: boolean }>(
-  "@distri/cluster/Transaction",
-  { defaultValue: () => ({ operations: [], isOpen: false }) }
-)
+const CurrentTransaction = Context.Reference<{
+  readonly operations: Array<SingleOperation>
+  isOpen: boolean
+}>("@distri/cluster/Transaction", { defaultValue: () => ({ operations: [], isOpen: false }) })
 
 /** The buffered writes. Undefined outside a transaction, and in a forked fiber that has outlived it. */
-export const collected = Effect.map(Current, ({ isOpen, operations }) =>
+export const collected = Effect.map(CurrentTransaction, ({ isOpen, operations }) =>
   isOpen ? operations : undefined
 )
 
@@ -35,7 +35,7 @@ export const run = <A, E, R>(documents: Documents, effect: Effect.Effect<A, E, R
   Effect.suspend(() => {
     const transaction = { operations: [], isOpen: true }
     return effect.pipe(
-      Effect.provideService(Current, transaction),
+      Effect.provideService(CurrentTransaction, transaction),
       Effect.ensuring(Effect.sync(() => (transaction.isOpen = false))),
       Effect.tap(() => Effect.orDie(write(documents, transaction.operations)))
     )

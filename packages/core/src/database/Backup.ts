@@ -1,5 +1,6 @@
 /**
- * Reads a backup, and restores its collections into a running cloud. See `docs/backup.md`.
+ * Reads a backup, or makes one from the data folder of a stopped node, and restores its collections into a
+ * running cloud. See `docs/backup.md`.
  *
  * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
  * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
@@ -61,7 +62,7 @@ export interface Backup {
   readonly version: LogIndex
   /** The timestamp of its last log entry, in ms since 1970. */
   readonly time: number
-  /** What `Stats.digest` was at `version`. */
+  /** The hash of the database's state at `version`, as the service `Stats` reports it. */
   readonly digest: string
   /** All collections except the system collections. */
   readonly collections: ReadonlyArray<Collection>
@@ -114,7 +115,7 @@ const fromState = (state: State, cluster: string): Backup => ({
 
 /**
  * The commands that end the sessions of the original cloud (BK4). Idempotency keys stay, because the writes
- * that they stand for are in the backup.
+ * that they stand for are in the backup. One command deletes about `forgetMax` sessions and results.
  */
 export const expireAllSessions = ({
   language,
@@ -148,16 +149,19 @@ export const openFolder = Effect.fnUntraced(function* (directory: string) {
   const { entries, hardState, snapshot } = found.restored
   const last = entries.at(-1) ?? snapshot
   const backup = Effect.gen(function* () {
-    const before =
+    // An empty `reference` means that the snapshot has no data.
+    const snapshotState =
       snapshot.reference === ""
         ? { ...empty, index: snapshot.index as LogIndex }
         : (yield* read(found.snapshot, `the snapshot in ${directory}`)).state
     const { issue, supported } = decodeAll(
-      entries.filter(({ index }) => index > before.index).map((one) => toLogEntry(one, one.index))
+      entries
+        .filter(({ index }) => index > snapshotState.index)
+        .map((one) => toLogEntry(one, one.index))
     )
     if (issue !== undefined)
       return yield* new BackupError({ issue: `${directory}: ${issue}; use a newer release` })
-    return fromState(applyBatch(before, supported).state, found.cluster)
+    return fromState(applyBatch(snapshotState, supported).state, found.cluster)
   })
   const { log, node } = found
   return { node, log, term: last.term, version: last.index, committed: hardState.commit, backup }

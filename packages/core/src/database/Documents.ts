@@ -79,8 +79,8 @@ export interface PageOptions extends ReadOptions {
   /** The `next` field of the previous page, for the same query. */
   readonly cursor?: string | undefined
   /**
-   * `live` (default): each page reads the current version, on any node. `snapshot`: all pages show
-   * the version of the first, which one node keeps for up to 60 s between two pages.
+   * `live` (default): each page reads the current version, on any node. `snapshot`: all pages show the
+   * version of the first page. One node keeps that version, for up to 60 s between two pages.
    */
   readonly mode?: "live" | "snapshot" | undefined
 }
@@ -193,7 +193,7 @@ export interface Documents<E = never> extends Partial<Queries<E>> {
   /** Reports the plan of a query and its cost. */
   readonly explain: (query: Query, options?: ReadOptions) => Effect.Effect<Explained, ReadError | E>
 
-  /** Returns a collection's definition. The result is `undefined` if the nodes' release lacks this call. */
+  /** Returns a collection's definition, or `undefined` if the nodes run a release without this call. */
   readonly describe?: (
     collection: string,
     options?: Pick<ReadOptions, "timeout">

@@ -7,7 +7,7 @@
  * expects and fails with `Conflict` on any other. So a delayed duplicate cannot undo a newer write.
  *
  * A catalog lists the resources that a peer has published. `terms` is a grant as its owner signed it (see
- * `Grant.ts`). A credential is a peer's certificate.
+ * `Grant.ts`). A view is one counted use of a grant. A credential is a peer's certificate.
  */
 import * as Schema from "effect/Schema"
 import type { CallError } from "../client/CallError.ts"
@@ -105,14 +105,14 @@ export class FindPeer extends Service.make("distri/FindPeer", {
   error: withDatabaseErrors(Errors.UnknownPeer)
 }) {}
 
-/** The pagination cursor: `next` of the previous page. */
-const after = Schema.optional(Schema.String)
+/** A request passes the `next` of the previous page as `after`. */
+const pageCursor = Schema.optional(Schema.String)
 const pageOf = <Item extends Schema.Top>(item: Item) =>
-  Schema.Struct({ items: Schema.Array(item), next: after })
+  Schema.Struct({ items: Schema.Array(item), next: pageCursor })
 
 export class ListPeers extends Service.make("distri/ListPeers", {
   ...baseOptions,
-  payload: Schema.Struct({ after }),
+  payload: Schema.Struct({ after: pageCursor }),
   success: pageOf(PeerInfo),
   error: withDatabaseErrors()
 }) {}
@@ -122,7 +122,7 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
   payload: Schema.Struct({
     owner: Schema.optional(PeerId),
     name: Schema.optional(ResourceName),
-    after
+    after: pageCursor
   }),
   success: pageOf(CatalogEntry),
   error: withDatabaseErrors()
@@ -130,7 +130,7 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
 
 /**
  * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
- * of a database batch, which holds at most 100.
+ * of a database batch, which holds at most 100. `Publish` adds two more operations to that batch.
  */
 export const publishBatchMax = 96
 
@@ -161,8 +161,8 @@ export class DenyRequest extends Service.make("distri/DenyRequest", {
 }) {}
 
 /**
- * Finds a grant. `changes` is its revision. `contentId` identifies the currently
- * published version of the resource, or is `null` if the resource was withdrawn.
+ * Finds a grant. `changes` is the grant's revision, which `ChangeGrant` expects. `contentId` identifies the
+ * currently published version of the resource, or is `null` if the resource was withdrawn.
  */
 export class FindGrant extends Service.make("distri/FindGrant", {
   ...peerOnlyOptions,
@@ -228,6 +228,7 @@ export class TakeView extends Service.make("distri/TakeView", {
   )
 }) {}
 
+/** The maximum number of addresses that a peer offers to another for dialling. */
 export const addressesMax = 8
 export const Addresses = Schema.Array(Address).check(Schema.isMaxLength(addressesMax))
 
@@ -272,11 +273,12 @@ export class AnswerPeer extends Service.make("distri/AnswerPeer", {
 
 /** The relay's first frame to both peers, once both are connected. Any other string is a rejection reason. */
 export const pairedFrame = "paired"
+/** A rejection reason that the calling peer compares by its text, so the text must not change. */
 export const relayLimitReason = "the caller has too many relayed connections (relaysOfPeerMax)"
 
 /**
- * The definition of a service that long-polls a list. Without `after` the service returns the whole list;
- * with it, waits up to 20 s for changes.
+ * The definition of a service that long-polls a list. Without `after`, the service returns the whole list.
+ * If `after` is the `token` of the previous reply, the service waits up to 20 s for changes.
  */
 const longPollOf = <Item extends Schema.Top>(item: Item) => ({
   ...longPollOptions,
@@ -314,6 +316,7 @@ export class FollowCalls extends Service.make("distri/FollowCalls", {
   payload: WatchPosition
 }) {}
 
+/** The longest range that one `ReadResource` returns. */
 export const chunkMaxBytes = 1024 * 1024
 
 /** Served by an owner: returns a byte range of the encrypted resource that `terms` grants to the caller. */

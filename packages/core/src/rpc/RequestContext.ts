@@ -1,6 +1,6 @@
 /**
  * Gives a handler access to its request's metadata (deadline, idempotency key), and lets it send the caller
- * to another node.
+ * to another node. Also scopes idempotency keys by caller, and declares the hook for uncaught errors.
  *
  * The values are `Context.Reference`s with safe defaults, so reading one adds no Effect requirement, and a
  * handler can be tested without a node.
@@ -25,8 +25,9 @@ export interface Request {
    */
   readonly idempotencyKey: string | undefined
   /**
-   * The idempotency key as the caller sent it, and the caller's name, which the database services use for
-   * deduplication. Absent if keys are not scoped by caller; `idempotencyKey` is then the original key.
+   * `key` is the idempotency key as the caller sent it, and `owner` is the caller's name. The database
+   * services deduplicate by this pair. Absent if the caller is a node or the cloud has no authentication;
+   * `idempotencyKey` is then the key as sent.
    */
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */

@@ -25,7 +25,10 @@ export const request = async (route: string, query: Record<string, string>, init
 export const requestJson = async <A>(...args: Parameters<typeof request>): Promise<A> =>
   (await request(...args)).json()
 
-/** Reads Server-Sent Events. `EventSource` cannot send a token. */
+/**
+ * Reads Server-Sent Events by hand, because `EventSource` cannot send a token. Throws at an event named
+ * `problem`, with which the server ends a stream that has failed.
+ */
 export async function* eventsOf<A>({ body }: Response): AsyncGenerator<A> {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ""

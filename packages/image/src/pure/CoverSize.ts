@@ -64,6 +64,7 @@ export const outputSize = (cover: Size, samples: number, policy: SizePolicy): Si
   const exactShortSide = Math.sqrt(
     pixels / Math.min(coverLongSide / coverShortSide, aspectRatioMax)
   )
+  // The 1e-9 keeps a floating-point error from rounding a whole number up.
   const shortSide = Math.max(Math.ceil(exactShortSide - 1e-9), Math.min(sideMin, coverShortSide))
   const longSide = Math.max(Math.ceil(pixels / shortSide), Math.min(sideMin, coverLongSide))
   return isLandscape

@@ -1,8 +1,9 @@
 /**
- * Stores snapshots in the state stream, and compacts the log.
+ * Stores snapshots in the state stream (a second JetStream stream beside the log's), and compacts the log.
  *
- * A snapshot exists once the manifest lists it. Messages are purged only after the manifest has stopped
- * referring to them, so a node may die at any step.
+ * A snapshot is stored as one message per chunk. It exists once the manifest, a message that is updated by
+ * compare-and-set, lists it. Messages are purged only after the manifest has stopped referring to them, so a
+ * node may die at any step.
  */
 import { LogIndex, LogTime, SnapshotRef, Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
@@ -15,11 +16,11 @@ import { register, type Streams } from "./streams.ts"
 const Position = Schema.Struct({ index: LogIndex, time: LogTime })
 export type Position = typeof Position.Type
 
-const Stored = Schema.Struct({ ...SnapshotRef.fields, ...Position.fields })
-type Stored = typeof Stored.Type
+const StoredSnapshot = Schema.Struct({ ...SnapshotRef.fields, ...Position.fields })
+type StoredSnapshot = typeof StoredSnapshot.Type
 
 /** The last two snapshots, newest first, and the last entry that was compacted. Stored as JSON. */
-const Manifest = Schema.Struct({ snapshots: Schema.Array(Stored), compacted: Position })
+const Manifest = Schema.Struct({ snapshots: Schema.Array(StoredSnapshot), compacted: Position })
 export type Manifest = typeof Manifest.Type
 
 /** All chunks but the last have this size. It is part of the stored format: `download` seeks by it. */
@@ -45,7 +46,7 @@ export const make = (streams: Streams) => {
     manifest: Effect.map(get, ({ value }) => value),
     update,
     /** Adds an uploaded snapshot to the manifest, unless one at least as new exists. Returns the newest. */
-    commit: (snapshot: Stored) =>
+    commit: (snapshot: StoredSnapshot) =>
       update((manifest) =>
         manifest.snapshots.some(({ index }) => index >= snapshot.index)
           ? manifest
@@ -93,7 +94,7 @@ const makeChunks = ({ api, client, prefix, state }: Streams) => {
         return sendChunks(chunkBytes)
       })
       yield* sendChunks(1)
-      return { id, index, time, bytes } satisfies Stored
+      return { id, index, time, bytes } satisfies StoredSnapshot
     }),
 
     download: ({ bytes, id }: SnapshotRef, offset = 0) =>
@@ -109,8 +110,11 @@ const makeChunks = ({ api, client, prefix, state }: Streams) => {
         )
       ),
 
-    /** Purges replaced and abandoned snapshots. An upload with a higher index may still be running. */
-    purgeExcept: (kept: ReadonlyArray<Stored>) =>
+    /**
+     * Purges replaced and abandoned snapshots. Spares those with a higher index than `kept[0]`, because their
+     * upload may still be running. An id begins with its snapshot's index.
+     */
+    purgeExcept: (kept: ReadonlyArray<StoredSnapshot>) =>
       attempt(async () => {
         const info = await api.info(state.name, { subjects_filter: subjectOf("*", "*") })
         const ids = new Set(

@@ -58,8 +58,8 @@ const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> 
 }
 
 /**
- * Exposes a connection as a byte stream, with backpressure in both directions. Closing the scope closes the
- * stream and the connection.
+ * Exposes a framed connection as a byte stream, with backpressure in both directions. Closing the scope
+ * closes the stream and the connection.
  */
 export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection) {
   const fork = yield* FiberSet.makeRuntime()
@@ -88,6 +88,7 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
       for (const frame of frames) stream.push(frame)
     }
   )
+  // When the connection ends or fails, `push(null)` ends the stream.
   fork(
     Effect.orElseSucceed(Effect.forever(receive, { disableYield: true }), () => stream.push(null))
   )

@@ -30,7 +30,7 @@ export class Outbox {
     else this.afterPersist.push(message)
   }
 
-  /** Reports that the proposal `token` was appended to the log as the entries `first` to `last`. */
+  /** Reports that a proposal became the entries `first` to `last`. `token` is the caller's id for it. */
   accept(token: number, first: LogIndex, last: LogIndex, term: Term): void {
     this.proposed.push({ token, first, last, term })
   }

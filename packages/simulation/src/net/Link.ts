@@ -50,6 +50,7 @@ export class Link {
     const senders = [...this.blockedSenders]
     this.blockedSenders.clear()
     const backoffMs = Math.min(nowMs - this.cutSinceMs, backoffMaxMs)
+    // Only the retransmitted packets get the backoff as extra delay.
     this.extraMs += backoffMs
     for (const { resend } of senders) resend()
     this.extraMs -= backoffMs
@@ -66,8 +67,8 @@ export class Link {
   }
 
   /**
-   * The delay of a packet sent now. Always draws two random numbers, so a lost packet does not shift later
-   * draws.
+   * The delay of a packet sent now. A lost packet is not dropped: it arrives up to `resendMs` later, as if
+   * retransmitted. Always draws two random numbers, so a lost packet does not shift later draws.
    */
   drawDelayMs(nowMs: number, bytes: number): number {
     const { delayMinMs, delayMaxMs, lossRatio, resendMs } = this.profile

@@ -32,11 +32,11 @@ export class World {
   readonly violations: Array<Violation> = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
-  /** The node addresses that clients are given: the whole pool, if a fault can move nodes. */
-  private readonly addresses: ReadonlyArray<string>
+  /** The node addresses that clients are given. If a fault can change a node's address, the whole pool. */
+  private readonly nodeAddresses: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
-    const { seed, interleave = seed, rounds = Infinity } = options
+    const { seed, interleave = seed, rounds: roundsMax = Infinity } = options
     this.options = options
     this.kernel = new SimKernel({
       interleaving: new Random(interleave, "interleave"),
@@ -46,11 +46,11 @@ export class World {
     const netProfile = drawNetProfile(new Random(seed, "network"))
     this.net = new SimNet(this.kernel, seed, { ...netProfile, ...options.network })
     this.journal = new Journal(this.kernel)
-    this.recorder = new HistoryRecorder(this.kernel, this.journal, rounds)
+    this.recorder = new HistoryRecorder(this.kernel, this.journal, roundsMax)
     const names = makeNames("n", options.nodes)
     this.addressPool = new AddressPool(this.net, names)
     const hasMoveFault = faultsOf(options).some(({ kind }) => kind === "move")
-    this.addresses = hasMoveFault
+    this.nodeAddresses = hasMoveFault
       ? this.addressPool.addresses
       : names.map((name) => this.addressPool.addressOf(name))
     this.nodes = names.map((name, index) => this.makeNode(name, index))
@@ -82,7 +82,7 @@ export class World {
   ): Machine {
     return this.makeMachine(name, this.options.nodes + index, {
       program: () =>
-        Effect.suspend(() => program(this.recorder.client(name, index, this.addresses))),
+        Effect.suspend(() => program(this.recorder.client(name, index, this.nodeAddresses))),
       onExit: (_, exit) => {
         if (Exit.isFailure(exit))
           this.recordViolation(rule, `${name} failed: ${describeExit(exit)}`)
@@ -127,6 +127,7 @@ export class World {
       journal,
       host: net.addHost(name, ipOf(name)),
       id: index + 1,
+      // The first random stream is this machine's own. The second yields the same numbers on every machine.
       hardware: hardware?.(
         name,
         new Random(seed, `${name}/hardware`),

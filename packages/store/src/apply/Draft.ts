@@ -5,9 +5,9 @@
  *
  * **Gotchas**
  *
- * Writes mutate in place the tree nodes created under `edit`, an ownership token (see `tree/Tree.ts`) that
- * earlier drafts may share. Discarding the draft does not undo that, so an operation that can be refused
- * after it has written must call `savepoint` first.
+ * `edit` is an ownership token (see `tree/Tree.ts`), which earlier drafts may share. A write mutates a tree
+ * node in place if the node was created under that token. Discarding the draft does not undo such a write,
+ * so an operation that can be refused after it has written must call `savepoint` first.
  */
 import type { Command } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"

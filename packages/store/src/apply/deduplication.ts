@@ -22,8 +22,8 @@ type KeySender = Extract<Sender, { readonly _tag: "Key" }>
 type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
 
 /**
- * Returns the stored result of the command, which a node may reply with without appending to the log. If
- * there is none, the command may still be in a part of the log that is not applied yet.
+ * Returns the stored result of the command. A node may reply with that result instead of appending the
+ * command again. If there is none, the command may still be in a part of the log that is not applied yet.
  *
  * @category getters
  */
@@ -91,8 +91,8 @@ export const mayStoreResult = (
   quotaBytes: number
 ): boolean => {
   const session = Tree.get(sessions, id)
-  const first = session === undefined ? undefined : Tree.first(session.results)
-  return session === undefined || first === undefined || first[0] <= ack
+  const oldest = session === undefined ? undefined : Tree.first(session.results)
+  return session === undefined || oldest === undefined || oldest[0] <= ack
     ? true
     : session.resultBytes <= quotaBytes
 }
@@ -122,18 +122,19 @@ const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, 
   const storedResult: StoredResult = {
     index: state.index,
     time: state.time,
+    // The sequence number already identifies the command.
     fingerprint: 0,
     result
   }
   let results = Tree.set(before.results, seq, storedResult, edit)
   let bytes = before.resultBytes + bytesOfResult(storedResult)
-  let first = Tree.first(results)
-  while (first !== undefined && first[0] <= ack) {
-    const freedBytes = bytesOfResult(first[1])
+  let oldest = Tree.first(results)
+  while (oldest !== undefined && oldest[0] <= ack) {
+    const freedBytes = bytesOfResult(oldest[1])
     Work.spend(freedBytes)
     bytes -= freedBytes
-    results = Tree.remove(results, first[0], edit)
-    first = Tree.first(results)
+    results = Tree.remove(results, oldest[0], edit)
+    oldest = Tree.first(results)
   }
   const { lowest, owner } = before
   const session: Session = {

@@ -22,11 +22,11 @@ export const isExpired = ({ expiresMs }: Stored, { time }: State): boolean => ex
 /** Removes an expired document from the collection. @category combinators */
 export const expire = (
   draft: Draft.Draft,
-  from: Collection,
+  collection: Collection,
   stored: Stored
 ): Work.Work<Collection> => {
-  Draft.recordChange(draft, from, { kind: "expired", before: stored })
-  return Collections.remove(from, stored, draft.edit)
+  Draft.recordChange(draft, collection, { kind: "expired", before: stored })
+  return Collections.remove(collection, stored, draft.edit)
 }
 
 /**
@@ -36,14 +36,14 @@ export const expire = (
  */
 export const expireUntil = Work.fn(function* (
   draft: Draft.Draft,
-  from: Collection,
+  collection: Collection,
   shouldStop: (remaining: Collection) => boolean
 ): Work.Steps<Collection> {
   const { time } = draft.state
   // Removals must not mutate the tree that is being scanned.
   Draft.savepoint(draft)
-  const scan = scanExpired(from, time)
-  let remaining = from
+  const scan = scanExpired(collection, time)
+  let remaining = collection
   while (!shouldStop(remaining) && scan?.next() === true)
     remaining = yield* Work.wait(expire(draft, remaining, scan.value))
   return remaining
@@ -74,6 +74,7 @@ export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Step
   // Removals must not mutate the tree that is being scanned.
   Draft.savepoint(draft)
   for (const [, before] of Tree.entries(draft.state.collections)) {
+    // The collection's size at which this command has removed `expireMax` documents in total.
     const sizeMin = before.documents.size - (expireMax - count)
     const after = yield* Work.wait(
       expireUntil(draft, before, (remaining) => remaining.documents.size <= sizeMin)

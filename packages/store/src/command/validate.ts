@@ -41,6 +41,7 @@ export const checkMetadata = (
   language?: number
 ): Refused | undefined => Work.finish(checkOperation(operation, "metadata", language))
 
+/** What to validate: everything (`check`), or only names and ids (`checkMetadata`). */
 type Scope = "all" | "metadata"
 
 const checkOperation = (
@@ -128,8 +129,9 @@ const checkBatch = (
 }
 
 /**
- * Allowed once per batch, because each may scan a whole collection while all other commands wait. A delete
- * with limit 1 is exempt, unless language version 1 can decode it: the rules of that version are fixed.
+ * Whether a batch may hold only one operation of this kind, because it may scan a whole collection while all
+ * other commands wait. A delete with limit 1 is exempt, but only if it has a field that language version 1
+ * lacks (`newFieldOf`): the rules for the commands of that version must not change.
  */
 const isOnceInBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||
@@ -165,14 +167,18 @@ const checkSingle = (
       return checkDocument(documentOf(operation), scope)
     case "UpdateDocument":
       return (
-        checkId("id", operation.id) ?? checkIf(operation, scope) ?? checkUpdate(operation, scope)
+        checkId("id", operation.id) ??
+        checkCondition(operation, scope) ??
+        checkUpdate(operation, scope)
       )
     case "UpdateDocuments":
       return (
-        checkSelection(operation, scope) ?? checkCursor(operation) ?? checkUpdate(operation, scope)
+        checkSelection(operation, scope) ??
+        checkUpsertAndCursor(operation) ??
+        checkUpdate(operation, scope)
       )
     case "DeleteDocument":
-      return checkId("id", operation.id) ?? checkIf(operation, scope)
+      return checkId("id", operation.id) ?? checkCondition(operation, scope)
     case "DeleteDocuments":
       return checkSelection(operation, scope)
   }
@@ -213,7 +219,7 @@ const typeIssue = (name: string, value: unknown): string | undefined => {
     : undefined
 }
 
-const checkIf = (operation: { readonly if?: Fields }, scope: Scope) => {
+const checkCondition = (operation: { readonly if?: Fields }, scope: Scope) => {
   const parsed =
     scope === "all" && operation.if !== undefined ? parseFilter(operation.if) : undefined
   return parsed?._tag === "FilterError" ? parsed : undefined
@@ -224,18 +230,18 @@ const checkSelection = (input: Selection.Input, scope: Scope) => {
   return parsed?._tag === "Selection" ? undefined : parsed
 }
 
-const fieldOf = (path: string) => path.split(".", 1)[0]
+const topFieldOf = (path: string) => path.split(".", 1)[0]
 
-const checkCursor = (op: typeof Command.UpdateDocuments.Type) => {
+const checkUpsertAndCursor = (op: typeof Command.UpdateDocuments.Type) => {
   if (op.upsert === true && (op.cursor !== undefined || op.limit === 0))
     return invalid(
       "upsert",
       "with a cursor or a limit of 0, it would add a document although others match"
     )
   if (op.cursor === undefined) return undefined
-  const changed = new Set(Changes.pathsOf(op).map(fieldOf))
+  const changed = new Set(Changes.pathsOf(op).map(topFieldOf))
   const isChanged = (path: string) =>
-    path !== "_id" && (op.replace !== undefined || changed.has(fieldOf(path)))
+    path !== "_id" && (op.replace !== undefined || changed.has(topFieldOf(path)))
   return op.sort?.some(([path]) => isChanged(path)) === true
     ? invalid(
         "cursor",
@@ -284,7 +290,9 @@ const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefus
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
     if (scope === "metadata") return undefined
-    return Work.andThen(Changes.of(op), (found) => (found._tag === "Branch" ? undefined : found))
+    return Work.andThen(Changes.of(op), (changesOrRefusal) =>
+      changesOrRefusal._tag === "Branch" ? undefined : changesOrRefusal
+    )
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const replacementId = own(replace, "_id")
@@ -305,8 +313,8 @@ const checkDocument = (document: Fields, scope: Scope): OperationRefused | undef
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
   if (scope === "metadata") return undefined
-  const bound = Canonical.bytesAtMost(document)
-  if (bound <= documentMaxBytes) return void Work.spend(bound)
+  const bytesUpperBound = Canonical.bytesAtMost(document)
+  if (bytesUpperBound <= documentMaxBytes) return void Work.spend(bytesUpperBound)
   const measured = Canonical.measure(document)
   if (measured._tag === "Issue") {
     const { issue, path } = measured

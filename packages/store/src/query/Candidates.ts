@@ -31,9 +31,11 @@ export const open = (
 ): Candidates => {
   const { index, points, reverse } = access
   if (index !== undefined) {
-    const isBeforeCursor = after === undefined ? undefined : makeIsBeforeCursor(index, sort, after)
-    return scanIndex(index, access, isBeforeCursor)
+    const isAtOrBeforeCursor =
+      after === undefined ? undefined : makeIsAtOrBeforeCursor(index, sort, after)
+    return scanIndex(index, access, isAtOrBeforeCursor)
   }
+  // Without `index`, the access path is the primary index, and `points` holds the ids to look up, if any.
   const ids = points[0] as ReadonlyArray<string> | undefined
   if (ids !== undefined) return lookUpIds(documents, ids, reverse, after?.id)
   const scan = Tree.scan(documents, { within: withinIds(access, after?.id), reverse })
@@ -62,7 +64,7 @@ const lookUpIds = (
 const scanIndex = (
   { entries }: Index,
   access: AccessPath,
-  isBeforeCursor: ((key: IndexKey) => boolean) | undefined
+  isAtOrBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Candidates => {
   const { reverse } = access
   const count = rangeCount(access)
@@ -74,17 +76,20 @@ const scanIndex = (
       if (batch !== undefined) return batch
       if (at === count) return undefined
       const values = rangePrefix(access, reverse ? count - 1 - at : at)
-      scan = Tree.scan(entries, { within: withinKeys(values, access, isBeforeCursor), reverse })
+      scan = Tree.scan(entries, { within: withinKeys(values, access, isAtOrBeforeCursor), reverse })
       at += 1
     }
   }
 }
 
-/** The key range to scan. Keys that the cursor has passed count as below the range, or above in reverse. */
+/**
+ * The range of keys that begin with `values` and whose next value is inside `bounds`. Keys that the cursor
+ * has passed count as below the range, or above it in a reverse scan.
+ */
 const withinKeys = (
   values: ReadonlyArray<Value>,
   { bounds, reverse }: AccessPath,
-  isBeforeCursor: ((key: IndexKey) => boolean) | undefined
+  isAtOrBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Tree.RangeComparator<IndexKey> => {
   const passedSide = reverse ? 1 : -1
   const prefix = values.map(KeyText.of).join("")
@@ -94,7 +99,9 @@ const withinKeys = (
     if (side !== 0) return side
     const order =
       bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.shallowValueAt(key, prefix.length))
-    return order === 0 && isBeforeCursor !== undefined && isBeforeCursor(key) ? passedSide : order
+    return order === 0 && isAtOrBeforeCursor !== undefined && isAtOrBeforeCursor(key)
+      ? passedSide
+      : order
   }
 }
 
@@ -125,7 +132,7 @@ const compareToBounds = (bounds: AccessPath["bounds"], value: Value): number => 
 }
 
 /** Returns a test for whether a key of an ordered index is at or before the position `after`. */
-const makeIsBeforeCursor = (index: Index, { idSign, keys }: Sort, after: Position) => {
+const makeIsAtOrBeforeCursor = (index: Index, { idSign, keys }: Sort, after: Position) => {
   const keyPositions = keys.map(({ path }) => index.keys.indexOf(path.text))
   return (key: IndexKey): boolean => {
     const { rest: id, values } = KeyText.read(key, index.keys.length)

@@ -7,7 +7,8 @@
  * `$type`, `$size`) and `$elemMatch` are ignored. Unless the index decides the whole filter, every document
  * that it yields is checked afterwards, so ignoring a condition costs only time.
  *
- * A text search becomes an interval on the paths that `text/TextIndex.ts` defines.
+ * A text search becomes an interval on the virtual paths `<path>.$folded` (the text without case and accents)
+ * and `<path>.$suffixes` (its suffixes), which `text/TextIndex.ts` defines.
  */
 import type { Expression, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import { suffixAt } from "../text/TextIndex.ts"
@@ -24,8 +25,12 @@ export interface Interval {
 
 /** The conditions on one path. @category models */
 export interface PathConditions {
-  /** Sorted and distinct. If the filter has several lists for the path, this is the shortest. */
+  /**
+   * Sorted and distinct. Undefined if the path has no equality condition. If it has several, these are the
+   * values of the one with the fewest.
+   */
   readonly points: ReadonlyArray<Value> | undefined
+  /** The intervals. A match satisfies all of them. */
   readonly bounds: ReadonlyArray<Interval>
 }
 
@@ -39,8 +44,8 @@ export const none: Clauses = new Map()
 export const of = (node: Expression): Clauses => {
   const clauses = new Map<string, PathConditions>()
   const add = (path: string, test: Test) => {
-    const clause = addTest(clauses.get(path) ?? unbounded, test)
-    if (clause !== undefined) clauses.set(path, clause)
+    const conditions = addTest(clauses.get(path) ?? unbounded, test)
+    if (conditions !== undefined) clauses.set(path, conditions)
   }
   for (const each of node._tag === "And" ? node.nodes : [node]) {
     if (each._tag !== "Field") continue
@@ -79,8 +84,9 @@ export const show = (value: Value): string => {
 
 const unbounded: PathConditions = { points: undefined, bounds: [] }
 
-const addTest = (clause: PathConditions, test: Test): PathConditions | undefined => {
-  const { bounds, points } = clause
+/** Returns undefined if an index cannot serve `test`. */
+const addTest = (conditions: PathConditions, test: Test): PathConditions | undefined => {
+  const { bounds, points } = conditions
   switch (test._tag) {
     case "Eq":
       return { bounds, points: shorterList(points, [test.value]) }

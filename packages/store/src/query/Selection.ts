@@ -27,8 +27,9 @@ export interface Selection {
   readonly filter: Expression
   readonly sort: Sort.Sort
   readonly limit: number
-  /** The path of a date that must be at or before the log's time. */
+  /** If set, selects only documents whose date at this path is at or before the log's time. */
   readonly due: Path | undefined
+  /** The position in the cursor. Only documents after it are selected. */
   readonly after: Position | undefined
 }
 
@@ -52,7 +53,7 @@ const invalidCursor: OperationRefused = {
   issue: "expected the `next` of an earlier write with the same sort"
 }
 
-/** Finds the selected documents. Refuses more than `matchesMax`. @category getters */
+/** Finds the selected documents. If there are more than `matchesMax`, returns a refusal. @category getters */
 export const select = (
   { after, due, filter, limit, sort }: Selection,
   collection: Collection,
@@ -96,5 +97,6 @@ const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => 
   return isValid && values.length === sort.keys.length ? { id, values } : undefined
 }
 
+/** Identifies a sort, so that a cursor of another sort is rejected. */
 const signatureOf = ({ idSign, keys }: Sort.Sort) =>
   [...keys.flatMap(({ path, sign }) => [path.text, sign]), idSign].join()

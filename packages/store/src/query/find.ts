@@ -1,6 +1,6 @@
 /**
  * Finds the documents that a command changes, or that a transaction reads. The result does not depend on
- * which index is used, because it must be the same in every release.
+ * which index is used, because it must be the same in every release. Also parses a command's filter and sort.
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -40,7 +40,7 @@ export const find = Work.fn(function* (
   const top = new TopK(sort, max, after)
   while (!matches.ended) {
     const found = yield* take(matches, Limits.sortMax)
-    // With this many matches, scanning an index that has the sort order is cheaper than sorting.
+    // With this many matches, starting over on `fallback`, which is in sort order, is cheaper than sorting.
     if (!matches.ended && fallback !== undefined)
       return yield* take(openMatches(search, fallback, sort, after), max)
     yield* Work.wait(Work.reduce<Stored, void>(found, undefined, (_, stored) => top.add(stored)))
@@ -48,6 +48,7 @@ export const find = Work.fn(function* (
   return (yield* Work.wait(top.sorted())).slice(0, max)
 })
 
+/** Collects up to `max` further matches. Pauses whenever `next` stops early to let other work run. */
 function* take(matches: Matches, max: number): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
   matches.setBudget(Infinity)

@@ -48,7 +48,8 @@ export const HeaderRecord = Schema.Tuple([
 ])
 
 /**
- * A collection: the log indexes of its creation and last change, name, options and user-defined indexes.
+ * A collection: the log index of its creation, the log index of its last change, its name, its options and
+ * its user-defined indexes. `multi` marks a multikey index.
  *
  * @category schemas
  */
@@ -107,7 +108,8 @@ export const KeyRecord = Schema.Tuple([
 ])
 
 /**
- * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the preceding chunks' content.
+ * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the preceding chunks' content. `keys`
+ * counts the one-shot results.
  *
  * @category schemas
  */
@@ -157,9 +159,9 @@ export interface SizedRecord {
 export function* contents(state: State): Generator<SizedRecord, void> {
   for (const [, collection] of Tree.entries(state.collections)) {
     yield withSize(collectionRecord(collection))
-    const each = Tree.scan(collection.documents)
-    while (each.next()) {
-      const { bytes, document, rev } = each.value
+    const scan = Tree.scan(collection.documents)
+    while (scan.next()) {
+      const { bytes, document, rev } = scan.value
       yield { record: ["d", rev, sortFields(document)], bytes: bytes + recordOverheadBytes }
     }
   }

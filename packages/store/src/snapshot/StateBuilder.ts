@@ -43,9 +43,9 @@ export interface StateBuilder {
 
 /** @category constructors */
 export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
-  const collections = makeCollections(header.index)
-  const sessions = makeSessions(header.index)
-  const keys = makeKeys(header.index)
+  const collections = makeCollectionsBuilder(header.index)
+  const sessions = makeSessionsBuilder(header.index)
+  const keys = makeKeysBuilder(header.index)
   return {
     add: (record) => {
       if (!Array.isArray(record)) return unknownRecord
@@ -88,13 +88,14 @@ const unknownRecord = "a record of an unknown kind"
 /** The collection whose documents are being read. */
 interface OpenCollection {
   readonly spec: Collections.CollectionSpec
+  /** The log index of its last change. */
   readonly version: LogIndex
   /** An empty collection of this `spec`, used to validate documents. */
   readonly empty: Collection
   readonly stored: Array<Stored>
 }
 
-const makeCollections = (snapshotIndex: LogIndex) => {
+const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
   const finished: Array<Collection> = []
   let open: OpenCollection | undefined
   /** The empty string sorts before every valid id. */
@@ -127,8 +128,8 @@ const makeCollections = (snapshotIndex: LogIndex) => {
       if (refused !== undefined) return describeRefusal("a collection", refused)
       if (uid > version || version > snapshotIndex)
         return `the collection "${name}" refers to a later entry than the snapshot`
-      const before = finished.at(-1)
-      if (before !== undefined && before.name >= name) return "collections are out of order"
+      const previous = finished.at(-1)
+      if (previous !== undefined && previous.name >= name) return "collections are out of order"
       const spec = { uid, name, options, indexes }
       open = { spec, version, empty: Collections.make(spec), stored: [] }
       previousId = ""
@@ -165,7 +166,7 @@ const isDocument = (value: Value | undefined): value is Document =>
 const describeRefusal = (what: string, refused: Refused) =>
   `${what} is refused: ${JSON.stringify(refused)}`
 
-const makeSessions = (snapshotIndex: LogIndex) => {
+const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = empty.sessions
   let resultBytes = 0
@@ -219,7 +220,7 @@ const makeSessions = (snapshotIndex: LogIndex) => {
 }
 
 /** Builds the results of one-shot commands, which have an idempotency key instead of a session. */
-const makeKeys = (snapshotIndex: LogIndex) => {
+const makeKeysBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let { keys, keysFootprint, keysSum } = empty
   const order: Array<readonly [number, string]> = []

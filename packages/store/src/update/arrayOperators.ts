@@ -39,11 +39,13 @@ export const push: Operator = (operand) =>
 /** The operand is an element, or `{ $each }`. @category operators */
 export const addToSet: Operator = (operand) =>
   withElements(operand, ["$each"], (added) => {
-    const { find } = ValueSet.make(added)
+    const { find: indexOf } = ValueSet.make(added)
     return onArrayOrEmpty((elements) => {
-      const present = new Set(elements.map(find))
-      // `find` maps equal values to one index. `present.add` also drops duplicates within `added`.
-      const missing = added.filter((value) => !present.has(find(value)) && present.add(find(value)))
+      const present = new Set(elements.map(indexOf))
+      // `indexOf` maps equal values to one index. `present.add` also drops duplicates within `added`.
+      const missing = added.filter(
+        (value) => !present.has(indexOf(value)) && present.add(indexOf(value))
+      )
       return succeed(elements.concat(missing))
     })
   })
@@ -63,6 +65,7 @@ export const pull: Operator = (condition) => {
         succeed(elements.filter((each) => find(each) === undefined))
       )
     })
+  // A filter tests documents, so `withoutMatches` wraps each element in one: `{ array: [element] }`.
   const filter = Filter.parse({ array: { $elemMatch: condition } })
   if (filter._tag !== "Filter")
     return Issue.make(filter.issue, filter.path.slice("array.$elemMatch.".length))
@@ -88,6 +91,7 @@ export const elementsOf = (operand: Value): Value | undefined =>
 const hasModifiers = (operand: Value): operand is Fields =>
   isObject(operand) && Object.keys(operand).some((name) => name.startsWith("$"))
 
+/** Validates the operand of `push` or `addToSet`, and passes its elements and `$` modifiers to `make`. */
 const withElements = (
   operand: Value,
   allowed: ReadonlyArray<string>,

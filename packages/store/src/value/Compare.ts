@@ -1,9 +1,10 @@
 /**
- * The order of values, the same in filters, indexes and sorts.
+ * The order of values, the same in filters, indexes and sorts, and the tests for a value's type.
  *
  * Values sort by type first: null and missing < number < string < object < array < bytes < boolean < date.
  * Within a type the natural order applies, and strings sort by UTF-16 code unit. Objects are compared field
- * by field in name order, so their key order is irrelevant.
+ * by field in name order, so their key order is irrelevant. The results of logged commands depend on the
+ * order of values, so it must not change.
  */
 import type { Fields, Value } from "./Value.ts"
 
@@ -77,15 +78,15 @@ export const compare = (a: Value | undefined, b: Value | undefined): number => {
   const rankB = rank(b)
   if (rankA !== rankB) return rankA - rankB
   switch (rankA) {
-    case 0:
+    case 0: // null
       return 0
-    case 3:
+    case 3: // object
       return compareFields(a as Fields, b as Fields)
-    case 4:
+    case 4: // array
       return compareArrays(a as ReadonlyArray<Value>, b as ReadonlyArray<Value>)
-    case 5:
+    case 5: // bytes
       return compareBytes(a as Uint8Array, b as Uint8Array)
-    case 6:
+    case 6: // boolean
       return Number(a) - Number(b)
     default:
       return compareNumbers((a as Date).getTime(), (b as Date).getTime())

@@ -20,14 +20,20 @@ import { type OperationTrace, traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
 import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
 
-/** The most writes per request, by service. A larger burst is split into several requests. */
+/**
+ * The most writes per request, by service. A larger burst is split into several requests. The second service
+ * is `ExecuteAllV2`, which takes fewer writes because its results may contain documents.
+ */
 const batchMaxByService = { ExecuteAll: 128, "distri/ExecuteAll": 32 }
 /**
- * The most bytes per batch, since a body over 64 KiB may have to wait for the node's `Proceed` frame. A
- * larger write is sent alone.
+ * The most bytes per batch, since a body over 64 KiB may have to wait for the node's permission to send it (a
+ * `Proceed` frame). A larger write is sent alone.
  */
 const batchMaxBytes = 60 * 1024
-/** A write joins a batch if its timeout is within 100 ms and 5% of the first one's. The shortest applies. */
+/**
+ * A write joins a batch only if its timeout is within both tolerances of the timeout of the batch's first
+ * write. The request uses the shortest timeout in the batch.
+ */
 const timeoutToleranceMs = 100
 const timeoutToleranceRatio = 0.05
 
@@ -142,6 +148,7 @@ class WriteQueue {
   }
 }
 
+/** The service name in the errors that this file creates, for both versions of the service. */
 const service = ExecuteAll._tag
 
 /** Splits writes into batches by count, size and timeout, keeping their order. */
@@ -190,6 +197,7 @@ const resultOfWrite = (
   return Exit.failCause(Cause.map(cause, (error) => withKey(error, key)))
 }
 
+/** `node` completes the message "... was lost after the request was sent". */
 const failUnknownOutcome = (idempotencyKey: string, node: string) =>
   Exit.fail(new UnknownOutcome({ service, node, idempotencyKey }))
 

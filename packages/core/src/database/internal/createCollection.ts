@@ -24,6 +24,7 @@ export const create = Effect.fnUntraced(function* <E>(
   const creation = execute({ _tag: "CreateCollection", ...storedDefinition(definition) })
   if (!(yield* failsWith("CollectionExists", creation))) return
 
+  // Creating an identical index again succeeds, so `IndexExists` means that the definitions conflict.
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
     failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
   )

@@ -51,18 +51,18 @@ export const limitError = (
   const bytesPerSession = maxResultBytes / Math.max(1, sessions.size)
   const isOverloaded =
     (sender._tag === "Key" &&
-      (keys.size >= keysMax || heap.exceedsResultLimit(state, grows(operation)))) ||
+      (keys.size >= keysMax || heap.exceedsResultLimit(state, mayGrow(operation)))) ||
     (sender._tag === "Session" &&
       areResultsFull &&
       !mayStoreResult(state, sender, bytesPerSession)) ||
     (operation._tag === "OpenSession" &&
       (areResultsFull || sessions.size >= sessionsMax || heap.exceedsResultLimit(state, false)))
   if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
-  const full =
+  const isFull =
     (documents >= maxDocuments && addsDocument(state, operation)) ||
     bytes >= maxBytes ||
     heap.isFull(state)
-  return full && grows(operation) ? new DatabaseFull({ bytes, documents }) : undefined
+  return isFull && mayGrow(operation) ? new DatabaseFull({ bytes, documents }) : undefined
 }
 
 /**
@@ -72,7 +72,9 @@ export const limitError = (
 export const isExemptFromLimits = (operation: Operation): boolean =>
   operation._tag === "Batch"
     ? operation.operations.every(isExemptFromLimits)
-    : operation._tag !== "AddDocument" && systemWriteError(operation) !== undefined
+    : operation._tag !== "AddDocument" && touchesSystemCollection(operation)
+
+const touchesSystemCollection = (operation: Operation) => systemWriteError(operation) !== undefined
 
 const addsDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
@@ -93,9 +95,9 @@ const growingTags = [
   "AlterCollection"
 ]
 
-const grows = (operation: Operation): boolean =>
+const mayGrow = (operation: Operation): boolean =>
   operation._tag === "Batch"
-    ? operation.operations.some(grows)
+    ? operation.operations.some(mayGrow)
     : growingTags.includes(operation._tag)
 
 /**
@@ -120,6 +122,7 @@ export interface HeapLimit {
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
   const budgetBytes = memoryBudgets(heapBytes).database
   let measured: ReturnType<typeof spare> | undefined
+  /** The second limit: the footprint plus the free memory, at the latest measurement. */
   let ceilingBytes = Infinity
   const observe = (state: State) => {
     // `spare` returns the free memory, as a new object after each garbage collection.

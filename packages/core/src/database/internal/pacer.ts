@@ -20,7 +20,10 @@ const stepMinMs = 0.25
 const resultMinMs = 0.05
 
 export interface Pacer {
-  /** Runs one slice that is not shared with other work. Used for applying the log. */
+  /**
+   * Runs one slice synchronously, without sharing it with other work. Returns the result, or the paused work.
+   * Used for applying the log.
+   */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
   /** How many times `slice` was called. The replica uses it as its progress counter. */
   readonly slices: () => number
@@ -43,6 +46,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   /** Each job takes one step, and adds itself again if it has more. */
   const jobs = new Set<() => void>()
   let slices = 0
+  /** The time charged to the current shared slice. */
   let usedMs = 0
   let isScheduled = false
 
@@ -50,6 +54,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     usedMs += Math.max(nowMs() - startMs, isPaused ? stepMinMs : resultMinMs)
   }
 
+  /** Schedules the next shared slice, if jobs are queued or the current slice is used up. */
   const schedule = () => {
     if (isScheduled || (jobs.size === 0 && usedMs < sliceMs)) return
     isScheduled = true
@@ -93,8 +98,11 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       slices += 1
       const endMs = nowMs() + sliceMs
       let work = Work.step(begin)
-      for (let ms = 0; Work.isPaused(work) && ms < sliceMs && nowMs() < endMs; ms += stepMinMs)
+      let chargedMs = 0
+      while (Work.isPaused(work) && chargedMs < sliceMs && nowMs() < endMs) {
         work = Work.step(work.resume)
+        chargedMs += stepMinMs
+      }
       return work
     },
     run: (begin) =>

@@ -1,6 +1,6 @@
 /**
  * The options and schemas that the read services share. The schemas are a wire format: earlier releases
- * reject a changed one.
+ * reject a changed one. `ReadOptions`, `PageOptions` and `Page` in `Documents.ts` explain the fields.
  */
 import * as Schema from "effect/Schema"
 import { pageMax } from "@distri/store/command/Limits"
@@ -13,8 +13,8 @@ export const readOptions = {
   error: ReadError,
   access: "database",
   repeat: "read",
-  // Without a leader, most running reads only wait for one, and under a low concurrency the other reads would
-  // queue behind them. Real overload still shows as event loop delay.
+  // The limit is high because, while there is no leader, most running reads only wait for one. With a low
+  // limit, reads that need no leader would queue behind them. Real overload still shows as event loop delay.
   concurrency: 1000,
   bodyBytesMax: 1024 * 1024
 } as const

@@ -1,9 +1,9 @@
 /**
  * Inspects a schema to find the fields of a stored document.
  *
- * An update validates only the fields that it sets, so `schemaAt` finds a field's schema by path. A
- * replacement keeps undeclared fields, so `difference` turns the new document into paths to set and paths to
- * unset.
+ * An update validates only the fields that it sets, so `schemaAt` finds a field's schema by path. Replacing a
+ * document must keep the stored fields that the schema does not declare, so `difference` turns the new
+ * document into paths to set and paths to unset.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -61,25 +61,26 @@ export type DeclaredFields = ReadonlyMap<string, DeclaredFields | undefined>
 export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined => {
   const encoded = SchemaAST.toEncoded(ast)
   if (encoded._tag !== "Union") return declaredFieldsIn(encoded, pathMax)
-  const names = new Map<string, DeclaredFields | undefined>()
+  const declared = new Map<string, DeclaredFields | undefined>()
   for (const type of encoded.types) {
     const memberFields = declaredFieldsIn(type, pathMax)
     if (memberFields === undefined) return undefined
     // Two members may give one field different types, so a shared field is set as a whole.
-    for (const [name, nested] of memberFields) names.set(name, names.has(name) ? undefined : nested)
+    for (const [name, nested] of memberFields)
+      declared.set(name, declared.has(name) ? undefined : nested)
   }
-  return names
+  return declared
 }
 
 /** Descends at most `levels` levels. Deeper objects are set as a whole. */
 const declaredFieldsIn = (ast: SchemaAST.AST, levels: number): DeclaredFields | undefined => {
   if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || levels === 0) return undefined
-  const names = new Map<string, DeclaredFields | undefined>()
+  const declared = new Map<string, DeclaredFields | undefined>()
   for (const { name, type } of ast.propertySignatures) {
     if (typeof name !== "string" || name.includes(".")) return undefined
-    names.set(name, declaredFieldsIn(withoutUndefined(type), levels - 1))
+    declared.set(name, declaredFieldsIn(withoutUndefined(type), levels - 1))
   }
-  return names
+  return declared
 }
 
 /** `ast` without `undefined`, which is never stored. */
@@ -107,7 +108,7 @@ export interface DifferenceOptions {
 }
 
 export const difference = (
-  names: DeclaredFields,
+  declaredFields: DeclaredFields,
   fields: Fields,
   { stored, replacedPaths = [] }: DifferenceOptions = {}
 ): Difference => {
@@ -151,11 +152,11 @@ export const difference = (
     }
     return setsField
   }
-  visit(names, fields, stored ?? noFields, "")
+  visit(declaredFields, fields, stored ?? noFields, "")
   return { set, unset, mergedPaths, hasEmptiedObject }
 }
 
 const noFields: Fields = {}
 
-const hasUndeclaredFields = (fields: Fields, names: DeclaredFields) =>
-  Object.keys(fields).some((name) => !names.has(name))
+const hasUndeclaredFields = (fields: Fields, declared: DeclaredFields) =>
+  Object.keys(fields).some((name) => !declared.has(name))

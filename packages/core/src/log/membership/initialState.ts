@@ -12,7 +12,7 @@ import { LogId } from "../ReplicatedLog.ts"
 import type { StoredSnapshot } from "../storage/LogStorage.ts"
 
 export interface InitialState {
-  /** Equal for equal snapshots. */
+  /** Identifies the snapshot's content: equal snapshots have the same id. */
   readonly id: string
   /** The index and timestamp of the last entry that the snapshot covers. */
   readonly index: number
@@ -29,7 +29,7 @@ export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs:
 /** The id of the initial state that `log` was restored from. Undefined if the log started empty. */
 export const initialStateOf = (log: string): string | undefined => /^(\w+)\+/.exec(log)?.[1]
 
-/** Whether `log` was restored from a backup, and `other` was not or was restored earlier. */
+/** Whether the log id `log` is from a restore, and `other` is from an earlier restore or from none. */
 export const replaces = (log: string, other: string): boolean =>
   restoredAtMs(log) > restoredAtMs(other)
 

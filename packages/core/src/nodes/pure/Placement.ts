@@ -4,8 +4,8 @@
  *
  * If every client picked the least loaded node from the same reports, all would overload that node. Two
  * random candidates spread the requests. A client also counts its own requests in flight, which no report
- * shows yet. A report that is several times older than the service's mean handler time misleads, so both
- * candidates are then probed: asked for their current load.
+ * shows yet. If a report is several times older than the service's mean handler time, it is stale, and the
+ * client probes both candidates: it asks them for their current load.
  *
  * `score = expected latency x (reported in flight + queued + own in flight + 1) / capacity`
  *
@@ -175,16 +175,19 @@ const drawByCapacity = (
   except?: NodeView
 ): NodeView => {
   const weight = (view: NodeView) => (view === except ? 0 : view.info.capacity)
-  let x = random() * views.reduce((total, view) => total + weight(view), 0)
-  // Rounding errors may keep `x` from going negative, hence the fallback.
-  return views.find((view) => (x -= weight(view)) < 0) ?? views.findLast((view) => view !== except)!
+  let remaining = random() * views.reduce((total, view) => total + weight(view), 0)
+  // Rounding errors may keep `remaining` from going negative, hence the fallback.
+  return (
+    views.find((view) => (remaining -= weight(view)) < 0) ??
+    views.findLast((view) => view !== except)!
+  )
 }
 
 const mean = (values: ReadonlyArray<number>) => values.reduce((a, b) => a + b, 0) / values.length
 
 const explainNoChoice = (state: NodeStats.State, request: ChoiceRequest): Choice => {
   const { candidates, nowMs, service } = request
-  const freeInMs = ({ info }: NodeView) =>
+  const overloadedForMs = ({ info }: NodeView) =>
     (NodeStats.statsOf(state, info.node, service)?.overloadedUntilMs ?? nowMs) - nowMs
   const explain = (view: NodeView): string => {
     switch (skipReason(state, request, view)!) {
@@ -197,13 +200,13 @@ const explainNoChoice = (state: NodeStats.State, request: ChoiceRequest): Choice
       case "serviceNotOffered":
         return "does not offer it"
       case "overloaded":
-        return `is full for another ${Math.ceil(freeInMs(view))} ms`
+        return `is full for another ${Math.ceil(overloadedForMs(view))} ms`
     }
   }
   const overloaded = candidates.filter((view) => skipReason(state, request, view) === "overloaded")
   return {
     _tag: "None",
     tried: candidates.map((view) => ({ node: view.info.node, why: explain(view) })),
-    retryAfterMs: overloaded.length === 0 ? undefined : Math.min(...overloaded.map(freeInMs))
+    retryAfterMs: overloaded.length === 0 ? undefined : Math.min(...overloaded.map(overloadedForMs))
   }
 }

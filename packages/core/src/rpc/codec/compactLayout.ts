@@ -136,9 +136,10 @@ const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => 
     members.map((member) => (isClass(member) ? SchemaAST.toEncoded(member) : member))
   )
   if (nonClasses.length === 0 || layouts === undefined || select === undefined) return undefined
-  const rest = layouts.values()
+  // A class gets `Layouts.fallback`, which leaves the conversion of such a value to Effect's Schema codec.
+  const nonClassLayouts = layouts.values()
   return Layouts.union(
-    members.map((member) => (isClass(member) ? Layouts.fallback : rest.next().value!)),
+    members.map((member) => (isClass(member) ? Layouts.fallback : nonClassLayouts.next().value!)),
     select
   )
 }
@@ -152,6 +153,7 @@ const isClass = (ast: SchemaAST.AST): boolean =>
   ast.encoding !== undefined &&
   SchemaAST.toEncoded(ast)._tag === "Objects"
 
+/** Whether `ast` is a union that has checks or a transformation, or contains such a union. */
 const isRefinedUnion = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Union" &&
   !isClass(ast) &&

@@ -65,6 +65,7 @@ const isRounded = (literal: string): boolean => {
   return sourceDigits !== parsedDigits.padEnd(sourceDigits.length, "0")
 }
 
+/** Also drops the last code point before the cut, which may be half of a surrogate pair. */
 const truncate = (text: string, max: number) =>
   text.length > max ? `${Array.from(text.slice(0, max)).slice(0, -1).join("")}...` : text
 
@@ -100,7 +101,8 @@ interface ScanResult {
 
 /**
  * Scans to the first syntax error, or the first number for which `shouldStopAt` returns true. Does not
- * recurse, so deep nesting cannot overflow the stack.
+ * recurse, so deep nesting cannot overflow the stack: `path` has one segment for each open object or array.
+ * Each inner `scan...` function returns undefined unless the scan must stop.
  */
 function* scan(
   text: string,
@@ -109,7 +111,9 @@ function* scan(
   const path: Array<string | number> = []
   let position = 0
   const syntaxError = (expected: string): ScanResult => ({ position, path, expected })
+  /** Advances past `token` if it is next. Returns whether the position has moved. */
   const skip = (token: RegExp) => position < (position = endOf(token, text, position))
+  /** Skips white space, and then `char` if it is next. Returns whether it was. */
   const consume = (char: string) => {
     if (text.charCodeAt(position) <= 32) skip(space)
     const isNext = text[position] === char

@@ -52,6 +52,7 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
 
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
 const hasMisplacedStream = (service: Service.Any): boolean => {
+  // An absent stream defaults to `error`, which is visited anyway.
   const { error, input = error, output = error, payload, success } = Parts.of(service)
   // All stream schemas share this parser function, so it identifies them.
   const { run } = Service.input(Schema.Never).ast
@@ -105,6 +106,7 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
   const serviceCodec = codecOf(Service.optionsOf(service).bytes)
+  // If the service has a stream, `serviceCodec` converts the items, and this codec the rest of the call.
   const nonStreamCodec =
     (input ?? output) ? codecOf(JsonCodec.fromSchemas(payload, success)) : serviceCodec
   return {

@@ -19,10 +19,10 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Change } from "../api.ts"
 
-/** Session reads need no leader, so the page works during an outage. */
+/** Reads at this consistency level need no leader, so the page works during an outage. */
 const consistency = "session"
 const pageSize = 10
-const changesMax = 8
+const bufferedChangesMax = 8
 const summaryMaxLength = 300
 
 export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArray<Route> => [
@@ -55,7 +55,7 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
       const { collection, filter } = yield* queryOf(exchange)
       const events = documents.watch({ collection, filter }).pipe(
         // The page shows only the latest changes, so the buffer drops older ones.
-        Stream.buffer({ capacity: changesMax, strategy: "sliding" }),
+        Stream.buffer({ capacity: bufferedChangesMax, strategy: "sliding" }),
         Stream.throttle({ cost: () => 1, units: 1, duration: "250 millis" }),
         Stream.mapArrayEffect((batch) =>
           Effect.map(Clock.currentTimeMillis, (atMs) => {
@@ -94,12 +94,13 @@ const queryOf = Effect.fnUntraced(function* (exchange: Exchange) {
   return { collection, cursor, filter: yield* parseFilter(filter) }
 })
 
-/** The JSON of the database, but with readable dates: `{"$date":"2026-01-31T12:00:00.000Z"}`. */
+/** Like `toJson`, but writes a date as text, not as a number: `{"$date":"2026-01-31T12:00:00.000Z"}`. */
 const stringify = (value: Value) =>
   JSON.stringify(toJson(value), (name, member) =>
     name === "$date" ? new Date(member).toISOString() : member
   )
 
+/** Parses a filter in which dates may be written as `stringify` writes them. */
 const parseFilter = Effect.fnUntraced(
   function* (text: string) {
     // Inside a JSON string the quotes would be escaped, so this matches only fields.
@@ -107,9 +108,9 @@ const parseFilter = Effect.fnUntraced(
       /\{\s*"\$date"\s*:\s*"([^"]*)"/g,
       (_, date: string) => `{"$date":${parseDate(date)?.getTime() ?? null}`
     )
-    const read = fromJson(yield* jsonOf(withMillis))
-    if (read._tag !== "Value") return yield* Effect.fail(read.issue)
-    return isFields(read.value) ? read.value : yield* Effect.fail("it is not an object")
+    const parsed = fromJson(yield* jsonOf(withMillis))
+    if (parsed._tag !== "Value") return yield* Effect.fail(parsed.issue)
+    return isFields(parsed.value) ? parsed.value : yield* Effect.fail("it is not an object")
   },
   Effect.mapError((issue) =>
     badRequest(
@@ -120,6 +121,7 @@ const parseFilter = Effect.fnUntraced(
 
 const show = (value: Value | undefined) => (value === undefined ? "none" : stringify(value))
 
+/** Lists the fields that differ, as in `age: 30 → 31`. If a side is absent, shows only the other. */
 const summarize = (before: Fields | undefined, after: Fields | undefined) =>
   Object.keys({ ...before, ...after })
     .flatMap((name) => {

@@ -1,7 +1,7 @@
 /**
  * The retry loop of optimistic writes. An attempt previews (dry-runs) its reads and writes on one snapshot,
- * and then commits. After a conflict, the loop reserves the keys that it used (`reservations.ts`), and
- * retries.
+ * and then commits. After a conflict, the loop reserves the keys that it used, and retries. A key names a
+ * document or a whole collection. A reservation is an advisory lock with a lease (`reservations.ts`).
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -24,7 +24,7 @@ import {
   type TransactionHost
 } from "./protocol.ts"
 
-/** All previews of an attempt see the same version. */
+/** Dry-runs a write or a read. All previews of an attempt see the same version. */
 export type Preview<E> = (
   request: Pick<PreviewRequest, "write" | "read">
 ) => Effect.Effect<PreviewReply, WriteError | E>
@@ -36,9 +36,9 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const background = yield* Effect.scope
 
-  /** The id of a transaction's reservation, which is released in the background when the scope closes. */
-  const newReservation = Effect.acquireRelease(random.ulid, (transaction) =>
-    Effect.forkIn(host.reserve({ transaction, keys: [], leaseMs: 0 }), background)
+  /** Makes the id of a reservation. When the scope closes, a request without keys releases it. */
+  const newReservationId = Effect.acquireRelease(random.ulid, (id) =>
+    Effect.forkIn(host.reserve({ transaction: id, keys: [], leaseMs: 0 }), background)
   )
 
   const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
@@ -49,18 +49,19 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
   ) {
     const timeLeft = yield* countdown(Duration.fromInputUnsafe(timeout))
     const keys = new Set<string>()
-    let transaction: string | undefined
+    let reservationId: string | undefined
     let conflicts = 0
-    const orElse = () => Effect.fail(new TransactionTimedOut({ conflicts }))
+    const failTimedOut = () => Effect.fail(new TransactionTimedOut({ conflicts }))
     const beforeDeadline = <B, E3>(
       effect: Effect.Effect<B, E3, R>
     ): Effect.Effect<B, E3 | TransactionTimedOut, R> => {
       const duration = timeLeft()
       return Duration.isZero(duration)
-        ? orElse()
-        : Effect.timeoutOrElse(effect, { duration, orElse })
+        ? failTimedOut()
+        : Effect.timeoutOrElse(effect, { duration, orElse: failTimedOut })
     }
     if (lock !== undefined) yield* beforeDeadline(Scope.provide(hold(lock), scope))
+    // The first attempt has no reservation, so before it commits, it waits for those of other transactions.
     const awaitReserved = Effect.suspend(
       () => (conflicts === 0 && host.awaitReserved?.(escalateKeys(keys))) || Effect.void
     )
@@ -76,12 +77,15 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
       if (result._tag === "Success" || !isConflict(result.failure))
         return yield* Effect.fromResult(result)
       conflicts += 1
-      transaction ??= yield* Scope.provide(newReservation, scope)
+      reservationId ??= yield* Scope.provide(newReservationId, scope)
+      // The lease must outlast the next attempt, which probably takes as long as this one.
       const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(elapsed), leaseMaxMs)
-      yield* beforeDeadline(host.reserve({ transaction, keys: escalateKeys(keys), leaseMs }))
+      yield* beforeDeadline(
+        host.reserve({ transaction: reservationId, keys: escalateKeys(keys), leaseMs })
+      )
     }
   })
-  /** `lock` is held during all attempts. */
+  /** `prepare` runs once per attempt, and returns its commit. `lock` is held during all attempts. */
   return <A, E1, E2, R>(
     prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
     timeout: Duration.Input = "10 seconds",
@@ -92,6 +96,7 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
 const hold = (lock: Semaphore.Semaphore) =>
   Effect.acquireRelease(lock.take(1), () => lock.release(1), { interruptible: true })
 
+/** A commit gets at least this long, even if the deadline is closer. */
 const commitTimeoutMin = Duration.seconds(1)
 const leaseMinMs = 250
 

@@ -38,7 +38,7 @@ export interface Limits {
   readonly proposalsMaxBytes: number
 }
 
-/** The retry delay is about one or two disk writes. Shared, to avoid an allocation for each rejection. */
+/** `retryAfterMs` is about one or two disk writes. All rejections share this error, to avoid allocations. */
 const overloaded = new Overloaded({ retryAfterMs: 50, reason: "log" })
 
 export class Proposals {
@@ -46,7 +46,7 @@ export class Proposals {
   #queued: Array<Proposal> = []
   /** The batches that Raft has not yet accepted or rejected, by token. */
   readonly #proposed = new Map<number, ReadonlyArray<Proposal>>()
-  /** If several terms have proposed at the same index, holds the latest proposal. */
+  /** The proposals in Raft's log, by index. If several terms have used one index, holds the latest. */
   readonly #accepted = new Map<LogIndex, Accepted>()
   #count = 0
   #bytes = 0
@@ -141,7 +141,7 @@ export class Proposals {
         this.#reply(proposal, new Unavailable({ reason: "NoQuorum" }))
   }
 
-  /** Fails all accepted proposals with `Ambiguous`. Called after a grace period when leadership is lost. */
+  /** Fails all accepted proposals with `Ambiguous`. Called a grace period after losing leadership. */
   abandon(): void {
     for (const at of this.#accepted.keys()) this.#settleAsAmbiguous(at)
   }

@@ -4,7 +4,7 @@
  * `makeLocal` serves requests from this node alone; `LogServices` exposes it to other nodes. `make` wraps
  * the local log for this node's database, and forwards the requests that cannot be served locally.
  *
- * A member is a voter or learner.
+ * A member is a voter or learner. `RaftNode.hasLeader` is true only on a member, never on a replica.
  */
 import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -67,6 +67,7 @@ export const make = (options: Options): Log => {
     snapshots: {
       ...local.snapshots,
       latest: findLatestSnapshot(options),
+      // `latest` may have returned the snapshot of another node, so a missing one is read from a member.
       read: (ref, offset = 0) =>
         local.snapshots.read(ref, offset).pipe(
           Stream.catchTag("Unavailable", (error) => {
@@ -81,8 +82,8 @@ export const make = (options: Options): Log => {
 }
 
 /**
- * The leader according to Raft or, failing that, to the other nodes' reports (`discovery`). Undefined if it
- * is unknown or this node.
+ * The leader according to Raft or, failing that, to the other nodes' reports (`discovery`). Undefined if the
+ * leader is unknown or is this node.
  */
 const remoteLeader = ({ raftNode, discovery, id }: Options): Target | undefined => {
   const current = raftNode()
@@ -134,7 +135,7 @@ const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
     if (current?.hasLeader !== false || target === undefined) return Effect.succeed(localRef)
     return Effect.flatMap(remote.latestSnapshot(target), (remoteRef) => {
       if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-      // The database may load this snapshot, so the node no longer counts as empty.
+      // The database may load this snapshot, so this node must no longer count as one without data.
       if (Option.isSome(remoteRef)) current.markHasReplicaData()
       return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })

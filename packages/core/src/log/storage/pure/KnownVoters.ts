@@ -21,6 +21,7 @@ export class KnownVoters {
    * seeds their checksums; see `Record.ts`.
    */
   scan(bytes: Uint8Array, salt: number): void {
+    // The first page is the segment's header. Each record starts on a page boundary.
     let position = findRecord(bytes, pageBytes, salt)
     while (position !== undefined) {
       const header = readHeader(bytes, position, salt)!

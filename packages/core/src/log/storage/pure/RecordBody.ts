@@ -2,7 +2,8 @@
  * Encodes and decodes the bodies of the three kinds of write-ahead log record (see `Record.ts`).
  *
  * This is an on-disk format. A head is the checkpoint of the log's state that starts each segment file. A
- * compaction records a snapshot. A `batches` body holds the writes that Raft asked for.
+ * compaction records a snapshot and the first index to keep. A `batches` body holds batches, each of which is
+ * one disk write that Raft has asked for.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
@@ -98,7 +99,8 @@ const recordMaxBytes = 1024 * 1024
 
 /**
  * Packs the batches, in order, into record bodies of at most 1 MiB plus length prefixes. A batch is never
- * split (WA1), so a larger batch gets a record of its own.
+ * split (WA1), so a larger batch gets a record of its own. `lastIndex` is the highest index of an entry in
+ * the record, or 0 if it has no entry.
  */
 export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
   const groups: Array<BatchGroup> = []

@@ -16,13 +16,15 @@ import {
 export const chunkBytes = 256 * 1024
 export const checksumBytes = 4
 const strideBytes = chunkBytes + checksumBytes
+/** The snapshot's length in the footer is a little-endian 64-bit integer. */
+const lengthBytes = 8
 const digestBytes = 32
 
 /**
  * The footer holds the format marker (`FormatMarker.ts`), the snapshot's length and SHA-256, and its own
  * checksum.
  */
-export const footerBytes = markerBytes + 8 + digestBytes + checksumBytes
+export const footerBytes = markerBytes + lengthBytes + digestBytes + checksumBytes
 const footerChecksumAt = footerBytes - checksumBytes
 
 export interface Footer {
@@ -70,7 +72,7 @@ export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
   view.setUint32(markerBytes, bytes % 2 ** 32, true)
   view.setUint32(markerBytes + 4, Math.floor(bytes / 2 ** 32), true)
   for (let position = 0; position < digestBytes; position++) {
-    footer[markerBytes + 8 + position] = Number.parseInt(
+    footer[markerBytes + lengthBytes + position] = Number.parseInt(
       digest.slice(2 * position, 2 * position + 2),
       16
     )
@@ -88,7 +90,7 @@ export const decodeFooter = (footer: Uint8Array, size: number): Footer | undefin
   if (view.getUint32(footerChecksumAt, true) !== checksum) return undefined
   const bytes = view.getUint32(markerBytes, true) + view.getUint32(markerBytes + 4, true) * 2 ** 32
   if (fileBytes(bytes) !== size) return undefined
-  return { bytes, digest: hex(footer.subarray(markerBytes + 8, footerChecksumAt)) }
+  return { bytes, digest: hex(footer.subarray(markerBytes + lengthBytes, footerChecksumAt)) }
 }
 
 export const hex = (bytes: Uint8Array): string =>
