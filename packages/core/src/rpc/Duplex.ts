@@ -228,4 +228,4 @@ const noBytes = new Uint8Array()
 
 /** A small view would keep the socket's whole read buffer in memory while the batch is queued. */
 const copyIfSmallView = (body: Uint8Array) =>
-  body.length * 4 < body.buffer.byteLength ? body.slice() : body
+  body.length * 4 < body.buffer.byteLength ? new Uint8Array(body) : body

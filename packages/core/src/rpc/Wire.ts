@@ -231,7 +231,7 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
     ),
     (decoded) => {
       if (decodedInfos.size >= decodedInfosMax) decodedInfos.clear()
-      decodedInfos.set(hash, { body: body.slice(), info: decoded })
+      decodedInfos.set(hash, { body: new Uint8Array(body), info: decoded })
       return decoded
     }
   )

@@ -183,7 +183,7 @@ const makeEntries = (maxBytes: number) => {
       time = Math.max(time, Math.floor(nowMs)) as LogTime
       const index = next(last())
       // Copy the data, because the caller may reuse its buffer.
-      entries.push({ index, time, kind: "command", data: data.slice() })
+      entries.push({ index, time, kind: "command", data: new Uint8Array(data) })
       bytes += entryBytes(data)
       wake()
       return index

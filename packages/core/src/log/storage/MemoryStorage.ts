@@ -110,7 +110,7 @@ const makeSnapshots = (maxBytes: number) => {
         bytes += chunk.length
         if (bytes > maxBytes) return Effect.fail(new Unavailable({ reason: "StorageFull" }))
         hash.update(chunk)
-        chunks.push(chunk.slice())
+        chunks.push(new Uint8Array(chunk))
         return Effect.void
       })
       const stored: StoredSnapshot = { reference, bytes, digest: hex(hash.digest()) }

@@ -200,7 +200,7 @@ export class DecodeCache<A> {
     const outerEnd = end
     end = start + length
     const value = this.#read()
-    this.#cached[slot] = { bytes: bytes.slice(start, start + length), value }
+    this.#cached[slot] = { bytes: new Uint8Array(bytes.subarray(start, start + length)), value }
     position = start + length
     end = outerEnd
     return value

@@ -253,7 +253,7 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
     const error = raftNode.propose(proposal)
     if (error !== undefined) return resume(Effect.fail(error))
     // Copy the data before Raft reads it, because the caller may reuse its buffer.
-    proposal.data = data.slice()
+    proposal.data = new Uint8Array(data)
     return Effect.sync(() => {
       proposal.reply = undefined
     })
