@@ -103,6 +103,14 @@ test("dates and bytes have the same JSON in documents, updates and filters", fun
   assert.deepStrictEqual([due, [...files![0]!.data]], [new Date("2031-01-01"), [3]])
 })
 
+test("a field of bytes is renamed, even if its new name is valid base64", function* () {
+  const { client, send } = yield* start()
+  yield* send(`POST ${notes}`, { _id: "a", text: "", icon: "AQ==" })
+  yield* send(`PATCH ${notes}/a`, { rename: { icon: "logo" } })
+  const { icon, logo } = Option.getOrThrow(yield* client.collection(Notes).get("a")).document
+  assert.deepStrictEqual([icon, logo], [undefined, Uint8Array.of(1)])
+})
+
 test("[GW3] a write that does not fit the schema is refused, and changes nothing", function* () {
   const { refuses, send } = yield* start()
   const note = { _id: "a", text: "a", stars: 0 }

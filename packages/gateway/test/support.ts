@@ -78,6 +78,8 @@ export class Notes extends Collection.make("notes", {
     text: Schema.String,
     stars: Schema.Int.pipe(Schema.withConstructorDefault(Effect.succeed(0))),
     due: Schema.optionalKey(Schema.Date),
+    icon: Schema.optionalKey(Schema.Uint8Array),
+    logo: Schema.optionalKey(Schema.Uint8Array),
     files: Schema.optionalKey(Schema.Array(Schema.Struct({ data: Schema.Uint8Array })))
   })
 }) {}

@@ -75,7 +75,10 @@ export const make = (definition: Collection.Any) => {
       return yield* decodeNew({ ...fields, _id: id })
     }),
     update: Effect.fnUntraced(function* (body: Uint8Array) {
-      const revived = Record.map(yield* parseBody(body), (operand) => revive(operand, types))
+      // The operands of `rename` are paths, not values.
+      const revived = Record.map(yield* parseBody(body), (operand, operator) =>
+        operator === "rename" ? operand : revive(operand, types)
+      )
       const update = yield* Effect.mapError(decodeUpdate(revived), ({ issue }) =>
         badRequest(`${updateHint}: ${issue}`)
       )
