@@ -36,6 +36,8 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     "\uFEFFStock, 2026;;\nAs of:;May;\n;;\nname;price;sold\nLämp;1.234,50;31.01.2026\n;;\n"
   ],
   ["tabs and US notation", "name\tprice\tsold\nLämp\t1,234.50\t1/31/26 12:00 AM"],
+  ["dots and a short year", "sold\n01.02.26", { sold: { $date: "2026-02-01T00:00:00.000Z" } }],
+  ["dots and a short year, month first", "sold\n01.31.26", { sold }, "--date-order mdy"],
   ["padding and month names", "sep=|\nname | price | sold\nLämp | 1234.5 | Jan 31, 2026"],
   ["a time zone", "sold\n31-Jan-26 01:00", { sold }, "--time-zone Europe/Berlin"],
   ["a notation that another column shows", "a;b\n1.234;0,5", { a: 1234, b: 0.5 }],

@@ -10,7 +10,7 @@ import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../
 import { note, notFound } from "../Output.ts"
 import { type Unusable, unusable } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { filled as countFilledCells, openTable, type Row } from "./csvTable.ts"
+import { countFilledCells, openTable, type Row } from "./csvTable.ts"
 import {
   ColumnProfile,
   type Parser,

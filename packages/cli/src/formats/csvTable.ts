@@ -44,10 +44,11 @@ export const openTable = Effect.fnUntraced(function* (
     cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
   const rows = Stream.filter(
     allRows,
-    (row) => row.line > header.line && filled(row) > 0 && !isHeader(row)
+    (row) => row.line > header.line && countFilledCells(row) > 0 && !isHeader(row)
   )
   const title = sample.find(
-    (row) => row.line < header.line && filled(row) > 0 && !/^(sep=|# )/.test(row.cells[0]!)
+    (row) =>
+      row.line < header.line && countFilledCells(row) > 0 && !/^(sep=|# )/.test(row.cells[0]!)
   )
   return { delimiter, header, rows, title }
 })
@@ -86,15 +87,17 @@ const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> 
   )
 
 /** The number of cells that are not blank. */
-export const filled = ({ cells }: Row) => cells.filter((cell) => cell.trim() !== "").length
+export const countFilledCells = ({ cells }: Row) =>
+  cells.filter((cell) => cell.trim() !== "").length
 
 /** Skips the preamble: comments, single cells above a wider table, and narrower rows above an empty row. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
   if (sample[0]?.cells.includes("_id")) return sample[0]
-  const widths = sample.map(filled)
+  const widths = sample.map(countFilledCells)
   const tableWidth = Math.max(...widths)
   const lastEmptyRow = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
   const isTitle = (row: Row) =>
-    filled(row) < tableWidth && (filled(row) <= 1 || row.cells[0]!.startsWith("# "))
+    countFilledCells(row) < tableWidth &&
+    (countFilledCells(row) <= 1 || row.cells[0]!.startsWith("# "))
   return sample.slice(lastEmptyRow + 1).find((row) => !isTitle(row))
 }

@@ -8,7 +8,7 @@ import { equals } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import type * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import { expandDayNumber, parseDate } from "./dates.ts"
+import { excelSerialToIso, parseDate, withSlashes } from "./dates.ts"
 import { exactNumber, finiteNumber, parseValue } from "./extendedJson.ts"
 
 export const types = ["string", "number", "boolean", "date", "json"] as const
@@ -102,7 +102,10 @@ export const parsersFor = (
     ...(dateOrder ? [dateOrder] : (["dmy", "mdy"] as const)).map((order): Parser => ({
       type: "date",
       flag: `--date-order ${order}`,
-      parse: (text) => parseDate(declared ? expandDayNumber(text) : text, order, timeZone)
+      parse: (cell) => {
+        const text = declared ? excelSerialToIso(cell) : cell
+        return parseDate(dateOrder ? withSlashes(text) : text, order, timeZone)
+      }
     })),
     {
       type: "json",

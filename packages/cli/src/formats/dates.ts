@@ -51,6 +51,7 @@ export const parseDate = (
   const month = name
     ? 1 + months.findIndex((full) => full.startsWith(name.toLowerCase()))
     : (parts["month"] ?? (order === "dmy" ? next : first))
+  // A year of two digits is between 1950 and 2049.
   const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
   if (meridiem && Number(hour) > (/p/i.test(meridiem) ? 23 : 12)) return undefined
   const hours = meridiem ? (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0) : hour
@@ -63,12 +64,19 @@ export const parseDate = (
     : asUtc
 }
 
-/** Converts an Excel serial date (days since 30 December 1899) to ISO 8601. Other text is unchanged. */
-export const expandDayNumber = (text: string): string => {
+/**
+ * Converts an Excel serial date (days since 30 December 1899) to ISO 8601. It must have five digits, as those
+ * from May 1927 on do. Other text is unchanged.
+ */
+export const excelSerialToIso = (text: string): string => {
   if (!/^\d{5}([.,]\d+)?$/.test(text)) return text
   const seconds = Math.round(Number(text.replace(",", ".")) * 86_400)
   return new Date(Date.UTC(1899, 11, 30, 0, 0, seconds)).toISOString().slice(0, -1)
 }
+
+/** Turns 01.02.26, which `parseDate` reads day first, into 01/02/26, which it reads in the given order. */
+export const withSlashes = (text: string): string =>
+  text.replace(/^(\d\d)\.(\d\d)\.(\d\d)\b/, "$1/$2/$3")
 
 const pad = (part: string | number | undefined) => String(part).padStart(2, "0")
 
