@@ -66,6 +66,8 @@ export class AddressPool {
   }
 }
 
-const ipAt = (index: number): string => `127.0.0.${index + 1}`
+/** A subnet holds 250 addresses. The second one of the pool is 127.0.2, because the clients have 127.0.1. */
+const ipAt = (index: number): string =>
+  index < 250 ? `127.0.0.${index + 1}` : `127.0.2.${index - 249}`
 
 const addressAt = (index: number): Address => Result.getOrThrow(parse(`${ipAt(index)}:${port}`))
