@@ -15,7 +15,10 @@ export const startRemote = async (contender: "distri" | "moleculer"): Promise<nu
   const child = await Programs.start(process.execPath, [main, module, "serve"], {
     stdio: ["ignore", "ignore", "inherit", "ipc"]
   })
-  const [{ error, port }] = await once(child, "message")
+  const [{ error, port }] = await Promise.race([
+    once(child, "message"),
+    once(child, "exit").then(([status]) => [{ error: `the service exited with ${status}` }])
+  ])
   if (error !== undefined) throw new Error(error)
   return port
 }
