@@ -92,9 +92,9 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
   if (!(bytesMax > 0)) return yield* invalid(`bytesMax must be above 0, but is ${bytesMax}`)
 
   yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
-  const checkRoom = yield* Collections.makeCheckRoom(bytesMax)
+  const checkQuota = yield* Collections.makeCheckQuota(bytesMax)
   const runners = yield* Runners.make(leaseMs)
-  const { hasWork, storage } = yield* Messages.make(runners.fence, checkRoom)
+  const { hasWork, storage } = yield* Messages.make(runners.fence, checkQuota)
   // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
   // message ids unique.
   const registered = Latch.makeUnsafe()
@@ -112,7 +112,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
     Layer.provideMerge(RunnerServer.layerWithClients),
     Layer.provideMerge([
       Layer.succeed(MessageStorage, storage),
-      Layer.effect(PersistedQueue.PersistedQueueStore, Queues.make(leaseMs, checkRoom))
+      Layer.effect(PersistedQueue.PersistedQueueStore, Queues.make(leaseMs, checkQuota))
     ]),
     Layer.provide([
       Layer.succeed(RunnerStorage, { ...runners.storage, getRunners }),

@@ -33,10 +33,10 @@ const onDistri = Effect.fnUntraced(function* ({ bytesMax = Infinity, changesMax 
   )
   return yield* Effect.gen(function* () {
     yield* Collections.createAll
-    const checkRoom = yield* Collections.makeCheckRoom(bytesMax)
+    const checkQuota = yield* Collections.makeCheckQuota(bytesMax)
     const [a, b] = [yield* Runners.make(leaseMs), yield* Runners.make(leaseMs)]
-    const { storage: messages } = yield* Messages.make(a.fence, checkRoom)
-    const queues = yield* Queues.make(leaseMs, checkRoom)
+    const { storage: messages } = yield* Messages.make(a.fence, checkQuota)
+    const queues = yield* Queues.make(leaseMs, checkQuota)
     return { messages, a: a.storage, b: b.storage, queues, node: yield* CloudNode }
   }).pipe(Effect.provideContext(services))
 })

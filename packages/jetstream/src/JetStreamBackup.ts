@@ -12,7 +12,7 @@ import * as Stream from "effect/Stream"
 import * as Connection from "./internal/connection.ts"
 import { LogState } from "./internal/logState.ts"
 import * as Log from "./internal/replicatedLog.ts"
-import { refuse, resolve } from "./internal/settings.ts"
+import { failWithIssue, resolve } from "./internal/settings.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import * as Streams from "./internal/streams.ts"
 import { JetStreamError, type JetStreamOptions } from "./JetStreamOptions.ts"
@@ -72,7 +72,7 @@ export const restore: (
   const { api, log, state } = streams
   // `open` uses the new id only if it creates the streams.
   if (streams.id !== id)
-    return yield* refuse(
+    return yield* failWithIssue(
       `the stream ${log.name} already holds a database, so nothing was copied; name another stream, or delete ${log.name} and ${state.name}`
     )
   yield* install(streams, backup).pipe(
@@ -81,7 +81,9 @@ export const restore: (
         Effect.ignore(Connection.attempt(() => api.delete(name)))
       )
     ),
-    Effect.catch((error) => refuse(`the copy into the stream ${log.name} failed: ${error.message}`))
+    Effect.catch((error) =>
+      failWithIssue(`the copy into the stream ${log.name} failed: ${error.message}`)
+    )
   )
 }, Effect.scoped)
 
@@ -95,7 +97,7 @@ const install = Effect.fnUntraced(function* (
   const snapshot = yield* snapshots.upload(state, id, bytes)
   const stored = yield* Backup.read(snapshots.download(snapshot), "the stored snapshot")
   if (stored.version !== version || stored.digest !== digest)
-    return yield* refuse(
+    return yield* failWithIssue(
       `it has digest ${stored.digest} at version ${stored.version}, instead of ${digest} at ${version}`
     )
   for (const command of Backup.expireAllSessions(state))

@@ -19,7 +19,7 @@ import * as Connection from "./internal/connection.ts"
 import * as Lease from "./internal/lease.ts"
 import { LogState } from "./internal/logState.ts"
 import * as Log from "./internal/replicatedLog.ts"
-import { refuse, resolve } from "./internal/settings.ts"
+import { failWithIssue, resolve } from "./internal/settings.ts"
 import * as Streams from "./internal/streams.ts"
 import type { JetStreamError, JetStreamOptions } from "./JetStreamOptions.ts"
 
@@ -43,7 +43,7 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
     Streams.newIdentity(yield* random.ulid, self.cluster)
   ).pipe(Connection.retryAtStart(settings))
   if (streams.cluster !== self.cluster)
-    return yield* refuse(
+    return yield* failWithIssue(
       `the stream ${settings.stream} belongs to the cloud "${streams.cluster}", and this node to "${self.cluster}"; name another stream, or correct the option cluster`
     )
   if (!settings.syncAlways)
@@ -55,7 +55,7 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
   const { leads, resign, status } = yield* Lease.start(streams, state, self)
   // The NATS servers replicate the log, so no node is a voter or learner.
   const members = Stream.tick("1 second").pipe(
-    Stream.mapEffect(() => Effect.andThen(state.running, status)),
+    Stream.mapEffect(() => Effect.andThen(state.ensureRunning, status)),
     Stream.map(({ leader }) => ({ voters: [], learners: [], leader: leader?.node })),
     Stream.changes
   )

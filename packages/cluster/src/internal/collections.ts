@@ -1,5 +1,6 @@
 /**
  * The stored format of Effect Cluster: five system collections, which clients can neither read nor write.
+ * Below them are the functions that all their writers share.
  *
  * Payloads are stored as JSON text, because documents do not allow every field name. Names that users choose
  * are indexed by their hash, so they may have any length.
@@ -52,7 +53,10 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     primaryKey: Schema.NullOr(Schema.String),
     /** In ms since 1970, like `finishedAt`. 0: deliver at once. */
     deliverAt: Schema.Number,
-    /** The log index at which the request was added. Absent while it equals the document's revision. */
+    /**
+     * The log index at which the request was added. Until the first update sets this field, the document's
+     * revision is that index.
+     */
     position: Schema.optionalKey(Schema.Number),
     isPending: Schema.Boolean,
     finishedAt: Schema.optionalKey(Schema.Number),
@@ -144,13 +148,13 @@ export const ignoreObsolete = (write: Effect.Effect<unknown, WriteError>) =>
     () => Effect.void
   )
 
-export type CheckRoom = Effect.Effect<void, ClusterStorageFull>
+export type CheckQuota = Effect.Effect<void, ClusterStorageFull>
 
 /**
  * Returns a check that rejects new work once the collections hold `bytesMax` in total. They have no size
  * limit in the database, because accepted work must be able to finish.
  */
-export const makeCheckRoom = Effect.fnUntraced(function* (bytesMax: number) {
+export const makeCheckQuota = Effect.fnUntraced(function* (bytesMax: number) {
   const { collections } = yield* Database
   let isFull = false
   return Effect.gen(function* () {
@@ -181,6 +185,7 @@ export const toJson = (
   bytesMax = 500 * 1024
 ): Effect.Effect<string, MessageTooLarge> => {
   const text = JSON.stringify(value)
+  // Even when escaped again, a character takes less than four bytes.
   if (text.length * 4 <= bytesMax) return Effect.succeed(text)
   // The database measures a document as JSON, in which the text is escaped once more.
   const bytes = encoder.encode(JSON.stringify(text)).length

@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { MessageTooLarge, ShardLost } from "../ClusterError.ts"
 import {
-  type CheckRoom,
+  type CheckQuota,
   hashOf,
   ignoreObsolete,
   local,
@@ -36,11 +36,11 @@ import * as Transaction from "./transaction.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded
 
-export const make = Effect.fnUntraced(function* (fence: Fence, checkRoom: CheckRoom) {
+export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: CheckQuota) {
   const { documents } = yield* Database
   const reads = yield* MessageReads.make
   const delivery = yield* Delivery.make(reads, fence)
-  const saveRequest = yield* makeSaveRequest(reads, checkRoom)
+  const saveRequest = yield* makeSaveRequest(reads, checkQuota)
   const saveControl = yield* makeSaveControl
   const { clearReplies, deleteRequests } = yield* makeDeletes
 
@@ -113,7 +113,7 @@ const updateOf = (
 
 const makeSaveRequest = Effect.fnUntraced(function* (
   reads: MessageReads.MessageReads,
-  checkRoom: CheckRoom
+  checkQuota: CheckQuota
 ) {
   const { documents } = yield* Database
   const { collection } = Requests
@@ -121,7 +121,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (
   /** Finds the request that this one duplicates, in the database or among the transaction's writes. */
   const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
     if (key === null) return (yield* reads.getAll([request._id]))[0]
-    for (const each of (yield* Transaction.collected) ?? [])
+    for (const each of (yield* Transaction.bufferedWrites) ?? [])
       if (each._tag === "AddDocument" && each.document["primaryKey"] === request.primaryKey)
         return each.document as Request
     return Option.getOrUndefined(yield* reads.byPrimaryKey(key))
@@ -145,8 +145,9 @@ const makeSaveRequest = Effect.fnUntraced(function* (
     }
     // Normally the insert detects a duplicate, and a second iteration reads the original. If storage is full
     // or a transaction defers the insert, the first iteration already reads.
-    const quotaCheck = yield* Effect.result(checkRoom)
-    let readsFirst = quotaCheck._tag === "Failure" || (yield* Transaction.collected) !== undefined
+    const quotaCheck = yield* Effect.result(checkQuota)
+    let readsFirst =
+      quotaCheck._tag === "Failure" || (yield* Transaction.bufferedWrites) !== undefined
     for (; ; readsFirst = true) {
       const original = readsFirst ? yield* findOriginal(document, key) : undefined
       if (original !== undefined) {

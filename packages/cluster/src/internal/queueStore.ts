@@ -18,7 +18,7 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as RcMap from "effect/RcMap"
 import * as Semaphore from "effect/Semaphore"
 import {
-  type CheckRoom,
+  type CheckQuota,
   hashOf,
   ignoreObsolete,
   type Job,
@@ -46,7 +46,7 @@ const toQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
     (cause) => new PersistedQueue.PersistedQueueError({ message: cause.message, cause })
   )
 
-export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: CheckRoom) {
+export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: CheckQuota) {
   const { documents, version } = yield* Database
   const jobs = yield* open(Jobs)
 
@@ -61,7 +61,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkRoom: Che
   return PersistedQueue.PersistedQueueStore.of({
     offer: Effect.fnUntraced(function* ({ deduplicate, delay, element, id, name }) {
       const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-      yield* checkRoom
+      yield* checkQuota
       const _id = hashOf(name, id)
       // Jobs with the same due time are ordered by the database version at their offer.
       const position = yield* version

@@ -11,19 +11,19 @@ const CurrentTransaction = Context.Reference<{
 }>("@distri/cluster/Transaction", { defaultValue: () => ({ operations: [], isOpen: false }) })
 
 /** The buffered writes. Undefined outside a transaction, and in a forked fiber that has outlived it. */
-export const collected = Effect.map(CurrentTransaction, ({ isOpen, operations }) =>
+export const bufferedWrites = Effect.map(CurrentTransaction, ({ isOpen, operations }) =>
   isOpen ? operations : undefined
 )
 
 /** Drops the buffered writes. */
-export const discard = Effect.map(collected, (operations) => void operations?.splice(0))
+export const discard = Effect.map(bufferedWrites, (operations) => void operations?.splice(0))
 
 /** Adds the operations to the transaction. Outside a transaction, executes them as a batch. */
 export const write = (
   documents: Documents,
   operations: ReadonlyArray<SingleOperation>
 ): Effect.Effect<void, WriteError> =>
-  Effect.flatMap(collected, (buffered) => {
+  Effect.flatMap(bufferedWrites, (buffered) => {
     buffered?.push(...operations)
     return buffered !== undefined || operations.length === 0
       ? Effect.void

@@ -75,7 +75,7 @@ export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceErr
  *
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
- * - Ran and failed: `ServiceFailed`, `ServiceError`.
+ * - Ran and failed: `ServiceError` for a declared error, `ServiceFailed` for a defect.
  * - May have run: `UnknownOutcome`.
  * - `DeadlineExceeded` and `VersionMismatch` report whether the call started.
  *

@@ -137,15 +137,12 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
 
   const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
-    const isExcludedOrConnected = (node: NodeId) => exclude.has(node) || book.connections.has(node)
-    const unconnected = book.entries.filter(
-      ({ connection, node }) =>
-        connection === undefined && (node === undefined || !isExcludedOrConnected(node))
+    const isSkipped = (node: NodeId) => exclude.has(node) || book.connections.has(node)
+    const idle = book.entries.filter(
+      ({ connection, node }) => connection === undefined && (node === undefined || !isSkipped(node))
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
-    const candidates = (yield* Random.shuffle(unconnected)).toSorted(
-      (a, b) => a.failures - b.failures
-    )
+    const candidates = (yield* Random.shuffle(idle)).toSorted((a, b) => a.failures - b.failures)
     return yield* dialFirst(candidates, () => true)
   })
 

@@ -22,7 +22,13 @@ import { answerPeer, connectPeer } from "./cloud/signalling.ts"
 import { publish } from "./cloud/catalog.ts"
 import { currentPeer, Directory, monotonicMs } from "./cloud/Directory.ts"
 import { changeGrant, createGrant, findGrant, takeView } from "./cloud/grants.ts"
-import { followCalls, followGrants, followRequests, listCatalog, listPeers } from "./cloud/lists.ts"
+import {
+  followConnectRequests,
+  followGrants,
+  followRequests,
+  listCatalog,
+  listPeers
+} from "./cloud/lists.ts"
 import { enrol, findPeer, renew } from "./cloud/enrolment.ts"
 import * as Relay from "./cloud/relay.ts"
 import { denyRequest, requestViews } from "./cloud/requests.ts"
@@ -80,7 +86,7 @@ const Handlers = Services.toLayer(
       "distri/FollowRequests": (poll) => limitPolls(followRequests(poll)),
       "distri/FollowGrants": (poll) => limitPolls(followGrants(poll)),
       // Here, a call is another peer's request to connect.
-      "distri/FollowCalls": (poll) => limitPolls(followCalls(poll))
+      "distri/FollowCalls": (poll) => limitPolls(followConnectRequests(poll))
     })
   })
 )

@@ -19,7 +19,7 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { JetStreamError } from "../JetStreamOptions.ts"
 import { ConnectionState } from "./connectionState.ts"
-import { refuse, serverIssues, type Settings } from "./settings.ts"
+import { failWithIssue, serverIssues, type Settings } from "./settings.ts"
 
 /** Short, because a crashed server never replies, and waiting longer would only delay the retry. */
 export const requestTimeoutMs = 2000
@@ -104,7 +104,7 @@ export const open = Effect.fnUntraced(function* (
   ).pipe(retryAtStart(settings))
   const issues = serverIssues(nats.info!)
   if (issues.length > 0)
-    return yield* refuse(
+    return yield* failWithIssue(
       `the NATS server ${nats.getServer()} cannot keep the log: ${issues.join("; ")}`
     )
   const options = { timeout: requestTimeoutMs, checkAPI: false }
@@ -135,7 +135,7 @@ export const retryAtStart =
         )
       ),
       Effect.catchTag("NatsError", (error) =>
-        refuse(
+        failWithIssue(
           `cannot use the stream ${stream} at ${servers.join(", ")} (${error.message}); ${remedyFor(error, replicas)}`
         )
       )

@@ -28,7 +28,7 @@ export class LogState {
   }
 
   /** Fails if the log is closed or has regressed. */
-  readonly running = Effect.suspend(() =>
+  readonly ensureRunning = Effect.suspend(() =>
     this.isClosed || this.regression ? Effect.fail(this.unavailable()) : Effect.void
   )
 }

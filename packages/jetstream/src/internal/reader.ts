@@ -53,7 +53,7 @@ export const entriesAfter = (position: Position, messages: ReadonlyArray<LogEntr
 
 export const make = (streams: Streams, snapshots: Snapshots, state: LogState) => {
   const { connectionState } = streams
-  const ensureRunning = Effect.mapError(state.running, (error) => state.regression ?? error)
+  const ensureRunning = Effect.mapError(state.ensureRunning, (error) => state.regression ?? error)
 
   /** Where a reader of `from` starts: the newest earlier snapshot, or else the last compacted entry. */
   const positionBefore = Effect.fnUntraced(function* (from: number) {

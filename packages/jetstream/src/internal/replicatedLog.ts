@@ -8,7 +8,7 @@ import * as Stream from "effect/Stream"
 import { type NatsError, retryAtStart } from "./connection.ts"
 import type { LogState } from "./logState.ts"
 import * as Reader from "./reader.ts"
-import { refuse } from "./settings.ts"
+import { failWithIssue } from "./settings.ts"
 import * as Snapshots from "./snapshots.ts"
 import type { Streams } from "./streams.ts"
 import * as Writer from "./writer.ts"
@@ -30,7 +30,7 @@ export const make = Effect.fnUntraced(function* (
   const toUnavailable = (error: NatsError | Unavailable) =>
     error._tag === "NatsError" ? state.unavailable() : error
   const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
-    Effect.andThen(state.running, Effect.mapError(self, toUnavailable))
+    Effect.andThen(state.ensureRunning, Effect.mapError(self, toUnavailable))
   const latest = orUnavailable(
     Effect.map(snapshots.manifest, (manifest) => Arr.head(manifest.snapshots))
   )
@@ -56,7 +56,7 @@ export const make = Effect.fnUntraced(function* (
   return ReplicatedLog.of({
     ...writer,
     info: { engine: "JetStream", cluster, durability: settings.syncAlways ? "disk" : "os" },
-    identity: Effect.as(state.running, id),
+    identity: Effect.as(state.ensureRunning, id),
     identityNow: () => (state.isClosed ? undefined : id),
     entries: (from) =>
       Stream.mapArray(read(from), (entries) => {
@@ -88,7 +88,7 @@ const requireInitialSnapshot = (
   Effect.flatMap(manifest, ({ compacted }) =>
     compacted.index >= offset
       ? Effect.void
-      : refuse(
+      : failWithIssue(
           `the copy into the stream ${log.name} is incomplete; wait for "distri engine copy", or if it was killed, delete the streams ${log.name} and ${state.name} and run it again`
         )
   ).pipe(retryAtStart(settings))

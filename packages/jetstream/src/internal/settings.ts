@@ -13,7 +13,7 @@ import { unescape } from "node:querystring"
 import { isDeepStrictEqual } from "node:util"
 import { JetStreamError, type JetStreamOptions } from "../JetStreamOptions.ts"
 
-export const refuse = (issue: string) => Effect.fail(new JetStreamError({ issue }))
+export const failWithIssue = (issue: string) => Effect.fail(new JetStreamError({ issue }))
 
 export type Settings = Effect.Success<ReturnType<typeof resolve>>
 
@@ -29,12 +29,12 @@ const checkOptions = Schema.decodeUnknownEffect(
 /** Validates the options, and fills in the defaults. No error quotes a URL, which may hold a password. */
 export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
   yield* Effect.catchTag(checkOptions(options), "SchemaError", ({ message }) =>
-    refuse(`invalid options for JetStream: ${message}`)
+    failWithIssue(`invalid options for JetStream: ${message}`)
   )
   const texts = [options.servers].flat().flatMap((list) => list.match(/[^\s,]+/g) ?? [])
   const urls = texts.map((text) => URL.parse(text.includes("://") ? text : `nats://${text}`))
   if (urls.length === 0 || !urls.every(isServerUrl))
-    return yield* refuse(
+    return yield* failWithIssue(
       "write the NATS servers as nats://[USER:PASSWORD@]HOST[:PORT][/STREAM], separated by commas, and percent-encode the password"
     )
   const streamNames = [
@@ -43,9 +43,9 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
   ]
   const [stream = "distri", other] = new Set(streamNames.filter((name) => name !== undefined))
   if (other !== undefined)
-    return yield* refuse(`two streams are named, ${stream} and ${other}; name one`)
+    return yield* failWithIssue(`two streams are named, ${stream} and ${other}; name one`)
   if (!/^[\w-]{1,64}$/.test(stream))
-    return yield* refuse("a stream name has 1 to 64 letters, digits, _ and -")
+    return yield* failWithIssue("a stream name has 1 to 64 letters, digits, _ and -")
   const { credentials, maxBytes = 1024 ** 3, replicas = 3, syncAlways = false } = options
   const servers = urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`)
   const connection: NodeConnectionOptions = {

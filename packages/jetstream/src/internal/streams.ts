@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { attempt, codes, type Connection } from "./connection.ts"
-import { refuse, type Settings, streamIssues } from "./settings.ts"
+import { failWithIssue, type Settings, streamIssues } from "./settings.ts"
 
 /**
  * The metadata of both streams; a stored format. The index of an entry is `offset` plus its sequence number.
@@ -85,16 +85,16 @@ export const open = Effect.fnUntraced(function* (connection: Connection, ifMissi
   let log = yield* find(connection, stream)
   if (log === undefined) {
     if (foundState !== undefined)
-      return yield* refuse(
+      return yield* failWithIssue(
         `the stream ${stream} is missing, but ${foundState.config.name} exists; restore ${stream}, or delete ${foundState.config.name} too for an empty database`
       )
     if (ifMissing === undefined)
-      return yield* refuse(`there is no stream ${stream}; check the name`)
+      return yield* failWithIssue(`there is no stream ${stream}; check the name`)
     log = yield* create(connection, layoutOf(settings, ifMissing).log)
   }
   const identity = Option.getOrUndefined(Schema.decodeUnknownOption(Identity)(log.config.metadata))
   if (identity === undefined)
-    return yield* refuse(
+    return yield* failWithIssue(
       `the stream ${stream} was created by another program or a newer release; name a stream that does not exist yet, or upgrade`
     )
   const streams: Streams = { ...connection, ...identity, ...layoutOf(settings, identity) }
@@ -108,7 +108,7 @@ export const requireSettings = (found: StreamConfig, wanted: Config) => {
   const issues = streamIssues(found, wanted)
   return issues.length === 0
     ? Effect.void
-    : refuse(
+    : failWithIssue(
         `the stream ${wanted.name} cannot keep the log safely: ${issues.join("; ")}. Correct that with "nats stream edit ${wanted.name}"`
       )
 }

@@ -58,7 +58,7 @@ export const make = Effect.fnUntraced(function* (
     timeoutMs: number
   ) {
     // Fails if the log is closed or has lost entries.
-    yield* state.running
+    yield* state.ensureRunning
     if (data.length > entryMaxBytes)
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
@@ -96,7 +96,7 @@ export const make = Effect.fnUntraced(function* (
       return error._tag === "Unavailable" ? error : state.unavailable()
     }
   )
-  return { append, barrier: Effect.andThen(state.running, yield* coalesce(appendEmptyEntry)) }
+  return { append, barrier: Effect.andThen(state.ensureRunning, yield* coalesce(appendEmptyEntry)) }
 })
 
 /** Lets callers share runs of `self`. Each gets the result of a run that began after its call (JS3). */

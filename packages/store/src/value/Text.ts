@@ -1,4 +1,7 @@
-/** Measures and validates strings. Avoids regular expressions, whose behaviour can vary between runtimes. */
+/**
+ * Measures and validates strings. The results decide which commands a node accepts, so they must be the same
+ * in every release and runtime. That rules out regular expressions.
+ */
 
 /** The UTF-8 size of `text`, which must have no lone surrogates. @category getters */
 export const utf8Bytes = (text: string): number => {

@@ -137,12 +137,12 @@ const readAtHome = <A>(
           times: 1,
           while: ({ _tag }) => _tag === "UnknownOutcome" || _tag === "CloudUnreachable"
         }),
-        Effect.catchTag(homeGoneErrors, () => Effect.fail(new CursorExpired()))
+        Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(new CursorExpired()))
       )
 }
 
 /** The errors that mean that a snapshot's node is down, is stopping, has restarted or was lost mid-read. */
-export const homeGoneErrors = [
+export const snapshotNodeGoneErrors = [
   "CloudUnreachable",
   "Draining",
   "NotReady",

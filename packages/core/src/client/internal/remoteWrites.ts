@@ -39,7 +39,7 @@ import type { Address } from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
 import { traceOf } from "./clientTelemetry.ts"
-import { type Call, type CallDetailed, homeGoneErrors } from "./remoteDocuments.ts"
+import { type Call, type CallDetailed, snapshotNodeGoneErrors } from "./remoteDocuments.ts"
 import * as WriteBatcher from "./writeBatcher.ts"
 
 type Failure = WriteError | CallError
@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       request.snapshot === undefined || !isConflict(error)
         ? Effect.fail(error)
         : call(Preview, request, { timeout, node: request.snapshot.home as Address }).pipe(
-            Effect.catchTag(homeGoneErrors, () => Effect.fail(error))
+            Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(error))
           )
     )
 

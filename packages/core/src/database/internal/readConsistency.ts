@@ -57,20 +57,17 @@ export const make = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */
-  let lastBarrier = { monotonicMs: -Infinity, wallMs: -Infinity }
+  let lastSync = { monotonicMs: -Infinity, wallMs: -Infinity }
   /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
-  const lastBarrierAgeMs = () =>
-    Math.max(
-      nowMs() - lastBarrier.monotonicMs,
-      clock.currentTimeMillisUnsafe() - lastBarrier.wallMs
-    )
+  const barrierAgeMs = () =>
+    Math.max(nowMs() - lastSync.monotonicMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
 
   const barrier = Effect.gen(function* () {
     yield* replica.running
     const started = { monotonicMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
     const index = yield* log.barrier
     yield* replica.applied(index)
-    if (started.monotonicMs > lastBarrier.monotonicMs) lastBarrier = started
+    if (started.monotonicMs > lastSync.monotonicMs) lastSync = started
     return index
   })
 
@@ -115,7 +112,7 @@ export const make = Effect.fnUntraced(function* (
     if (consistency === "linearizable") return readLocally === true ? state : undefined
     if (!replica.isRunning()) return undefined
     if (consistency === "bounded")
-      return lastBarrierAgeMs() <= Duration.toMillis(maxLag) ? state : undefined
+      return barrierAgeMs() <= Duration.toMillis(maxLag) ? state : undefined
     const isSameLog = logId !== undefined && (callerLog === "" || callerLog === logId)
     return isSameLog && state.index >= seen ? state : undefined
   }

@@ -98,7 +98,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const abandonedLogs = new Set<LogId>()
   let discovery: Discovery = toDiscovery([], [])
   /** The start and end of the current period in which every address has refused connections. */
-  let refusedPeriodMs: readonly [number, number] | undefined
+  let refusedMs: readonly [number, number] | undefined
 
   const round = Effect.gen(function* () {
     const result = yield* poll({
@@ -124,7 +124,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     )
     if (!isSuperseded && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    refusedPeriodMs = isRefused ? [refusedPeriodMs?.[0] ?? nowMs(), nowMs()] : undefined
+    refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
       if (yield* abandon) abandonedLogs.add(emptyLog!)
       return yield* Effect.logWarning(abandonedWarning)
@@ -150,7 +150,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 
   const run = Effect.gen(function* () {
     if (isActiveMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
-      refusedPeriodMs = undefined
+      refusedMs = undefined
       resetWait()
       return yield* coarseSleep(pollMs)
     }
@@ -160,8 +160,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     yield* Effect.sleep((isEager ? eagerPollMs : pollMs) * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isIsolated = () =>
-    refusedPeriodMs !== undefined && refusedPeriodMs[1] - refusedPeriodMs[0] >= isolatedAfterMs
+  const isIsolated = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= isolatedAfterMs
   return { run, discovery: () => discovery, isIsolated } satisfies Bootstrap
 })
 

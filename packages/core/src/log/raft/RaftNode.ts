@@ -328,7 +328,7 @@ export class RaftNode {
     if (this.#inbox.length > 0) this.#loop.schedule()
     this.#output.reportDurable()
     for (const event of events) this.#handle(event)
-    while (!this.#proposals.isEmpty) this.#proposeQueued()
+    while (!this.#proposals.isQueueEmpty) this.#proposeQueued()
     const round = this.#readIndex.startRoundIfDue(nowMs())
     if (round !== undefined) this.#step({ _tag: "ReadRequested", token: round })
     if (this.#isTickDue) this.#onTick(nowMs())

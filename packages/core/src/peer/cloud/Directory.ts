@@ -3,8 +3,8 @@
  * are a stored format.
  *
  * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
- * conditions (expected document revisions) and unique keys fail if the data has changed. `transaction` then
- * retries the handler. Clients cannot access these collections through the database services.
+ * conditions (expected document revisions) and unique keys fail if the data has changed. `retryOnConflict`
+ * then runs it again. Clients cannot access these collections through the database services.
  *
  * A handler that rejects a request commits nothing, so no condition checks that its reads are still
  * current. The rejection must be correct even if other writes came between those reads.
@@ -122,7 +122,7 @@ export const collections = {
    * Connection requests between peers. `_id` is `ConnectRequest.session`, and `answer` the callee's
    * addresses.
    */
-  calls: Collection.make(`${systemPrefix}calls`, {
+  connectRequests: Collection.make(`${systemPrefix}calls`, {
     document: Schema.Struct({
       _id,
       ...ConnectRequest.fields,
@@ -219,16 +219,16 @@ type StoreError = typeof StoreError.Type
 const isStoreError = Schema.is(StoreError)
 
 /**
- * The retry loop of optimistic concurrency: runs `body` again until no other write comes between its reads
- * and its commit. It adds no isolation of its own, and is unrelated to `Client.transaction`.
+ * Runs a handler again if another write came between its reads and its commit. Also handles the database's
+ * other errors: see `beforeRetry`.
  */
-export const transaction = <A, E, R>(
+export const retryOnConflict = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, Exclude<E, StoreError> | DatabaseError, R | Directory> =>
   body.pipe(
     Effect.catch((error) =>
       isStoreError(error)
-        ? Effect.andThen(beforeRetry(error), () => transaction(body))
+        ? Effect.andThen(beforeRetry(error), () => retryOnConflict(body))
         : Effect.fail(error as Exclude<E, StoreError>)
     )
   )

@@ -1,7 +1,5 @@
 /**
  * The node-side handlers for the catalog, which lists the resources that owners have published.
- *
- * `transaction` runs a handler again if another write came between its reads and its `commit`.
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -11,7 +9,7 @@ import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
-import { currentPeer, Directory, orUndefined, transaction } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, retryOnConflict } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
 /** Changes the caller's catalog. Fails with `Conflict` unless `edition` is its current version. */
@@ -38,7 +36,7 @@ export const publish = Effect.fnUntraced(function* ({
     )
   )
   yield* deleteOrphanedRequests(owner)
-}, transaction)
+}, retryOnConflict)
 
 /**
  * Deletes viewers' requests for resources that are no longer in the catalog. These deletes would not fit into
@@ -51,7 +49,7 @@ const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
     const entry = yield* orUndefined(resources.get(hashParts(owner, name)))
     if (entry === undefined) yield* requests.deleteAll({ owner, name }, { limit: 10_000 })
   }
-}, transaction)
+}, retryOnConflict)
 
 export const getCatalogEntry = Effect.fnUntraced(function* (owner: PeerId, name: string) {
   const { resources } = yield* Directory

@@ -3,8 +3,6 @@
  *
  * A peer enrols (joins) with an invite, a single-use token that carries its name. It receives a credential:
  * a certificate for its public key, `card.by`.
- *
- * `transaction` takes no snapshot and no lock: it reruns a handler whose commit hit a conflict.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -23,7 +21,7 @@ import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"
 import { type Signed, signerOf } from "../Signed.ts"
-import { currentPeer, Directory, orUndefined, transaction } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, retryOnConflict } from "./Directory.ts"
 
 export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
   keys === undefined
@@ -53,7 +51,7 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Paylo
   if (redemption === undefined)
     yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...addOperations)
   return certify(peer.name, card.by)
-}, transaction)
+}, retryOnConflict)
 
 export const renew = Effect.fnUntraced(function* (card: Signed) {
   const { commit } = yield* Directory
@@ -62,7 +60,7 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
   const addOperations = yield* prepareAddCard(peer, card)
   if (addOperations.length > 0) yield* commit(...addOperations)
   return certify(peer.name, card.by)
-}, transaction)
+}, retryOnConflict)
 
 /** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
 const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
@@ -91,4 +89,4 @@ export const getPeer = Effect.fnUntraced(function* (peer: string) {
 export const findPeer = Effect.fnUntraced(function* (peer: string) {
   const { card, edition } = (yield* getPeer(peer)).document
   return { card, edition }
-}, transaction)
+}, retryOnConflict)

@@ -2,7 +2,7 @@
  * Stores grants, and counts their views. The rules are in `pure/Quota.ts`.
  *
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
- * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `transaction`
+ * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `retryOnConflict`
  * reruns the handler whose commit was refused.
  *
  * Field names are a stored format. `slot` is a grant's unique key: the hash of owner, viewer and resource
@@ -44,7 +44,7 @@ import {
   expiresIn,
   type Operation,
   type Stored,
-  transaction
+  retryOnConflict
 } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 import { Vault } from "./Vault.ts"
@@ -64,7 +64,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   const { contentId, expiresMs, id: _id, name, viewer, views } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
   const slot = hashParts(owner, viewer, name)
-  const previousId = (yield* findGrantByKey(slot))?._id ?? null
+  const previousId = (yield* findGrantBySlot(slot))?._id ?? null
   const existing = yield* orUndefined(grants.get(_id))
   // This call is a retry, and the grant is already stored.
   if (existing?.document.slot === slot) return
@@ -97,7 +97,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
     // The grant answers the viewer's request for it, if there is one.
     requests.operations.deleteAll({ _id: slot })
   )
-}, transaction)
+}, retryOnConflict)
 
 export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof ChangeGrant>) {
   const { appliedTimeMs } = yield* Directory
@@ -111,7 +111,7 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
     yield* commitQuota(stored, { quota, changes: changeCount + 1 })
   }
   return statusOf({ ...stored.document, quota }, yield* appliedTimeMs)
-}, transaction)
+}, retryOnConflict)
 
 /** Counts one view against the grant's quota, and returns the share. */
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
@@ -134,7 +134,7 @@ export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<t
   const reply = yield* makeViewReply(stored.document, view)
   yield* commitQuota(stored, { quota }, views.operations.add(view))
   return reply
-}, transaction)
+}, retryOnConflict)
 
 export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof FindGrant>) {
   const { appliedTimeMs, grants, resources } = yield* Directory
@@ -142,7 +142,7 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
   const grant =
     typeof selector === "string"
       ? (yield* orUndefined(grants.get(selector)))?.document
-      : yield* findGrantByKey(hashParts(selector.owner, selector.viewer, selector.name))
+      : yield* findGrantBySlot(hashParts(selector.owner, selector.viewer, selector.name))
   if (grant?.owner !== id && grant?.viewer !== id) return yield* new NoSuchGrant()
   const entry = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
   return {
@@ -151,11 +151,11 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
     changes: grant.changes,
     contentId: entry?.document.contentId ?? null
   }
-}, transaction)
+}, retryOnConflict)
 
-export const findGrantByKey = (key: string) =>
+export const findGrantBySlot = (slot: string) =>
   Directory.use(({ grants }) =>
-    Effect.map(grants.read({ filter: { slot: key } }), ({ found }) => found[0]?.document)
+    Effect.map(grants.read({ filter: { slot } }), ({ found }) => found[0]?.document)
   )
 
 export const statusOf = (grant: Grant, nowMs: number): GrantStatus => {

@@ -1,7 +1,7 @@
 /**
  * The node-side handlers that list and watch the peer directory. Any client may list the peers and the
  * catalog of published resources. The `follow` handlers are long polls for resource requests, grants and
- * connection requests (`calls`), and return only those that the calling peer is a party to (PE7).
+ * connection requests, and return only those that the calling peer is a party to (PE7).
  */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -15,7 +15,7 @@ import { waitMaxMs } from "../../database/WatchPoll.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import type * as Protocol from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
-import { currentPeer, collections, Directory, transaction } from "./Directory.ts"
+import { currentPeer, collections, Directory, retryOnConflict } from "./Directory.ts"
 import { statusOf } from "./grants.ts"
 
 const pageSize = 500
@@ -28,7 +28,7 @@ export const listPeers = Effect.fnUntraced(function* ({
     { limit: pageSize }
   )
   return toPageReply(page, ({ _id, name }) => ({ id: _id, name }))
-}, transaction)
+}, retryOnConflict)
 
 export const listCatalog = Effect.fnUntraced(function* (
   query: Payload<typeof Protocol.ListCatalog>
@@ -37,7 +37,7 @@ export const listCatalog = Effect.fnUntraced(function* (
   const filter = { _id: { $gt: after }, ...(owner && { owner }), ...(name && { name }) }
   const page = yield* (yield* Directory).resources.read({ filter }, { limit: pageSize })
   return toPageReply(page, (entry) => Struct.omit(entry, ["_id"]))
-}, transaction)
+}, retryOnConflict)
 
 const toPageReply = <D extends { readonly _id: string }, A>(
   { found, next }: Page<D>,
@@ -56,7 +56,7 @@ export const followRequests = Effect.fnUntraced(function* ({ after, role }: Foll
     id: request._id,
     ...Struct.omit(request, ["_id", "until"])
   }))
-}, transaction)
+}, retryOnConflict)
 
 export const followGrants = Effect.fnUntraced(function* ({ after, role }: FollowPayload) {
   return yield* pollChanges(
@@ -65,16 +65,16 @@ export const followGrants = Effect.fnUntraced(function* ({ after, role }: Follow
     after,
     statusOf
   )
-}, transaction)
+}, retryOnConflict)
 
-export const followCalls = Effect.fnUntraced(function* ({
+export const followConnectRequests = Effect.fnUntraced(function* ({
   after
 }: Payload<typeof Protocol.FollowCalls>) {
   const filter = { to: (yield* currentPeer).id, answer: null }
-  return yield* pollChanges(collections.calls, filter, after, (call) =>
-    Struct.omit(call, ["_id", "answer", "until"])
+  return yield* pollChanges(collections.connectRequests, filter, after, (request) =>
+    Struct.omit(request, ["_id", "answer", "until"])
   )
-}, transaction)
+}, retryOnConflict)
 
 /**
  * One long poll: returns the changes since `after`, or the whole list if that token is missing or
@@ -104,8 +104,8 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
     ))
   const changes: Array<ListChange<A>> = []
   if (reply) {
-    for (const { after, before, kind } of reply.events)
-      changes.push({ kind, item: yield* itemOf(after ?? before) })
+    for (const event of reply.events)
+      changes.push({ kind: event.kind, item: yield* itemOf(event.after ?? event.before) })
     return { changes, token: reply.token }
   }
 

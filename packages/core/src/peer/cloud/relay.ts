@@ -32,7 +32,7 @@ interface RelaySession {
 export const layer = Layer.effect(
   Relay,
   Effect.gen(function* () {
-    const { calls: connectRequests } = yield* Directory
+    const { connectRequests } = yield* Directory
     const limits = yield* PeerLimits
     const sessions = new Map<string, RelaySession>()
 

@@ -1,8 +1,6 @@
 /**
  * The node-side handlers for a viewer's request for a grant. An open request expires after 30 days, and a
  * denied one after 7; the stored field `until` holds that time. A denial does not block a new request.
- *
- * `transaction` runs a handler again if another write came between its reads and its `commit`.
  */
 import * as Effect from "effect/Effect"
 import type { Payload } from "../../rpc/Service.ts"
@@ -11,8 +9,15 @@ import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts
 import { PeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"
 import { getCatalogEntry } from "./catalog.ts"
-import { currentPeer, dayMs, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
-import { findGrantByKey, statusOf } from "./grants.ts"
+import {
+  currentPeer,
+  dayMs,
+  Directory,
+  orUndefined,
+  expiresIn,
+  retryOnConflict
+} from "./Directory.ts"
+import { findGrantBySlot, statusOf } from "./grants.ts"
 
 export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof RequestViews>) {
   const { appliedTimeMs, commit, requests } = yield* Directory
@@ -21,7 +26,7 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
   const { contentId, ownerName } = yield* getCatalogEntry(payload.owner, payload.name)
   // A request's id is the unique key of the grant that it asks for.
   const _id = hashParts(payload.owner, viewer, payload.name)
-  const grant = yield* findGrantByKey(_id)
+  const grant = yield* findGrantBySlot(_id)
   // A grant for an older version of the resource does not prevent a new request.
   if (grant?.contentId === contentId) {
     const { remaining } = statusOf(grant, yield* appliedTimeMs)
@@ -44,7 +49,7 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
     isNew ? requests.operations.add(openRequest) : requests.operations.replace(openRequest)
   )
   return _id
-}, transaction)
+}, retryOnConflict)
 
 export const denyRequest = Effect.fnUntraced(function* ({
   name,
@@ -60,4 +65,4 @@ export const denyRequest = Effect.fnUntraced(function* ({
     until: yield* expiresIn(7 * dayMs)
   } as const
   yield* commit(requests.operations.replace(denied, { ifRev: stored.rev }))
-}, transaction)
+}, retryOnConflict)

@@ -1,11 +1,8 @@
 /**
  * Signalling: lets two peers exchange their addresses, whichever nodes they are connected to.
  *
- * A `ConnectRequest` is a document in the collection `calls` that only its two peers see, and that expires
- * after a few seconds. There is no directory of addresses, because it would reveal every user's location to
- * every client.
- *
- * `transaction` takes no snapshot and no lock: it reruns a handler whose write hit a conflict.
+ * A `ConnectRequest` is a document that only its two peers see, and that expires after a few seconds. There
+ * is no directory of addresses, because it would reveal every user's location to every client.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -17,7 +14,7 @@ import { redirect } from "../../rpc/RequestContext.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
-import { currentPeer, Directory, orUndefined, expiresIn, transaction } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, expiresIn, retryOnConflict } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
 const answerTimeout = "5 seconds"
@@ -28,7 +25,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
   avoid: failedRelay,
   ...request
 }: Payload<typeof ConnectPeer>) {
-  const { calls: connectRequests } = yield* Directory
+  const { connectRequests } = yield* Directory
   const { id: from } = yield* currentPeer
   const { name } = (yield* getPeer(request.to)).document
   const _id = request.session
@@ -58,17 +55,17 @@ export const connectPeer = Effect.fnUntraced(function* ({
     name,
     answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
   }
-}, transaction)
+}, retryOnConflict)
 
 export const answerPeer = Effect.fnUntraced(function* ({
   addresses,
   session
 }: Payload<typeof AnswerPeer>) {
-  const { calls: connectRequests } = yield* Directory
+  const { connectRequests } = yield* Directory
   const request = yield* orUndefined(connectRequests.get(session))
   if (request?.document.to === (yield* currentPeer).id && request.document.answer === null)
     yield* connectRequests.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
-}, transaction)
+}, retryOnConflict)
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than

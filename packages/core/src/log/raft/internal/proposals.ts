@@ -57,7 +57,7 @@ export class Proposals {
   }
 
   /** Whether the queue is empty. Proposals that were passed to Raft may still be pending. */
-  get isEmpty(): boolean {
+  get isQueueEmpty(): boolean {
     return this.#queued.length === 0
   }
 

@@ -91,7 +91,7 @@ it("batches fill up to their limit, in call order", () => {
   for (const size of [100, 100, 900, 10]) proposals.add(proposal(new Uint8Array(size)))
   const sizes = () => proposals.nextBatch(400)?.data.map(({ length }) => length)
   assert.deepStrictEqual([sizes(), sizes(), sizes(), sizes()], [[100, 100], [900], [10], undefined])
-  assert.isTrue(proposals.isEmpty)
+  assert.isTrue(proposals.isQueueEmpty)
 })
 
 it("[RL16] on close, queued proposals are rejected and the others are Ambiguous", () => {
