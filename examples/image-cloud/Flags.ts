@@ -1,7 +1,7 @@
 /**
  * Defines and validates the flags that the commands share.
  */
-import { type Unusable, unusable } from "@distri/cli/Program"
+import { type Unusable, failCommand } from "@distri/cli/Program"
 import { Address } from "@distri/core"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
@@ -61,15 +61,15 @@ export const addresses = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Option.Option<Addresses>, Unusable> {
   if (Option.isNone(ips)) return Option.none()
   const list = Address.list(ips.value)
-  if (Result.isFailure(list)) return yield* unusable(`--ips: ${list.failure.message}`)
+  if (Result.isFailure(list)) return yield* failCommand(`--ips: ${list.failure.message}`)
   for (const address of list.success) {
     if (!Address.isLoopback(address) && process.env["DISTRI_KEY"] === undefined) {
-      return yield* unusable(
+      return yield* failCommand(
         `--ips: ${address} is not on this machine; that takes a key: make one with "openssl rand -base64 32 > cloud.key", and name it with --key`
       )
     }
     if (Address.parts(address).port === 0) {
-      return yield* unusable(`--ips: ${address} has no port; write it like 127.0.0.1:7400`)
+      return yield* failCommand(`--ips: ${address} has no port; write it like 127.0.0.1:7400`)
     }
   }
   // `Address.list` never returns an empty list.
@@ -79,6 +79,6 @@ export const addresses = Effect.fnUntraced(function* (
 /** Returns the addresses, or fails because `mode` requires `--ips`. */
 export const needed = (mode: string, ips: Option.Option<Addresses>) =>
   Option.match(ips, {
-    onNone: () => unusable(`--mode ${mode} needs --ips, such as 127.0.0.1:7400,127.0.0.1:7401`),
+    onNone: () => failCommand(`--mode ${mode} needs --ips, such as 127.0.0.1:7400,127.0.0.1:7401`),
     onSome: (all) => Effect.succeed(all)
   })

@@ -100,9 +100,9 @@ const runMode = Effect.fnUntraced(function* (
   const ips = yield* Flags.addresses(given.ips)
   const log = Option.getOrUndefined(given.log)
   if (log !== undefined && data !== undefined)
-    return yield* Program.unusable("give either --log or --data")
+    return yield* Program.failCommand("give either --log or --data")
   if (log !== undefined && mode !== "server" && Option.isSome(ips))
-    return yield* Program.unusable(
+    return yield* Program.failCommand(
       "--log is for servers; leave it out for the running cloud of --ips"
     )
   switch (mode) {
@@ -118,11 +118,11 @@ const runMode = Effect.fnUntraced(function* (
       return yield* OneClient.run({ ips: yield* Flags.needed(mode, ips), image, out, report })
     case "test-servers": {
       if (Option.isSome(ips)) {
-        return yield* Program.unusable(`--mode ${mode} starts its own servers; leave out --ips`)
+        return yield* Program.failCommand(`--mode ${mode} starts its own servers; leave out --ips`)
       }
       const started = Option.getOrElse(n, () => 3)
       if (started > serversMax) {
-        return yield* Program.unusable(`--mode ${mode} starts at most ${serversMax} servers`)
+        return yield* Program.failCommand(`--mode ${mode} starts at most ${serversMax} servers`)
       }
       const clients = clientsOfTestServers
       const options = { clients, servers: started, ips, image, report, data, log, killEverySeconds }

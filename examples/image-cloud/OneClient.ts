@@ -1,7 +1,7 @@
 /**
  * One client of a running cloud: encrypts a picture, opens it again, writes and reads a document.
  */
-import { unusable } from "@distri/cli/Program"
+import { failCommand } from "@distri/cli/Program"
 import { Client } from "@distri/core"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -37,7 +37,7 @@ export const run = Effect.fnUntraced(
     const fs = yield* FileSystem.FileSystem
     yield* fs
       .writeFile(file, sealed.file, { flag: "wx" })
-      .pipe(Effect.catch(({ message }) => unusable(`cannot write ${file}: ${message}`)))
+      .pipe(Effect.catch(({ message }) => failCommand(`cannot write ${file}: ${message}`)))
     yield* Encryption.check(picture, { ...sealed, file: yield* fs.readFile(file) })
     yield* screen.say(
       `Encrypted  ${picture.name}, ${picture.bytes.length} bytes, in ${tookMs.toFixed(1)} ms`
@@ -53,7 +53,7 @@ export const run = Effect.fnUntraced(
     })
     const [document] = yield* Documents.find(collection, { _id: id })
     if (document?.["name"] !== picture.name) {
-      return yield* unusable(`the document ${id} was written and is not found in ${collection}`)
+      return yield* failCommand(`the document ${id} was written and is not found in ${collection}`)
     }
     yield* screen.say(`Document   ${JSON.stringify(document)} in ${collection}, read back`)
 
@@ -79,13 +79,15 @@ const sealedFile = Effect.fnUntraced(function* (
   const folder = Option.isSome(out)
     ? yield* fs.makeDirectory(out.value, { recursive: true }).pipe(
         Effect.as(out.value),
-        Effect.catch(() => unusable(`cannot make the folder ${out.value}; name another with --out`))
+        Effect.catch(() =>
+          failCommand(`cannot make the folder ${out.value}; name another with --out`)
+        )
       )
     : yield* fs.makeTempDirectory({ prefix: "image-cloud-" })
   const kind = Picture.optionsFor(picture).carrier === "none" ? "dst" : "sealed.png"
   const file = path.join(folder, `${path.parse(picture.name).name}.${kind}`)
   if (yield* fs.exists(file)) {
-    return yield* unusable(`${file} exists; remove it, or name another folder with --out`)
+    return yield* failCommand(`${file} exists; remove it, or name another folder with --out`)
   }
   return file
 })

@@ -1,7 +1,7 @@
 /**
  * Provides the pictures to encrypt: the user's file, or a generated sample.
  */
-import { unusable } from "@distri/cli/Program"
+import { failCommand } from "@distri/cli/Program"
 import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "@distri/image"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
@@ -27,8 +27,8 @@ const readable = <A>(file: string, reading: Effect.Effect<A, PlatformError>) =>
   reading.pipe(
     Effect.catch(({ reason }) =>
       reason._tag === "NotFound"
-        ? unusable(`there is no file ${file}; name an existing picture with --image`)
-        : unusable(`cannot read ${file} (${reason._tag}); name another picture with --image`)
+        ? failCommand(`there is no file ${file}; name an existing picture with --image`)
+        : failCommand(`cannot read ${file} (${reason._tag}); name another picture with --image`)
     )
   )
 
@@ -40,12 +40,12 @@ export const load = Effect.fnUntraced(function* (file: Option.Option<string>) {
   const fs = yield* FileSystem.FileSystem
   const { size, type } = yield* readable(file.value, fs.stat(file.value))
   if (type !== "File") {
-    return yield* unusable(`${file.value} is not a file; name a picture with --image`)
+    return yield* failCommand(`${file.value} is not a file; name a picture with --image`)
   }
   const bytes = Number(size)
-  if (bytes === 0) return yield* unusable(`${file.value} is empty; name a picture with --image`)
+  if (bytes === 0) return yield* failCommand(`${file.value} is empty; name a picture with --image`)
   if (bytes > sealedMaxBytes) {
-    return yield* unusable(
+    return yield* failCommand(
       `${file.value} has ${inMebibytes(bytes)}, and the service takes at most ${inMebibytes(sealedMaxBytes)}; save it smaller or with more compression (JPEG quality 85 is often enough)`
     )
   }

@@ -120,7 +120,7 @@ const run = Effect.fnUntraced(
       yield* screen.say(`\n${ok ? "All was right." : "Not all was right; see above."}`)
       const stats = yield* Effect.forEach(reports.values(), encodeStats)
       yield* screen.result({ ok, nodes, image: one, encrypt, db, stats })
-      if (!ok) return yield* Program.unusable("a check of the demo failed")
+      if (!ok) return yield* Program.failCommand("a check of the demo failed")
     }).pipe(Effect.provide(Client.layer({ seeds: addresses, warm: nodes })))
   },
   Effect.provide(Encryption.layer),

@@ -1,5 +1,5 @@
 /** Starts the processes of the example: three nodes with a new key, in a temporary folder. */
-import { unusable } from "@distri/cli/Program"
+import { failCommand } from "@distri/cli/Program"
 import { samplePicture } from "@distri/image"
 import { Invite, KeyFile } from "@distri/node"
 import * as Effect from "effect/Effect"
@@ -51,7 +51,7 @@ export const start = Effect.fnUntraced(function* (
   })
   const failed = (pattern: RegExp) =>
     Effect.andThen(Effect.timeoutOption(ended.await, "1 minute"), () =>
-      unusable(`${file} did not print ${pattern}; its output was:\n${unread.join("\n")}`)
+      failCommand(`${file} did not print ${pattern}; its output was:\n${unread.join("\n")}`)
     )
   return {
     stop,

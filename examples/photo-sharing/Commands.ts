@@ -1,5 +1,5 @@
 /** The commands of a peer's prompt. Each returns the text to show. */
-import { errorLine, unusable } from "@distri/cli/Program"
+import { errorLine, failCommand } from "@distri/cli/Program"
 import { type GrantStatus, Peer, type ResourceRequest, Service } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
@@ -77,7 +77,7 @@ const commands: Record<string, Run> = {
     const grant = (yield* peer.sharedImages).find(
       (one) => one.viewer === id && one.name === name.normalize()
     )
-    if (grant === undefined) return yield* unusable(`${viewer} has no grant of ${name}`)
+    if (grant === undefined) return yield* failCommand(`${viewer} has no grant of ${name}`)
     return (yield* peer.updatePermissions(grant.id, { revoke: true })).state
   }),
 

@@ -11,7 +11,7 @@ import { atNode, CloudClient, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
 import { describe, notFound, formatNumber, plural, report, reportAll, table } from "./Output.ts"
-import { print, StandardStreams, unusable, warn } from "./Program.ts"
+import { print, StandardStreams, failCommand, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
 const countDocuments = (collections: ReadonlyArray<Backup.Collection>) =>
@@ -51,17 +51,17 @@ export const backup = Command.make(
   },
   Effect.fnUntraced(function* ({ file, force, node }) {
     if (file === "-" && (yield* StandardStreams).stdout.isTTY)
-      return yield* unusable("the backup would go to this terminal; name a file, or use a pipe")
+      return yield* failCommand("the backup would go to this terminal; name a file, or use a pipe")
     const bytes = (yield* Client).stream(TakeBackup, {}, yield* atNode(node))
     const saved = yield* save(bytes, file, force).pipe(
       Effect.retry({ times: 2, while: ({ _tag }) => file !== "-" && _tag === "StreamBroken" }),
       Effect.catchTags({
         Unavailable: ({ reason }) =>
-          unusable(
+          failCommand(
             `the node cannot confirm that it has all writes (${reason}); try another --node, or use "distri recover" if the majority is lost`
           ),
         ServiceNotFound: () =>
-          unusable("the nodes run a release without remote backups; upgrade one of them")
+          failCommand("the nodes run a release without remote backups; upgrade one of them")
       })
     )
     const { json, text } = summarize(file, saved)
@@ -93,17 +93,17 @@ export const restore = Command.make(
   },
   Effect.fnUntraced(function* ({ all, check, data, file, names, rename, ...options }) {
     if ([check, data !== undefined, all, names.length > 0].filter(Boolean).length !== 1)
-      return yield* unusable(
+      return yield* failCommand(
         "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
       )
     if (rename !== undefined && names.length !== 1)
-      return yield* unusable("--as needs exactly one --collection")
+      return yield* failCommand("--as needs exactly one --collection")
     if (data !== undefined && (options.drop || options.onConflict))
-      return yield* unusable(
+      return yield* failCommand(
         "--drop and --on-conflict are for a running cloud; leave them out with --data"
       )
     if (options.drop && options.onConflict)
-      return yield* unusable(
+      return yield* failCommand(
         "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
       )
     const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
@@ -155,11 +155,11 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
     fs.makeDirectory(folder, { recursive: true, mode: 0o700 }),
     fs.readDirectory(folder)
   ).pipe(
-    Effect.catch(({ reason }) => unusable(`cannot use ${folder} as a folder (${reason._tag})`))
+    Effect.catch(({ reason }) => failCommand(`cannot use ${folder} as a folder (${reason._tag})`))
   )
   // A newly formatted volume has `lost+found`.
   if (names.some((name) => name !== "lost+found"))
-    return yield* unusable(
+    return yield* failCommand(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
   return yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
@@ -179,9 +179,9 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     Effect.scoped,
     Effect.catchTags({
       BackupError: ({ message }) =>
-        unusable(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
+        failCommand(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
       AddAllFailed: ({ reason }) =>
-        unusable(
+        failCommand(
           `the restore is incomplete: ${reason.message}\nfix that, then repeat the command${options.drop || options.onConflict === "replace" ? "" : " with --on-conflict keep"}`
         )
     })

@@ -6,7 +6,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import { describe, report } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 const name = Argument.String("NAME").pipe(
   Argument.withDescription("The client's name, as handlers see it and as distri refuse takes it")
@@ -31,11 +31,11 @@ export const client = Command.make(
 export const cloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)
-    return yield* unusable("DISTRI_KEY is not set; it names the file of the cloud key")
+    return yield* failCommand("DISTRI_KEY is not set; it names the file of the cloud key")
   const key = yield* KeyFile.read(DISTRI_KEY, "DISTRI_KEY")
   return key._tag === "Cloud"
     ? key
-    : yield* unusable(
+    : yield* failCommand(
         `DISTRI_KEY is the key of the client ${key.name}; only the cloud key can sign others`
       )
 })

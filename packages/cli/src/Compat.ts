@@ -9,7 +9,7 @@ import * as Predicate from "effect/Predicate"
 import * as Rpc from "effect/rpc/Rpc"
 import { pathToFileURL } from "node:url"
 import { describe, report } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 /** The services of a release, by name. A shape describes the types of a payload, a result and errors. */
 type Release = ReadonlyMap<string, Shape.Shape>
@@ -46,7 +46,7 @@ export const compat = Command.make(
       // Exit explicitly: a timer or a socket of the imported modules would keep the process alive.
       return void process.stdout.write("", () => process.exit(0))
     }
-    return yield* unusable(
+    return yield* failCommand(
       newClients.compatible
         ? "calls of old clients can fail; deploy all clients first"
         : "calls can fail in either order; make new fields optional and keep old ones, or offer the changed service under a new name beside the old one"
@@ -62,10 +62,10 @@ export const compat = Command.make(
 const loadRelease = Effect.fnUntraced(function* (file: string) {
   const moduleExports = yield* Effect.tryPromise(
     (): Promise<object> => import(pathToFileURL(file).href)
-  ).pipe(Effect.catch(({ cause }) => unusable(`${file} cannot be imported: ${cause}`)))
+  ).pipe(Effect.catch(({ cause }) => failCommand(`${file} cannot be imported: ${cause}`)))
   const services = findServices(moduleExports)
   if (services.length === 0)
-    return yield* unusable(`${file} exports no service, and no group of services`)
+    return yield* failCommand(`${file} exports no service, and no group of services`)
   return new Map(services.map((service) => [service._tag, Shape.of(service)]))
 })
 

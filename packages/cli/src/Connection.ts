@@ -12,7 +12,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { textFlag } from "./Flags.ts"
 import { notFound } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 export const AddressFlag = GlobalFlag.Setting("address")({
   flag: textFlag(
@@ -60,7 +60,7 @@ export const discover = Effect.gen(function* () {
     )
   yield* Effect.raceAll((yield* seeds).map(ask)).pipe(
     Effect.catch(() =>
-      unusable(
+      failCommand(
         `no node answers (${failures.join("; ")}); start the cloud, or name a node with --address or DISTRI_NODES`
       )
     )

@@ -9,7 +9,7 @@ import * as Layer from "effect/Layer"
 import { nodeViews, withClient } from "./Connection.ts"
 import { booleanFlag, textFlag } from "./Flags.ts"
 import { describe, report } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 export const listenFlag = textFlag(
   "listen",
@@ -24,7 +24,7 @@ export const serveDashboard = (options: DashboardOptions) =>
     return Context.get(yield* Layer.build(Dashboard.layer(options)), Dashboard).url
   }).pipe(
     Effect.catchTag("ListenFailed", ({ address, message, reason }) =>
-      unusable(
+      failCommand(
         reason === "AddressInUse"
           ? `${address} is in use; give the dashboard another address with --listen`
           : message

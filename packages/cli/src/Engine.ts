@@ -13,7 +13,7 @@ import { CloudClient, hasReplied, nodeStats, nodeViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
 import { describe, formatBytes, report } from "./Output.ts"
-import { Unusable, unusable } from "./Program.ts"
+import { Unusable, failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
 const flags = {
@@ -87,7 +87,7 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
     .flatMap(({ collections }) => collections)
     .find(({ version }) => version > backup.version)
   if (changed === undefined) return backup
-  return yield* unusable(
+  return yield* failCommand(
     `the copy has version ${backup.version}, but ${changed.name} was written to after that. To lose no write, delete the copy, stop all writers, and copy again`
   )
 }, Effect.provide(CloudClient))
@@ -105,7 +105,7 @@ const copy = Command.make(
   flags,
   Effect.fnUntraced(function* (args) {
     if (!isUrl(args.to) && /:\d+(\/|,|$)/.test(args.to))
-      return yield* unusable(
+      return yield* failCommand(
         "--to looks like an address; write a stream as nats://HOST:PORT/STREAM"
       )
     const { json, text } = summarize("", yield* copyDatabase(args))

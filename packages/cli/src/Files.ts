@@ -7,7 +7,7 @@ import * as fs from "node:fs"
 import { open, realpath, rename, rm, stat } from "node:fs/promises"
 import * as path from "node:path"
 import { getSystemErrorMap } from "node:util"
-import { StandardStreams, Unusable, unusable } from "./Program.ts"
+import { StandardStreams, Unusable, failCommand } from "./Program.ts"
 
 export type Bytes = Stream.Stream<Uint8Array, Unusable>
 
@@ -45,7 +45,7 @@ export const readArgument = (given: string): Bytes =>
 export const readAll = (bytes: Bytes, maxMiB: number) =>
   Stream.mkUint8Array(
     Stream.limitBytes(bytes, maxMiB * 1024 * 1024, () =>
-      Stream.fromEffect(unusable(`the input exceeds the limit of ${maxMiB} MiB`))
+      Stream.fromEffect(failCommand(`the input exceeds the limit of ${maxMiB} MiB`))
     )
   )
 
@@ -94,9 +94,11 @@ export const writeTo = Effect.fnUntraced(function* <A, E, R>(
     )
   const existing = yield* statOf(file)
   if (existing?.isFile() === false)
-    return yield* unusable(`${file} is not a regular file; name a file, or - for standard output`)
+    return yield* failCommand(
+      `${file} is not a regular file; name a file, or - for standard output`
+    )
   if (existing && !force)
-    return yield* unusable(`${file} exists; choose another name, or overwrite it with --force`)
+    return yield* failCommand(`${file} exists; choose another name, or overwrite it with --force`)
 
   // If `file` is a symbolic link, replaces its target and keeps the link.
   const target = existing ? yield* attempt(() => realpath(file)) : file

@@ -6,7 +6,7 @@ import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Effect from "effect/Effect"
 import { booleanFlag } from "./Flags.ts"
 import { stringify } from "./formats/extendedJson.ts"
-import { print, unusable, warn } from "./Program.ts"
+import { print, failCommand, warn } from "./Program.ts"
 
 export const JsonFlag = GlobalFlag.Setting("json")({
   flag: booleanFlag("json", "Prints results and errors as JSON, one value per line")
@@ -89,7 +89,7 @@ export const notFound = (kind: string, name: string, known: ReadonlyArray<string
     minDistance <= Math.min(2, name.length / 2)
       ? `did you mean "${known[distances.indexOf(minDistance)]}"?`
       : `known: ${known.slice(0, 20).join(", ") || "none"}${known.length > 20 ? ", ..." : ""}`
-  return unusable(`there is no ${kind} "${name}"; ${hint}`)
+  return failCommand(`there is no ${kind} "${name}"; ${hint}`)
 }
 
 /** The Levenshtein distance. */

@@ -8,7 +8,7 @@ import * as os from "node:os"
 import * as path from "node:path"
 import { AddressFlag } from "./Connection.ts"
 import { plural } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 export const folder = Flag.String("folder").pipe(
   Flag.optional,
@@ -53,7 +53,7 @@ export const peerLayer = (flags: {
     Layer.unwrap,
     Layer.tapError((error) =>
       error._tag === "DiskFailed" && error.reason === "InUse"
-        ? unusable(
+        ? failCommand(
             `another process runs the peer in ${error.path}, perhaps distri share; stop that one first`
           )
         : Effect.void

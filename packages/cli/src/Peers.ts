@@ -21,7 +21,7 @@ import { type AddressFlag, CloudClient, seeds } from "./Connection.ts"
 import { durationFlag } from "./Flags.ts"
 import { describe, formatBytes, note, report } from "./Output.ts"
 import { folder, resolveHome } from "./PeerFlags.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 export const invite = Command.make(
   "invite",
@@ -65,7 +65,7 @@ export const enrol = Command.make(
   },
   Effect.fnUntraced(function* ({ again, folder, words }) {
     if (words.length === 0 && process.stdin.isTTY)
-      return yield* unusable("give the invite: distri enrol INVITE, or distri enrol < FILE")
+      return yield* failCommand("give the invite: distri enrol INVITE, or distri enrol < FILE")
     // PowerShell writes files as UTF-16, so remove the NUL bytes.
     const inviteText =
       words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")

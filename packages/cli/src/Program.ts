@@ -32,7 +32,7 @@ export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
 }
 
 /** Fails the command: prints `issue` as an error, and exits with status 1. */
-export const unusable = (issue: string) => Effect.fail(new Unusable({ issue }))
+export const failCommand = (issue: string) => Effect.fail(new Unusable({ issue }))
 
 /**
  * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C;
@@ -156,3 +156,6 @@ const usageErrorPresenter = (args: ReadonlyArray<string>) =>
       )
     }
   })
+
+/** @deprecated Use `failCommand`. */
+export const unusable = failCommand

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import { AddressFlag } from "./Connection.ts"
 import { optionalArgument } from "./Flags.ts"
 import { describe, report } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 const address = optionalArgument(
   "ADDRESS",
@@ -29,7 +29,7 @@ export const ready = Command.make(
     const { state } = yield* Effect.flatMap(Client, ({ call }) =>
       call(StatsService, undefined, { node: target, timeout: "4 seconds" })
     ).pipe(Effect.provide(Client.layer({ seeds: [target] })))
-    if (state !== "ready") return yield* unusable(`the node at ${target} is ${state}`)
+    if (state !== "ready") return yield* failCommand(`the node at ${target} is ${state}`)
     yield* report({ address: target, state }, `the node at ${target} is ready`)
   })
 ).pipe(

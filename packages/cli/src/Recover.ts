@@ -11,7 +11,7 @@ import { save, summarize } from "./Backups.ts"
 import { CloudClient, hasReplied, nodeStats } from "./Connection.ts"
 import { argument, force, repeatableFlag } from "./Flags.ts"
 import { describe, formatNumber, report, table } from "./Output.ts"
-import { unusable } from "./Program.ts"
+import { failCommand } from "./Program.ts"
 
 export const recover = Command.make(
   "recover",
@@ -25,7 +25,7 @@ export const recover = Command.make(
     force
   },
   Effect.fnUntraced(function* ({ file, folders, force }) {
-    if (file === "-") return yield* unusable("name a file for the backup")
+    if (file === "-") return yield* failCommand("name a file for the backup")
     const { backup, caveats, copies } =
       folders.length > 0 ? yield* fromFolders(folders, file, force) : yield* fromNodes(file, force)
     const { json, text } = summarize(file, backup)
@@ -68,13 +68,13 @@ interface Copy {
  */
 const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   const all = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
-    unusable(`${issue}\nto read the folder of a stopped node, use --from DIR`)
+    failCommand(`${issue}\nto read the folder of a stopped node, use --from DIR`)
   )
   const replied = all.filter(hasReplied).toSorted((a, b) => b.version - a.version)
   const [newest] = replied
   // Version 1 is a cloud's initial, empty snapshot.
   if (newest === undefined || newest.version <= 1)
-    return yield* unusable(
+    return yield* failCommand(
       "no running node has data; name a data folder with --from, or restore a backup"
     )
   const node = Address.Address.make(newest.address)
@@ -110,7 +110,7 @@ const fromFolders = Effect.fnUntraced(
     const newest = sorted[0]!
     const foreign = sorted.find(({ log }) => log !== newest.log)
     if (foreign !== undefined)
-      return yield* unusable(
+      return yield* failCommand(
         `${newest.source} and ${foreign.source} belong to different clouds; leave one out`
       )
     const backup = yield* save(

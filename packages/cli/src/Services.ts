@@ -23,7 +23,7 @@ import {
 import { stringify } from "./formats/extendedJson.ts"
 import { decode } from "./formats/text.ts"
 import { describe, JsonFlag, note, notFound, reportAll, formatBytes } from "./Output.ts"
-import { StandardStreams, type Unusable, unusable } from "./Program.ts"
+import { StandardStreams, type Unusable, failCommand } from "./Program.ts"
 
 export const services = Command.make(
   "services",
@@ -127,7 +127,7 @@ export const call = Command.make(
       Effect.catchIf(
         (error) => error._tag === "VersionMismatch" && error.what.startsWith("the kind"),
         () =>
-          unusable(
+          failCommand(
             input
               ? `${service} takes no stream; leave out --stream`
               : `${service} takes a stream; add --stream lines or --stream bytes`

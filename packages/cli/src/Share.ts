@@ -18,7 +18,7 @@ import { createInterface } from "node:readline"
 import { durationFlag, repeatableFlag } from "./Flags.ts"
 import { describe, formatBytes, note, report } from "./Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
-import { errorLine, unusable } from "./Program.ts"
+import { errorLine, failCommand } from "./Program.ts"
 
 const quotaWarning = "A quota binds honest programs only: a viewer can keep what it has seen once."
 
@@ -53,7 +53,7 @@ export const share = Command.make(
   Effect.fnUntraced(function* ({ files, revoked, validFor, viewers, views, withdrawn }) {
     const peer = yield* Peer
     if (viewers.length > 0 && files.length === 0)
-      return yield* unusable("--with grants views of files; name them")
+      return yield* failCommand("--with grants views of files; name them")
     const findPeers = (names: ReadonlyArray<string>) =>
       Effect.forEach(
         names.flatMap((list) => list.split(",")),
@@ -127,14 +127,14 @@ const publish = Effect.fnUntraced(function* (
   for (const [index, file] of files.entries()) {
     const { size, type } = yield* fs
       .stat(file)
-      .pipe(Effect.catch(({ reason }) => unusable(`cannot read ${file} (${reason._tag})`)))
-    if (type !== "File") return yield* unusable(`${file} is not a file; name the files in it`)
+      .pipe(Effect.catch(({ reason }) => failCommand(`cannot read ${file} (${reason._tag})`)))
+    if (type !== "File") return yield* failCommand(`${file} is not a file; name the files in it`)
     if (Number(size) === 0 || Number(size) > Envelope.contentMaxBytes)
-      return yield* unusable(
+      return yield* failCommand(
         `${file} has ${formatBytes(Number(size))}, and a shared file must have 1 byte to 16 MiB`
       )
     if (names.indexOf(resourceNameOf(file)) < index)
-      return yield* unusable(`two files are named ${resourceNameOf(file)}; rename one`)
+      return yield* failCommand(`two files are named ${resourceNameOf(file)}; rename one`)
   }
   for (const name of withdrawn.map(resourceNameOf)) {
     // `keep` selects which of the previously published files stay published.

@@ -12,7 +12,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { describe, formatBytes, note, report } from "./Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
-import { unusable, warn } from "./Program.ts"
+import { failCommand, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
 export const view = Command.make(
@@ -57,12 +57,12 @@ export const view = Command.make(
       Effect.scoped,
       Effect.catchTag(
         ["NoSuchGrant", "Exhausted", "Revoked", "Expired", "ContentReplaced"],
-        ({ message }) => unusable(`${message} (--ask N asks ${owner.name} for N views)`)
+        ({ message }) => failCommand(`${message} (--ask N asks ${owner.name} for N views)`)
       )
     )
     yield* write(bytes).pipe(
       Effect.catch(({ message }) =>
-        unusable(`a view was used up, but the download could not be written: ${message}`)
+        failCommand(`a view was used up, but the download could not be written: ${message}`)
       )
     )
     yield* report(
@@ -97,7 +97,7 @@ const openFile = (path: string): OpenOutput =>
     // Tests that the file can be created. `wx` fails if it already exists.
     yield* Effect.andThen(write(new Uint8Array()), fs.remove(path)).pipe(
       Effect.catch(({ reason }) =>
-        unusable(`cannot create ${path} (${reason._tag}); give another --out`)
+        failCommand(`cannot create ${path} (${reason._tag}); give another --out`)
       )
     )
     return write
@@ -105,7 +105,9 @@ const openFile = (path: string): OpenOutput =>
 
 const openStdout: OpenOutput = Effect.suspend(() =>
   process.stdout.isTTY
-    ? unusable("the bytes would go to this terminal; give --out FILE, or pipe them into a viewer")
+    ? failCommand(
+        "the bytes would go to this terminal; give --out FILE, or pipe them into a viewer"
+      )
     : Effect.succeed((bytes) =>
         Effect.callback<void, Error>((resume) => {
           // The error listener of `Program.run` would exit silently. Replace it, so that the write callback
@@ -132,7 +134,7 @@ const requestGrantAndWait = Effect.fnUntraced(
       Stream.runHead
     )
     if (Option.contains(state, "denied"))
-      return yield* unusable(`${owner.name} has denied the request`)
+      return yield* failCommand(`${owner.name} has denied the request`)
   },
   Effect.catchTag("AlreadyGranted", () => Effect.void)
 )

@@ -10,7 +10,8 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  *
  * - `Ticked`: advances the logical clock that drives heartbeats and election timeouts.
  * - `Proposed`: asks the leader to append `entries` to the log. The caller chooses `token` to identify the
- *   proposal in `Output.proposed` or `Output.refused`. `timeMs` is the current wall clock time.
+ *   proposal in `Output.proposed` or `Output.refused`. `timeMs` is the current wall clock time. If the last
+ *   entry has a later time, the new entries get that one.
  * - `ReadRequested`: asks for a read index. `token` must be unique across restarts of this node, or a late
  *   response could be mistaken for the new one. At each start, count from a random number or the time.
  * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,

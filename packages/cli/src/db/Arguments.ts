@@ -10,7 +10,7 @@ import { argument, booleanFlag, countFlag, listFlag, optionalArgument } from "..
 import { parse } from "../formats/extendedJson.ts"
 import { openText } from "../formats/text.ts"
 import { note, notFound } from "../Output.ts"
-import { unusable } from "../Program.ts"
+import { failCommand } from "../Program.ts"
 
 export const collection = argument("COLLECTION", "The name of the collection")
 export const id = argument("ID", "The _id of the document")
@@ -33,7 +33,7 @@ export const readObject = Effect.fnUntraced(function* (name: string, given = "{}
   const bytes = yield* Files.readAll(Files.readArgument(given), objectMaxMiB)
   const { text } = yield* openText(Stream.make(bytes))
   return yield* parse(yield* Stream.mkString(text)).pipe(
-    Effect.catch((issue) => unusable(`${name}: ${issue}`))
+    Effect.catch((issue) => failCommand(`${name}: ${issue}`))
   )
 })
 
@@ -55,7 +55,7 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
   const sort = yield* Effect.forEach(flags.sort, (key) => {
     const [, minus, path, order = ""] = /^(-?)([^:{}]+?)(?:[: ](asc|desc|-?1))?$/i.exec(key) ?? []
     return path === undefined
-      ? unusable(`cannot sort by "${key}"; write it like --sort age:desc,name`)
+      ? failCommand(`cannot sort by "${key}"; write it like --sort age:desc,name`)
       : Effect.succeed([path, minus || /desc|-/i.test(order) ? -1 : 1] as const)
   })
   return {

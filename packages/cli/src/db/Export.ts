@@ -10,7 +10,7 @@ import { force, optionalFlag, textFlag } from "../Flags.ts"
 import { toCsv } from "../formats/csvWriter.ts"
 import { toArray, toLines } from "../formats/jsonRecords.ts"
 import { describe, plural, report } from "../Output.ts"
-import { print, StandardStreams, unusable, warn } from "../Program.ts"
+import { print, StandardStreams, failCommand, warn } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { consistencyOf, queryFlags, queryOf, results, suggestCollection } from "./Arguments.ts"
 
@@ -32,11 +32,11 @@ export const exportCommand = Command.make(
   },
   Effect.fnUntraced(function* ({ force, limit = Infinity, local, out = "-", ...flags }) {
     if (fileNamePattern.test(flags.filter ?? ""))
-      return yield* unusable(
+      return yield* failCommand(
         `the second argument is a filter; to write a file, use --out ${flags.filter}`
       )
     if (/\.(gz|zip|xlsx?|tsv)$/i.test(out))
-      return yield* unusable(
+      return yield* failCommand(
         `cannot write the format of ${out}; name a .jsonl, .json or .csv file, or use a pipe`
       )
     const format = flags.format ?? formats.find((name) => out.toLowerCase().endsWith(`.${name}`))

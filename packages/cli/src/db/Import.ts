@@ -22,7 +22,7 @@ import { csvFlags, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type Located, toLines } from "../formats/jsonRecords.ts"
 import { openText } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
-import { StandardStreams, type Unusable, unusable } from "../Program.ts"
+import { StandardStreams, type Unusable, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 
@@ -60,20 +60,20 @@ export const importCommand = Command.make(
     onConflict = "fail"
   }) {
     if (!isName(collection))
-      return yield* unusable(
+      return yield* failCommand(
         `"${collection}" is not a valid collection name; write: distri db import COLLECTION FILE`
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
-      return yield* unusable("name a file, or pipe the documents in")
+      return yield* failCommand("name a file, or pipe the documents in")
     const isPipe = (yield* Files.sizeOf(file)) === undefined
     const { start: prefix, text } = yield* openText(
       isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
       encoding
     )
     // A failed command earlier in a pipe must not look like a successful import.
-    if (prefix.trim() === "") return yield* unusable(`${Files.nameOf(file)} is empty`)
+    if (prefix.trim() === "") return yield* failCommand(`${Files.nameOf(file)} is empty`)
     if (prefix.trimStart().startsWith("```"))
-      return yield* unusable("the input is a Markdown code block; remove the lines with ```")
+      return yield* failCommand("the input is a Markdown code block; remove the lines with ```")
     const isCsv = format ? format === "csv" : looksLikeCsv(file, prefix)
     if (
       !isCsv &&
@@ -81,7 +81,7 @@ export const importCommand = Command.make(
         .flat()
         .some((flag) => flag !== undefined)
     )
-      return yield* unusable(
+      return yield* failCommand(
         "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
       )
     const parsed = isCsv ? yield* fromCsv(text, prefix, csv, idField) : fromJson(text)
@@ -91,7 +91,7 @@ export const importCommand = Command.make(
     const checked = yield* check(records, onConflict === "fail")
     if (checked.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
     if (onConflict !== "fail" && checked.total > 0 && checked.withoutId === checked.total)
-      return yield* unusable(
+      return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
@@ -124,7 +124,7 @@ const withId = (record: Located, field: string | undefined): Effect.Effect<Locat
     return Effect.succeed({ line, document: { ...document, _id: String(id) } })
   return id === undefined && field === undefined
     ? Effect.succeed(record)
-    : unusable(
+    : failCommand(
         `line ${line}: "${field ?? "_id"}" must be a string or a number to serve as the id; --id FIELD chooses one of ${Object.keys(document).join(", ")}`
       )
 }
@@ -141,10 +141,10 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
       newId: "any"
     })
     if (refused !== undefined)
-      return unusable(`line ${line}: ${Schema.decodeSync(Refusal)(refused).message}`)
+      return failCommand(`line ${line}: ${Schema.decodeSync(Refusal)(refused).message}`)
     const { _id } = document
     if (lineOfId.has(_id))
-      return unusable(
+      return failCommand(
         `line ${line}: the id "${_id}" is also in line ${lineOfId.get(_id)}; --on-conflict keep takes the first, and replace the last`
       )
     counts.total += 1
@@ -163,7 +163,7 @@ const rejectWrapper = (records: Records) =>
       Object.entries(document).find(([, value]) => Array.isArray(value) && isObject(value[0])) ?? []
     return list === undefined || "_id" in document
       ? Effect.void
-      : unusable(
+      : failCommand(
           `the input is one object with a list "${list}"; to import the list, extract it first, for example with jq; to import the object, add --format jsonl`
         )
   })
@@ -200,7 +200,7 @@ const load = Effect.fnUntraced(
             withoutId > 0
               ? `the rest begins in line ${yield* lineAt(added)}`
               : `to continue, repeat the import with --on-conflict ${onConflict === "fail" ? "keep or replace" : onConflict}`
-          return yield* unusable(`${where}${reason.message}\n${done}; ${next}`)
+          return yield* failCommand(`${where}${reason.message}\n${done}; ${next}`)
         })
       )
     )

@@ -25,7 +25,7 @@ import {
   textFlag
 } from "../Flags.ts"
 import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
-import { unusable } from "../Program.ts"
+import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
 
@@ -105,7 +105,7 @@ export const update = Command.make(
     // With --filter the only argument is CHANGES, which the parser puts into `id`.
     if (filter !== undefined && target.id !== undefined && changes === undefined) {
       if (replace || target.upsert || condition !== undefined || "ifRev" in guard)
-        return yield* unusable(
+        return yield* failCommand(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
       const counts = yield* updateAll(target.collection, filter, target.id, yes)
@@ -115,7 +115,7 @@ export const update = Command.make(
       )
     }
     if (filter !== undefined || changes === undefined || looksLikeFilter(target.id))
-      return yield* unusable("give either ID and CHANGES, or CHANGES and --filter FILTER")
+      return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
     const given = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: given } : yield* changesOf(given)
     const written = yield* execute(
@@ -203,7 +203,7 @@ export const deleteCommand = Command.make(
         `deleted ${id}`
       )
     if (id !== undefined || filter === undefined || "ifRev" in guard)
-      return yield* unusable("give either an ID, with or without --if-rev, or --filter")
+      return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
     const modified = yield* deleteAll(collection, yield* readObject("--filter", filter), yes)
     yield* report({ modified }, `deleted ${plural(modified, "document")}`)
   }, suggestCollection)
@@ -226,7 +226,7 @@ const confirm = Effect.fnUntraced(function* (
   const count = yield* (yield* Client).documents.count(collection, filter)
   return yes
     ? count
-    : yield* unusable(
+    : yield* failCommand(
         `this would ${action} ${plural(count, "document")} of ${collection}; confirm with --yes`
       )
 })
@@ -276,7 +276,7 @@ export const index = Command.make(
   Effect.fnUntraced(function* ({ collection, dropped, fields, name, unique }) {
     // Rejects --unique or --name without FIELDS, and FIELDS in MongoDB's form, such as {city:1}.
     if (fields === undefined ? unique || name !== undefined : /[{:]/.test(fields))
-      return yield* unusable(
+      return yield* failCommand(
         `name the fields of the new index, as in: distri db index ${collection} city,age`
       )
     const operations: Array<SingleOperation> = []

@@ -14,7 +14,7 @@ import { AddressFlag } from "../Connection.ts"
 import { listenFlag, serveDashboard } from "../Dashboard.ts"
 import { countFlag, optionalArgument, optionalFlag } from "../Flags.ts"
 import { describe, JsonFlag, report } from "../Output.ts"
-import { StandardStreams, Unusable, unusable } from "../Program.ts"
+import { StandardStreams, Unusable, failCommand } from "../Program.ts"
 import { actionsByState, LocalCloud } from "./LocalCloud.ts"
 import { makeReloader } from "./Reloader.ts"
 
@@ -78,7 +78,7 @@ const findProgram = (file: string | undefined) => {
   const candidates = file === undefined ? ["main.ts", "main.js"] : [file]
   const found = candidates.find((name) => statSync(name, { throwIfNoEntry: false })?.isFile())
   return found === undefined
-    ? unusable(
+    ? failCommand(
         `there is no file ${candidates.join(" or ")}; name the program that starts a node: distri dev FILE`
       )
     : Effect.succeed(resolve(found))
@@ -87,20 +87,20 @@ const findProgram = (file: string | undefined) => {
 const requireLoopback = (address: Address.Address) =>
   Address.isLoopback(address)
     ? Effect.void
-    : unusable(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
+    : failCommand(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
 
 /** One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. */
 const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   const { isProven: hasKey, listen } = yield* Transport
-  if (hasKey) return yield* unusable("distri dev runs without a key; unset DISTRI_KEY")
+  if (hasKey) return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
   const given = yield* Effect.fromResult(Address.list((yield* AddressFlag) ?? "127.0.0.1:7400"))
   const length = count ?? (given.length > 1 ? given.length : 3)
   if (length > nodesMax)
-    return yield* unusable(`--nodes takes at most ${nodesMax}, because each is a process`)
+    return yield* failCommand(`--nodes takes at most ${nodesMax}, because each is a process`)
   const last = given.at(-1)!
   const { port } = Address.parts(last)
   if (port === 0 || port + length > 65_536)
-    return yield* unusable(`--address needs a port from 1 to ${65_536 - length}`)
+    return yield* failCommand(`--address needs a port from 1 to ${65_536 - length}`)
   const addresses = Array.from(
     { length },
     (_, index) => given[index] ?? Address.withPort(last, port + index - given.length + 1)
@@ -108,7 +108,7 @@ const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   for (const address of addresses) {
     yield* requireLoopback(address)
     yield* Effect.catchTag(Effect.scoped(listen(address)), "ListenFailed", ({ message, reason }) =>
-      unusable(
+      failCommand(
         reason === "AddressInUse"
           ? `${address} is in use; stop that program, or choose other ports: --address 127.0.0.1:8400`
           : message

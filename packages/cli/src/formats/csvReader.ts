@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
 import { note, notFound } from "../Output.ts"
-import { type Unusable, unusable } from "../Program.ts"
+import { type Unusable, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { countFilledCells, openTable, type Row } from "./csvTable.ts"
 import {
@@ -82,12 +82,12 @@ export const fromCsv = Effect.fnUntraced(function* (
     const extra = cells.find((cell, at) => cell.trim() !== "" && !header.cells[at]?.trim())
     return extra === undefined
       ? Effect.void
-      : unusable(
+      : failCommand(
           `line ${line}: "${extra.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
         )
   })
   if (options.lastLine === undefined && footer !== undefined)
-    return yield* unusable(
+    return yield* failCommand(
       `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
     )
 
@@ -97,11 +97,11 @@ export const fromCsv = Effect.fnUntraced(function* (
   )
   const typedColumns = yield* Effect.forEach(columns, ({ profile, ...column }) => {
     const parser = profile.resolve(impliedFlags, delimiter)
-    return typeof parser === "string" ? unusable(parser) : Effect.succeed({ ...column, parser })
+    return typeof parser === "string" ? failCommand(parser) : Effect.succeed({ ...column, parser })
   })
   // `title` is a skipped row above the header. If every column is text, it may be the real header.
   if (title !== undefined && typedColumns.every(({ parser }) => parser.type === "string"))
-    return yield* unusable(
+    return yield* failCommand(
       `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
     )
   yield* note(
@@ -143,12 +143,12 @@ const readHeader = Effect.fnUntraced(function* (
     parsersFor({}).some(({ parse }) => parse(name) !== undefined)
   )
   if (dataLikeName !== undefined && options.headerLine === undefined && !names.includes("_id"))
-    return yield* unusable(
+    return yield* failCommand(
       `line ${line} has "${dataLikeName}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
     )
   const repeated = names.find((name, at) => names.indexOf(name) < at)
   if (repeated !== undefined)
-    return yield* unusable(`line ${line}: two columns are named "${repeated}"; rename one`)
+    return yield* failCommand(`line ${line}: two columns are named "${repeated}"; rename one`)
 
   const declared = new Map<string, Type>([
     ["_id", "string"],
@@ -193,7 +193,7 @@ const toDocument = (
       if (!Object.hasOwn(parent, name) && name !== "__proto__")
         parent[name] = isLast ? parser.parse(text)! : {}
       else if (isLast || name === "__proto__" || !isObject(parent[name]))
-        return unusable(
+        return failCommand(
           `line ${line}: the field "${path.join(".")}" is reserved, or overlaps another column; rename its column`
         )
       parent = parent[name] as Record<string, Value>

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
 import * as Stream from "effect/Stream"
-import { Unusable, unusable } from "../Program.ts"
+import { Unusable, failCommand } from "../Program.ts"
 import type { Text } from "./text.ts"
 
 export interface Row {
@@ -29,7 +29,7 @@ export const openTable = Effect.fnUntraced(function* (
 ) {
   const delimiter = flags.delimiter?.replace(/^(tab|\\t)$/, "\t") ?? detectDelimiter(prefix)
   if (!/^[^"\r\n]$/.test(delimiter))
-    return yield* unusable("--delimiter takes one character, or tab")
+    return yield* failCommand("--delimiter takes one character, or tab")
   const { headerLine, lastLine = Infinity } = flags
   const allRows = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
   const sample = yield* allRows.pipe(
@@ -39,7 +39,7 @@ export const openTable = Effect.fnUntraced(function* (
   )
   const header = headerLine === undefined ? findHeader(sample) : sample[0]
   if (header === undefined)
-    return yield* unusable("the input has no header; --header-line N says where it is")
+    return yield* failCommand("the input has no header; --header-line N says where it is")
   const isHeader = ({ cells }: Row) =>
     cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
   const rows = Stream.filter(

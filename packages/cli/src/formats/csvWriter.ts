@@ -10,7 +10,7 @@ import * as Csv from "effect/encoding/Csv"
 import * as Stream from "effect/Stream"
 import { spool } from "../Files.ts"
 import { note } from "../Output.ts"
-import { unusable } from "../Program.ts"
+import { failCommand } from "../Program.ts"
 import { escapeFormula, parsersFor, type Type } from "./csvTypes.ts"
 import { stringify } from "./extendedJson.ts"
 import { fromJson, toLines } from "./jsonRecords.ts"
@@ -45,7 +45,7 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
       else if (path !== "_id") widen(column, value)
     }
     return columns.size > columnsMax
-      ? unusable(
+      ? failCommand(
           `the documents have more than ${columnsMax} different fields; choose some with --fields, or export JSON`
         )
       : Effect.succeed(document)

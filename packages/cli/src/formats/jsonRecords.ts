@@ -7,7 +7,7 @@
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { Unusable, unusable } from "../Program.ts"
+import { Unusable, failCommand } from "../Program.ts"
 import { parse, stringify } from "./extendedJson.ts"
 import type { Text } from "./text.ts"
 
@@ -45,7 +45,7 @@ type Part = { readonly line: number } & ({ readonly text: string } | { readonly 
 
 const parsePart = ({ line, ...part }: Part) =>
   "issue" in part
-    ? unusable(`line ${line}: ${part.issue}`)
+    ? failCommand(`line ${line}: ${part.issue}`)
     : Effect.mapBoth(parse(part.text), {
         onSuccess: (document): Located => ({ document, line }),
         // The parser counts lines from the start of the part. Convert its number to a line of the file.

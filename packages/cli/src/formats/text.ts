@@ -5,7 +5,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { createGunzip } from "node:zlib"
 import type { Bytes } from "../Files.ts"
-import { Unusable, unusable } from "../Program.ts"
+import { Unusable, failCommand } from "../Program.ts"
 
 export type Text = Stream.Stream<string, Unusable>
 
@@ -19,13 +19,13 @@ export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: st
   const first = yield* firstBytes(plain)
   // The magic numbers of zip (also .xlsx) and of .xls.
   if (first.startsWith("PK\x03\x04") || first.startsWith("\xd0\xcf\x11\xe0"))
-    return yield* unusable(
+    return yield* failCommand(
       "the input is a spreadsheet or a zip archive; save it as CSV, or unpack it"
     )
   if (first.includes("distri snapshot") && first.includes("\0"))
-    return yield* unusable(`the input is a backup; use "distri restore"`)
+    return yield* failCommand(`the input is a backup; use "distri restore"`)
   if (first.includes("\0\0\0") || first.slice(2, 4) === "\0\0")
-    return yield* unusable(
+    return yield* failCommand(
       "the input is binary or UTF-32; save it as UTF-8. Convert BSON with bsondump first"
     )
   const text = decode(plain, encoding ?? detectEncoding(first))

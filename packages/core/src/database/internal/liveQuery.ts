@@ -105,7 +105,7 @@ const followView = Effect.fnUntraced(function* <E>(
   const advance = Effect.fnUntraced(function* (wait: boolean) {
     const { events, token } = yield* poll(wait)
     yield* applyToView(source, view, events, (event) => applyChange(view, event))
-    // The token points at the next change, which may be in the middle of a log entry.
+    // The token's position (`place`) is that of the next change, which may be in the middle of a log entry.
     const { index } = Token.decode(token)!.place
     const lastEventVersion = events.at(-1)?.version
     version = LogIndex.make(Math.max(index - 1, version, lastEventVersion ?? 0))

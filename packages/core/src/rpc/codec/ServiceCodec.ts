@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { ClientConnection, Reply } from "../ClientConnection.ts"
 import type { Decoder, Encoder } from "../Duplex.ts"
-import { codecsByMode, isSuccessExit, type TypedMode, type DecodeError } from "./bodies.ts"
+import { codecsByMode, isSuccessExit, type BodyEncoding, type DecodeError } from "./bodies.ts"
 import { lossCheckOf, noLossCheck } from "./jsonLoss.ts"
 import { mismatchOf } from "./ValueMismatch.ts"
 import type { Target } from "../Wire.ts"
@@ -77,7 +77,7 @@ export const of = (service: Service.Any): ServiceCodec => {
   const { streamKind } = Parts.of(service)
   /** The keys are connections to nodes whose schemas differ. A defined value rules out every call. */
   const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
-  const encoders: Partial<Record<TypedMode, ReturnType<typeof makeEncoder>>> = {}
+  const encoders: Partial<Record<BodyEncoding, ReturnType<typeof makeEncoder>>> = {}
   const modeFor = (connection: ClientConnection) =>
     connection.protocol === 1 ? "typed" : mismatched.has(connection) ? "tolerant" : "compact"
   const codec: ServiceCodec = {
@@ -123,7 +123,7 @@ const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeErr
   return schemaMismatch(_tag, { path, caller, node }, true)
 }
 
-const makeEncoder = (service: Service.Any, mode: TypedMode) => {
+const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {
   const parts = Parts.of(service)
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
   // In tolerant mode, `fingerprint` carries the stream kind instead of the schema hash (`Target` in

@@ -1,5 +1,5 @@
 /**
- * Builds and caches the codecs for a service's request and reply bodies, for each `TypedMode`. Client and
+ * Builds and caches the codecs for a service's request and reply bodies, for each `BodyEncoding`. Client and
  * server both use them.
  */
 import type * as Effect from "effect/Effect"
@@ -29,10 +29,13 @@ export interface BodyCodecs {
 }
 
 /**
- * The encodings of a typed call. `typed`: Effect's `SchemaBinary`. `compact`: faster, for equal schemas on
- * caller and node. `tolerant`: self-describing, for schemas that differ.
+ * How the body of a call by type is encoded. Each is a `mode` of the request's head.
+ *
+ * - `typed`: Effect's `SchemaBinary`, which every release reads.
+ * - `compact`: faster, for equal schemas on caller and node.
+ * - `tolerant`: self-describing, for schemas that differ.
  */
-export type TypedMode = "typed" | "compact" | "tolerant"
+export type BodyEncoding = "typed" | "compact" | "tolerant"
 
 /** `part` names the value in error messages. */
 type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
@@ -55,7 +58,7 @@ const withBatchedItems = (codec: CodecOf) =>
     (item, part) => ({ ...codec(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
   )
 
-export const codecsByMode: Record<TypedMode, (service: Service.Any) => BodyCodecs> = {
+export const codecsByMode: Record<BodyEncoding, (service: Service.Any) => BodyCodecs> = {
   typed: withBatchedItems(schemaBinary),
   compact: withBatchedItems((schema) => compact(schema) ?? schemaBinary(schema)),
   // One item per batch, so that the reader gets every item before the first one that its schema rejects.
@@ -65,3 +68,6 @@ export const codecsByMode: Record<TypedMode, (service: Service.Any) => BodyCodec
 /** Whether the effect has succeeded already, so that it needs no fiber. */
 export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)
+
+/** @deprecated Use `BodyEncoding`. */
+export type TypedMode = BodyEncoding

@@ -6,7 +6,12 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import { type Decoder, type Encoder, unbatched } from "../Duplex.ts"
-import { codecsByMode, isSuccessExit, type TypedMode, type DecodeError } from "../codec/bodies.ts"
+import {
+  codecsByMode,
+  isSuccessExit,
+  type BodyEncoding,
+  type DecodeError
+} from "../codec/bodies.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as Parts from "../codec/Parts.ts"
@@ -47,7 +52,7 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
     typed: typedCodec(service, "typed"),
     bytes: bytesCodec(service)
   }
-  return (mode) => (codecs[mode] ??= typedCodec(service, mode as TypedMode))
+  return (mode) => (codecs[mode] ??= typedCodec(service, mode as BodyEncoding))
 }
 
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
@@ -68,7 +73,7 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
 const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
   new RpcFailure(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
 
-const typedCodec = (service: Service.Any, mode: TypedMode): BodyCodec => {
+const typedCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
   /** `started`: whether the handler is already running when these bytes are decoded. */
   const withRpcErrors =
