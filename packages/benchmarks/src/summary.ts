@@ -36,18 +36,18 @@ export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): Re
           version,
           metric: metric.name,
           ...medianAndRange(rounds.map(metric.compute)),
-          ...ratio(metric, distriRuns, rounds)
+          ...medianRatio(metric, distriRuns, rounds)
         }))
   })
 
-const ratio = (
+const medianRatio = (
   { better, compute }: Metric,
   distriRuns: ReadonlyArray<MeasuredRun>,
   otherRuns: ReadonlyArray<MeasuredRun>
 ): Pick<Row, "ratio"> => {
-  const rounds = Math.min(distriRuns.length, otherRuns.length)
-  if (better === undefined || rounds === 0) return {}
-  const ratios = Array.from({ length: rounds }, (_, round) => {
+  const roundCount = Math.min(distriRuns.length, otherRuns.length)
+  if (better === undefined || roundCount === 0) return {}
+  const ratios = Array.from({ length: roundCount }, (_, round) => {
     const [distriValue, otherValue] = [compute(distriRuns[round]!), compute(otherRuns[round]!)]
     // Avoids dividing 0 by 0.
     if (distriValue === otherValue) return 1
@@ -71,12 +71,18 @@ const median = (values: ReadonlyArray<number>): number => {
 /** Formats the program versions and one table per load, with a line for each contender. */
 export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>): string => {
   const rows = toRows(benchmark, results)
-  const line = ({ contender, error, inFlight }: Result) => {
+  /** One metric's cells: its value, the range if it is the first metric, and the ratio if it has `better`. */
+  const metricCells = (metricIndex: number, value: string, range: string, ratio: string) => [
+    value,
+    ...(metricIndex === 0 ? [range] : []),
+    ...(benchmark.metrics[metricIndex]!.better === undefined ? [] : [ratio])
+  ]
+  const lineOf = ({ contender, error, inFlight }: Result) => {
     const contenderRows = rows.filter(
       (row) => row.inFlight === inFlight && row.contender === contender
     )
     const cells = contenderRows.flatMap(({ max, median, min, ratio = NaN }, metricIndex) =>
-      columns(
+      metricCells(
         metricIndex,
         formatNumber(median),
         `${formatNumber(min)}-${formatNumber(max)}`,
@@ -85,24 +91,18 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     )
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
-  /** One metric's cells: its value, the range if it is the first metric, and the ratio if it has `better`. */
-  const columns = (metricIndex: number, value: string, range: string, ratio: string) => [
-    value,
-    ...(metricIndex === 0 ? [range] : []),
-    ...(benchmark.metrics[metricIndex]!.better === undefined ? [] : [ratio])
-  ]
   const names = benchmark.metrics.flatMap(({ name }, metricIndex) =>
-    columns(metricIndex, name, "min-max", "ratio")
+    metricCells(metricIndex, name, "min-max", "ratio")
   )
   const header = ["", ...names]
-  const programs = new Set(results.flatMap(({ version }) => version ?? []))
-  const versions = programs.size === 0 ? [] : [`With ${[...programs].join(", ")}`]
+  const versions = new Set(results.flatMap(({ version }) => version ?? []))
+  const preamble = versions.size === 0 ? [] : [`With ${[...versions].join(", ")}`]
   const tables = benchmark.loads.map((inFlight) => {
-    const lines = results.filter((result) => result.inFlight === inFlight).map(line)
+    const lines = results.filter((result) => result.inFlight === inFlight).map(lineOf)
     const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}`
     return `${benchmark.title}, ${load}\n\n${alignColumns([header, ...lines])}`
   })
-  return [...versions, ...tables].join("\n\n")
+  return [...preamble, ...tables].join("\n\n")
 }
 
 const formatNumber = (value: number): string => {

@@ -21,14 +21,15 @@ export const folder = Flag.String("folder").pipe(
  * override the addresses that `distri enrol` stored.
  */
 export const resolveHome = (folderFlag: Option.Option<string>) =>
-  Effect.map(AddressFlag, (address = process.env["DISTRI_NODES"]): NodePeer.Home => {
+  Effect.map(AddressFlag, (addressList = process.env["DISTRI_NODES"]): NodePeer.Home => {
     const { DISTRI_PEER } = process.env
     return {
       folder:
         Option.getOrUndefined(folderFlag) ||
         DISTRI_PEER ||
         path.join(os.homedir(), ".distri", "peer"),
-      seeds: address ? [address] : undefined
+      // `NodePeer` splits a seed at its commas.
+      seeds: addressList ? [addressList] : undefined
     }
   })
 

@@ -21,11 +21,11 @@ export const connect: Contender["connect"] = async (port) => {
 
 /** Creates the collection, and returns the load to measure: each write adds a document with a new id. */
 export const makeWriteLoop = async (client: Client["Service"]) => {
-  const entries = Cloud.entriesOf(client)
-  await Effect.runPromise(entries.create)
+  const collection = Cloud.entriesOf(client)
+  await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
   return loopEffectWrites(
-    Effect.suspend(() => entries.add({ _id: nextKey(), value })),
-    { count: () => Effect.runPromise(entries.count()), leader: () => Cloud.leaderOf(client) }
+    Effect.suspend(() => collection.add({ _id: nextKey(), value })),
+    { count: () => Effect.runPromise(collection.count()), leader: () => Cloud.leaderOf(client) }
   )
 }

@@ -21,9 +21,10 @@ import { randomBytes } from "node:crypto"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
-import { key } from "../tls/tls.ts"
+import { key as cloudKeyText } from "../tls/tls.ts"
 import { resourceBytes } from "./peer.ts"
 
+/** The options that `peer.ts` puts in this module's URL. `path` is the route: direct or relayed. */
 const options = new URL(import.meta.url).searchParams
 const direct = options.get("path") === "direct"
 
@@ -33,7 +34,7 @@ class GrantOne extends Service.make("GrantOne", { payload: PeerId, repeat: "pure
 const enrolPeer = Effect.fnUntraced(
   function* (name: string, port: number) {
     const folder = Programs.makeTempFolder(name, "disk")
-    const cloudKey = (yield* KeyFile.read(key, "the benchmark")) as KeyFile.CloudKey
+    const cloudKey = (yield* KeyFile.read(cloudKeyText, "the benchmark")) as KeyFile.CloudKey
     yield* NodePeer.enrol(yield* Invite.make(name, cloudKey, { nodes: [`127.0.0.1:${port}`] }), {
       folder
     })

@@ -74,7 +74,8 @@ export interface Options {
   readonly node: string
   /**
    * The memory limit for committed entries, counting 64 bytes of overhead each. Default 64 MiB. A node that
-   * needs entries no longer in memory gets a snapshot. At the limit, the leader rejects appends.
+   * needs entries no longer in memory gets a snapshot. At the limit, the leader rejects appends until the log
+   * is compacted.
    */
   readonly retainedMaxBytes?: number | undefined
   /**
@@ -158,15 +159,16 @@ const make = Effect.fnUntraced(function* (options: Options) {
     onSnapshotNeeded: () => signal(snapshotNeeded),
     onFull: () => signal(compactionNeeded)
   })
-  const { discovery, isIsolated, run } = yield* Bootstrap.make({
+  const bootstrap = yield* Bootstrap.make({
     ...shared,
     votersMax: limits.votersMax,
     initial: options.initial,
     isLeaving: () => state.isLeaving,
-    initialize: (log, restored) =>
-      Effect.andThen(Effect.orDie(storage.begin(log, restored)), start(log, restored)),
+    initialize: (logId, restored) =>
+      Effect.andThen(Effect.orDie(storage.begin(logId, restored)), start(logId, restored)),
     abandon
   })
+  const { discovery, isIsolated } = bootstrap
   const autopilot = new Autopilot(shared.raftNode, nowMs, limits)
   yield* Effect.addFinalizer(() =>
     Effect.suspend(() => {
@@ -183,10 +185,11 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
 
-  // `begun` is the log that the storage recovered. Without one, Bootstrap's `run` creates or joins a log.
+  // `begun` is the log that the storage recovered. Without one, `bootstrap.run` creates or joins a log.
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
+  // Raft now holds the recovered entries. A second reference would keep compaction from freeing them.
   storage.releaseEntries?.()
-  yield* Effect.forkScoped(guard(run))
+  yield* Effect.forkScoped(guard(bootstrap.run))
   yield* Effect.forkScoped(guard(autopilot.run))
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
 })
@@ -209,13 +212,14 @@ interface LifecycleOptions {
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
   readonly onSnapshotNeeded: () => void
+  /** Called when this follower drops incoming entries because its log needs compaction. */
   readonly onFull: () => void
 }
 
 /**
- * `start` creates `state.raftNode`, and runs it until the scope closes. `abandon` stops it again, and is used
- * if the node that created the log died before it replicated anything (`membership/bootstrap.ts`). Exported
- * for tests.
+ * `start` creates `state.raftNode`, and runs it until the scope closes. `abandon` stops it again:
+ * `membership/bootstrap.ts` calls it if the node that created the log died before it replicated anything.
+ * Exported for tests.
  */
 export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOptions) {
   const { id, state, remote, ...config } = options
@@ -239,7 +243,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       onUnreachable: (peer) => raftNode.reportUnreachable(peer),
       fork: (effect) => void fork(Effect.forkIn(effect, nodeScope))
     })
-    const receiver = SnapshotTransfer.makeReceiver({
+    const makeReceiver = SnapshotTransfer.makeReceiver({
       storage,
       restored: restored.snapshot,
       halt,
@@ -247,12 +251,12 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
         remote.readSnapshot(
           { node: nodeOf(from), log },
           { id: reference, index: LogIndex.make(index), bytes },
-          0,
+          0, // offset
           id
         ),
       onComplete: (message) => raftNode.enqueue({ _tag: "Received", message })
     })
-    const checkOrFetchSnapshot = yield* Scope.provide(receiver, nodeScope)
+    const checkOrFetchSnapshot = yield* Scope.provide(makeReceiver, nodeScope)
     const raftNode = new RaftNode({
       ...config,
       id,
@@ -304,6 +308,7 @@ const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
     defer: (task: () => void) => dispatcher.scheduleTask(task, 0),
     random: () => random.nextDoubleUnsafe(),
     wallMs: () => clock.currentTimeMillisUnsafe(),
+    // Uptime advances while the machine is suspended, and Linux's monotonic clock does not.
     suspendedMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
     onJump: (aheadMs: number) => void fork(warnOfClockJump(aheadMs))
   }
@@ -370,9 +375,13 @@ const checkDataFolder = Effect.fnUntraced(function* (
   const commitIndexes = yield* Effect.forEach(yield* addresses, commitIndexAt, {
     concurrency: "unbounded"
   })
-  const missing = Math.max(0, ...commitIndexes) - raftNode.view.log.lastIndex
-  if (missing > 0 && !raftNode.isLeader && isOnlyVoter(raftNode.view.configuration, raftNode.id))
-    yield* Effect.die(staleFolderError(missing))
+  const missingCount = Math.max(0, ...commitIndexes) - raftNode.view.log.lastIndex
+  if (
+    missingCount > 0 &&
+    !raftNode.isLeader &&
+    isOnlyVoter(raftNode.view.configuration, raftNode.id)
+  )
+    yield* Effect.die(staleFolderError(missingCount))
 })
 
 /** Wakes the fibers that wait now, and leaves the latch closed. */

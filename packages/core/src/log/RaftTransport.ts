@@ -11,7 +11,7 @@ import type * as Service from "../rpc/Service.ts"
 
 /**
  * No reply arrived. `started` is false only if the request certainly did not reach a handler. `refused` is
- * true if nothing listens at the node's address.
+ * true if nothing listens at the node's address (connection refused), and otherwise false or absent.
  *
  * @category errors
  * @since 0.1.0
@@ -48,11 +48,12 @@ export class RaftTransport extends Context.Service<
   {
     /** The addresses of all other nodes, configured or discovered. */
     readonly addresses: Effect.Effect<ReadonlyArray<string>>
+    /** Calls a node by its name. */
+    readonly call: (node: string) => Caller
     /** Calls the node at an address. A transport whose addresses are node names omits this and `nodeAt`. */
     readonly callAddress?: (address: string) => Caller
     /** The name of the node last seen or reported at an address. */
     readonly nodeAt?: (address: string) => string | undefined
-    readonly call: (node: string) => Caller
     /**
      * Sends `frame` (encoded Raft messages), connecting first if necessary. Waits while the send buffer is
      * full.

@@ -30,7 +30,7 @@ import { defineStatement } from "./Signed.ts"
 const Bytes = Schema.Uint8ArrayFromBase64
 
 /**
- * A peer's signed name and X25519 key-exchange public key (`exchange`), for which owners wrap resource keys
+ * A peer's signed name and X25519 key-exchange public key (`exchange`), for which owners wrap content keys
  * (PE8).
  *
  * @category schemas
@@ -61,7 +61,7 @@ const TermsSchema = Schema.Struct({
   expiresMs: ExpiresMs,
   /** The X25519 public key that the owner generated for this grant alone. */
   ephemeral: Bytes,
-  /** The resource's key, encrypted with the wrapping key. */
+  /** The content key, encrypted with the wrapping key. */
   wrapped: Bytes
 })
 
@@ -94,7 +94,7 @@ export const wrap = Effect.fnUntraced(function* (
 })
 
 /**
- * Decrypts the resource's key. Fails unless both the viewer's private key and the share are correct.
+ * Decrypts the content key. Fails unless both the viewer's private key and the share are correct.
  *
  * @category functions
  */
@@ -135,7 +135,7 @@ const deriveWrappingKey = Effect.fnUntraced(function* (
 })
 
 const publicKeyOf = Effect.fnUntraced(function* (privateKey: Uint8Array) {
-  const { publicKeyOf } = yield* KeyAgreement.KeyAgreement
+  const { publicKeyOf: derivePublicKey } = yield* KeyAgreement.KeyAgreement
   const key = yield* KeyAgreement.privateKey(x25519, privateKey)
-  return yield* KeyAgreement.toBytes(yield* publicKeyOf(key))
+  return yield* KeyAgreement.toBytes(yield* derivePublicKey(key))
 })

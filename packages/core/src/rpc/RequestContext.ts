@@ -20,14 +20,14 @@ import type { Principal } from "./Access.ts"
 export interface Request {
   /**
    * The same for all retries of a call. If the cloud authenticates its callers, the value is prefixed with
-   * the caller's name, as in `client/web/KEY`, and a KEY longer than 64 bytes is replaced by its hash.
+   * `sent.owner`, as in `client/web/KEY`, and a KEY longer than 64 bytes is replaced by its hash.
    * Undefined if the caller did not ask for exactly-once.
    */
   readonly idempotencyKey: string | undefined
   /**
-   * `key` is the idempotency key as the caller sent it, and `owner` is the caller's name. The database
-   * services deduplicate by this pair. Absent if the caller is a node or the cloud has no authentication;
-   * `idempotencyKey` is then the key as sent.
+   * `key` is the idempotency key as the caller sent it, if any. `owner` identifies the caller: `client/NAME`,
+   * `cloud` or `anonymous`. The database services deduplicate by this pair. Absent if the caller is a node or
+   * the cloud has no authentication; `idempotencyKey` is then the key as sent.
    */
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
   /** The highest database version the caller has seen. A read waits until this node has it. */
@@ -124,8 +124,8 @@ export const scopeIdempotencyKey = (
  * Returns `undefined` for nodes and in a cloud without authentication. Those callers share one space of
  * idempotency keys.
  */
-const ownerOf = ({ identity, isLocal = false }: Principal): string | undefined => {
-  if (isLocal || identity._tag === "Node") return undefined
+const ownerOf = ({ identity, isLocal: isAuthOff = false }: Principal): string | undefined => {
+  if (isAuthOff || identity._tag === "Node") return undefined
   if (identity._tag === "Client") return `client/${identity.name}`
   return identity._tag === "Cloud" ? "cloud" : "anonymous"
 }

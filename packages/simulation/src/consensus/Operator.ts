@@ -41,11 +41,11 @@ export class Operator {
     this.scheduleNext()
   }
 
-  /** Queues the plans for `fault`. `MembershipChange` explains its kinds, and the second node, `peer`. */
+  /** Queues the plans for `fault`. `MembershipChange` explains its kinds. */
   add(fault: MembershipChange): void {
     const node = this.cloud.nodeByName(fault.node)
-    const peer = this.cloud.nodeByName(fault.peer)
-    if (node === undefined || peer === undefined) return
+    const successor = this.cloud.nodeByName(fault.peer)
+    if (node === undefined || successor === undefined) return
     switch (fault.kind) {
       case "add":
       case "demote":
@@ -56,18 +56,18 @@ export class Operator {
       case "remove":
         return this.addPlan([[node, "none"]])
       case "replace":
-        this.addPlan([[peer, "learner"]])
+        this.addPlan([[successor, "learner"]])
         this.addPlan([[node, "none"]])
-        return this.addPlan([[peer, "voter"]])
+        return this.addPlan([[successor, "voter"]])
       case "jointReplace":
         return this.addPlan([
           [node, "none"],
-          [peer, "voter"]
+          [successor, "voter"]
         ])
       case "jointDemote":
         return this.addPlan([
           [node, "learner"],
-          [peer, "voter"]
+          [successor, "voter"]
         ])
     }
   }
@@ -81,6 +81,7 @@ export class Operator {
   private addPlan(targets: ReadonlyArray<readonly [Process, Role]>): void {
     this.plans.push({
       targets: targets.map(([node, role]) => ({ node, role })),
+      // Each plan ahead in the queue may use its whole timeout.
       deadlineMs: this.cloud.nowMs + planTimeoutMs * (this.plans.length + 1)
     })
   }
@@ -103,13 +104,14 @@ export class Operator {
       return
     }
     const lostId = this.memberWithLostDisk(configuration)
-    if (lostId !== undefined) return this.replaceMember(leader, configuration, lostId)
+    if (lostId !== undefined) return this.removeLostMember(leader, configuration, lostId)
     const plan = this.plans[0]
     if (plan === undefined || this.isLivenessPhase) return
     const steps = plan.targets.flatMap(({ node, role }) =>
       stepsToRole(configuration, node.id, role)
     )
-    if (steps.length === 0 || this.cloud.nowMs > plan.deadlineMs) this.plans.shift()
+    const isComplete = steps.length === 0
+    if (isComplete || this.cloud.nowMs > plan.deadlineMs) this.plans.shift()
     else this.proposeSteps(leader, plan, steps)
   }
 
@@ -117,8 +119,8 @@ export class Operator {
     for (const { node } of plan.targets) provision(node)
     const { configuration } = leader.raft!
     if (!this.keepsQuorum(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
-    const isJoint = steps.length > 1 || this.random.chance(0.1)
-    const transition = isJoint
+    const mayBeJoint = steps.length > 1 || this.random.chance(0.1)
+    const transition = mayBeJoint
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
       : "Auto"
     this.propose(leader, transition, steps)
@@ -143,15 +145,16 @@ export class Operator {
   }
 
   /**
-   * A node that lost its disk has a new id. Removes the old id `lostId`. If that was a voter, plans to add
-   * the new id as a learner and promote it.
+   * Removes `lostId`, the old id of a node that lost its disk. If that was a voter, plans to add the node's
+   * new id as a learner and promote it.
    */
-  private replaceMember(
+  private removeLostMember(
     leader: Process,
     configuration: Configuration,
     lostId: IncarnationId
   ): void {
-    const node = this.cloud.nodeByName(lostId.split("/")[0]!)!
+    const nodeName = lostId.split("/")[0]!
+    const node = this.cloud.nodeByName(nodeName)!
     if (configuration.voters.includes(lostId)) this.planRejoin(node)
     this.propose(leader, "Auto", [{ kind: "Remove", node: lostId }])
   }
@@ -167,25 +170,29 @@ export class Operator {
 
   private memberWithLostDisk(configuration: Configuration): IncarnationId | undefined {
     const { voters, learners } = configuration
-    return [...voters, ...learners].find((id) => this.cloud.node(id) === undefined)
+    return [...voters, ...learners].find((id) => !this.hasDisk(id))
+  }
+
+  /** A node that loses its disk gets a new id, so the cloud no longer finds it by the old one. */
+  private hasDisk(id: IncarnationId): boolean {
+    return this.cloud.node(id) !== undefined
   }
 
   /** Whether a quorum remains after `steps`. Crashed voters count, unless they lost their disks. */
   private keepsQuorum(configuration: Configuration, steps: ReadonlyArray<ConfChangeStep>): boolean {
-    const removed = steps.filter(({ kind }) => kind !== "AddVoter").map(({ node }) => node)
-    const added = steps.filter(({ kind }) => kind === "AddVoter").map(({ node }) => node)
-    const remainingVoters = configuration.voters.filter((id) => !removed.includes(id))
-    const voters = [...remainingVoters, ...added]
-    const hasDisk = (id: IncarnationId) => this.cloud.node(id) !== undefined
-    return voters.length > 0 && hasQuorum({ ...configuration, voters }, hasDisk)
+    const nonVoters = steps.filter(({ kind }) => kind !== "AddVoter").map(({ node }) => node)
+    const newVoters = steps.filter(({ kind }) => kind === "AddVoter").map(({ node }) => node)
+    const remainingVoters = configuration.voters.filter((id) => !nonVoters.includes(id))
+    const voters = [...remainingVoters, ...newVoters]
+    return voters.length > 0 && hasQuorum({ ...configuration, voters }, (id) => this.hasDisk(id))
   }
 
   /** Whether to postpone promoting a learner that lags far behind. One call in ten ignores the lag. */
   private shouldAwaitCatchUp(leader: Process, steps: ReadonlyArray<ConfChangeStep>): boolean {
     const { progress, log } = leader.raft!
-    const waitsForCatchUp = this.random.chance(0.9)
+    const checksLag = this.random.chance(0.9)
     return (
-      waitsForCatchUp &&
+      checksLag &&
       steps.some(({ kind, node }) => {
         const match = progress.find(({ id }) => id === node)?.match ?? log.lastIndex
         return kind === "AddVoter" && match + catchUpLagMax < log.lastIndex

@@ -38,10 +38,10 @@ export const of = (bytes: Uint8Array, initial = 0): number => {
   const { buffer, byteOffset, length } = bytes
   if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~initial) >>> 0
   // An `Int32Array` must be aligned to four bytes.
-  const start = -byteOffset & 3
-  const wordCount = ((length - start) >>> 3) * 2
-  const words = new Int32Array(buffer, byteOffset + start, wordCount)
-  let remainder = updateBytewise(bytes, 0, start, ~initial)
+  const unalignedBytes = -byteOffset & 3
+  const wordCount = ((length - unalignedBytes) >>> 3) * 2
+  const words = new Int32Array(buffer, byteOffset + unalignedBytes, wordCount)
+  let remainder = updateBytewise(bytes, 0, unalignedBytes, ~initial)
   for (let at = 0; at < wordCount; at += 2) {
     const low = remainder ^ words[at]!
     const high = words[at + 1]!
@@ -55,11 +55,16 @@ export const of = (bytes: Uint8Array, initial = 0): number => {
       table1[(high >>> 16) & 0xff]! ^
       table0[high >>> 24]!
   }
-  return ~updateBytewise(bytes, start + 4 * words.length, length, remainder) >>> 0
+  return ~updateBytewise(bytes, unalignedBytes + 4 * words.length, length, remainder) >>> 0
 }
 
-const updateBytewise = (bytes: Uint8Array, from: number, to: number, initial: number): number => {
-  let remainder = initial
+const updateBytewise = (
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  remainderBefore: number
+): number => {
+  let remainder = remainderBefore
   for (let at = from; at < to; at += 1)
     remainder = table0[(remainder ^ bytes[at]!) & 0xff]! ^ (remainder >>> 8)
   return remainder

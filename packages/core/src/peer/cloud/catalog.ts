@@ -12,26 +12,31 @@ import { Conflict, type Publish } from "../Protocol.ts"
 import { currentPeer, Directory, orUndefined, retryOnConflict } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
-/** Changes the caller's catalog. Fails with `Conflict` unless `edition` is its current version. */
+const resourceIdOf = (owner: PeerId, name: string) => hashParts(owner, name)
+
+/**
+ * Changes the caller's catalog. `edition` counts the catalog's changes: unless the caller sends the current
+ * count, this fails with `Conflict`.
+ */
 export const publish = Effect.fnUntraced(function* ({
-  edition: catalogVersion,
+  edition: expectedEdition,
   put,
   remove
 }: Payload<typeof Publish>) {
   const { commit, peers, resources } = yield* Directory
   const { resourcesMax } = yield* PeerLimits
   const { id: owner, name: ownerName } = yield* currentPeer
-  const { document, rev } = yield* getPeer(owner)
-  if (document.edition !== catalogVersion) return yield* new Conflict()
-  const added = new Map(put.map((content) => [hashParts(owner, content.name), content]))
-  const touchedIds = [...added.keys(), ...remove.map((name) => hashParts(owner, name))]
+  const { document: peer, rev: peerRev } = yield* getPeer(owner)
+  if (peer.edition !== expectedEdition) return yield* new Conflict()
+  const putById = new Map(put.map((content) => [resourceIdOf(owner, content.name), content]))
+  const touchedIds = [...putById.keys(), ...remove.map((name) => resourceIdOf(owner, name))]
   const untouchedCount = yield* resources.count({ owner, _id: { $nin: touchedIds } })
-  if (added.size > 0 && untouchedCount + added.size > resourcesMax)
+  if (putById.size > 0 && untouchedCount + putById.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
   yield* commit(
-    peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: rev }),
+    peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: peerRev }),
     resources.operations.deleteAll({ owner, _id: { $in: touchedIds } }),
-    ...Array.from(added, ([_id, content]) =>
+    ...Array.from(putById, ([_id, content]) =>
       resources.operations.add({ ...content, _id, owner, ownerName })
     )
   )
@@ -44,15 +49,17 @@ export const publish = Effect.fnUntraced(function* ({
  */
 const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
   const { requests, resources } = yield* Directory
-  const all = yield* Stream.runCollect(requests.stream({ filter: { owner } }, { mode: "live" }))
-  for (const name of new Set(all.map(({ document }) => document.name))) {
-    const entry = yield* orUndefined(resources.get(hashParts(owner, name)))
+  const ownerRequests = yield* Stream.runCollect(
+    requests.stream({ filter: { owner } }, { mode: "live" })
+  )
+  for (const name of new Set(ownerRequests.map(({ document }) => document.name))) {
+    const entry = yield* orUndefined(resources.get(resourceIdOf(owner, name)))
     if (entry === undefined) yield* requests.deleteAll({ owner, name }, { limit: 10_000 })
   }
 }, retryOnConflict)
 
 export const getCatalogEntry = Effect.fnUntraced(function* (owner: PeerId, name: string) {
   const { resources } = yield* Directory
-  const entry = yield* orUndefined(resources.get(hashParts(owner, name)))
+  const entry = yield* orUndefined(resources.get(resourceIdOf(owner, name)))
   return entry?.document ?? (yield* new NoSuchResource({ resource: name }))
 })

@@ -44,7 +44,7 @@ export const streamKindOf = (hasInput: boolean, hasOutput: boolean): StreamKind 
 export const describeStreamKind = (streamKind: string | undefined): string =>
   streamKind ?? "no stream"
 
-/** @category getters */
+/** The parts of a service's schemas, computed once per service. @category getters */
 export const of = memoize((service: Rpc.AnyWithProps): Parts => {
   const parts = { ...requestParts(service.payloadSchema), ...replyParts(service) }
   return { ...parts, streamKind: streamKindOf("input" in parts, "output" in parts) }
@@ -54,7 +54,8 @@ const requestParts = (payload: Schema.Top): Pick<Parts, "inputField" | "input" |
   if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
   const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }
   // The stream cannot be split off a class or a struct with checks: validating those needs every field.
-  if (payload.ast._tag !== "Objects" || payload.ast.checks !== undefined) return { payload }
+  const isPlainStruct = payload.ast._tag === "Objects" && payload.ast.checks === undefined
+  if (!isPlainStruct) return { payload }
   for (const [inputField, schema] of Object.entries(fields))
     if (RpcSchema.isStreamSchema(schema))
       return {
@@ -76,7 +77,7 @@ const replyParts = ({ errorSchema: error, successSchema: success }: Rpc.AnyWithP
 export const isUntyped = ({ _tag }: { readonly _tag: unknown }): boolean =>
   _tag === "Unknown" || _tag === "Any" || _tag === "ObjectKeyword"
 
-type Transform = (part: SchemaAST.AST) => SchemaAST.AST
+type Transform = (child: SchemaAST.AST) => SchemaAST.AST
 
 /** Applies `transform` to the direct children of `ast`. `recur` is internal to Effect. */
 export const mapChildren = (ast: SchemaAST.AST, transform: Transform): SchemaAST.AST =>

@@ -23,16 +23,18 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
     function* () {
       const { leader } = yield* open()
       const acknowledged = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
-      const identity = yield* withRetry(leader.identity)
+      const logId = yield* withRetry(leader.identity)
+      // The rest needs an engine that can restart its nodes.
       if (reopen === undefined) return
       const commandsBefore = textsOf(yield* read(leader, 1, yield* barrier(leader)))
       const reopened = yield* reopen
       // A log that restarts under a new identity may have lost its entries.
-      if ((yield* withRetry(reopened.leader.identity)) !== identity) return
+      if ((yield* withRetry(reopened.leader.identity)) !== logId) return
       const last = yield* barrier(reopened.leader)
       assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")
       const actual = yield* read(reopened.leader, 1, last)
       assertEqual(textsOf(actual), commandsBefore, "the restart preserves the commands")
+      // `append` retries, so the log may hold a command twice (RL9).
       assertEqual(
         deduplicate(commandsBefore),
         ["a", "b", "c"],
@@ -59,6 +61,7 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
         yield* Fiber.interrupt(fiber)
       }
       const index = yield* append(log, "whole")
+      // An interrupted append may still commit, but then with its full text, "half".
       const actual = textsOf(yield* read(log, 1, index))
       assert(
         actual.every((word) => word === "half" || word === "whole"),
