@@ -35,14 +35,20 @@ export interface Batch {
   readonly entries: ReadonlyArray<Entry>
   readonly snapshot: SnapshotMeta | undefined
   /**
-   * True if entries, term, vote or snapshot changed. If false, the batch counts as durable as soon as all
-   * earlier batches are.
+   * True if entries, term, vote or snapshot changed. If false, a crash may lose the batch's commit index, and
+   * the batch counts as durable as soon as all earlier batches are.
    */
   readonly mustSync: boolean
   readonly afterPersist: ReadonlyArray<Message>
 }
 
-/** Why a proposal or a read was rejected. Nothing was stored. */
+/**
+ * Why a proposal or a read was rejected. Nothing was stored.
+ *
+ * - `Transferring`: a leadership transfer is in progress.
+ * - `ConfChangePending`: an earlier membership change may not be applied yet (RA10).
+ * - `InvalidChange`: the membership change cannot be applied to the current configuration.
+ */
 export type RefusalReason =
   | "NotLeader"
   | "Overloaded"
@@ -51,8 +57,8 @@ export type RefusalReason =
   | "InvalidChange"
 
 /**
- * The work that the events since the last `take` have produced. A `token` is the number that the caller gave
- * a proposal or read in its event.
+ * The work that the events since the last `take` have produced (`Ready` in etcd's Raft). A `token` is the
+ * number that the caller gave a proposal or read in its event.
  *
  * - `messages`: may be sent at once.
  * - `persist`: the batch to write to disk.

@@ -2,6 +2,8 @@
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p99 } from "../metrics.ts"
 
+const clientAndServerCpu = cpuByProcess.slice(0, 2)
+
 const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
   const options = { megabytes: String(megabytes) }
   return {
@@ -17,7 +19,7 @@ const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
       },
       p99,
       cpu,
-      ...cpuByProcess.slice(0, 2),
+      ...clientAndServerCpu,
       { name: "server MB", compute: ({ server }) => server.memoryBytes / 1e6 }
     ],
     contenders: [

@@ -37,6 +37,7 @@ const seal = (content: Uint8Array): Uint8Array => {
   return Buffer.concat([cipher.update(content), cipher.final(), cipher.getAuthTag()])
 }
 
+/** Spreads each byte over the two low bits of four samples, high bits first. */
 const embed = (samples: Uint8Array, ciphertext: Uint8Array) => {
   for (let index = 0; index < ciphertext.length * 4; index++) {
     const bits = (ciphertext[index >> 2]! >> (6 - 2 * (index & 3))) & 3
@@ -44,7 +45,7 @@ const embed = (samples: Uint8Array, ciphertext: Uint8Array) => {
   }
 }
 
-/** The default cover of `Carrier`, as a JPEG. */
+/** The default cover of `Carrier.ts` in `@distri/image`, as a JPEG. */
 const generateCover = async (): Promise<Uint8Array> => {
   const generator = landscape({ ...coverSize, seed: 20, grain: 3 })
   let step = generator.next()

@@ -31,7 +31,7 @@ const takeLongestStep = async ({ process: child }: Cloud.Node): Promise<LongestS
   return (await once(child, "message"))[0]
 }
 
-/** Returns the longest step in ms. After each scenario the node restarts, and a second node joins. */
+/** Runs the scenario's operations, restarts the node, and adds a second. Returns the longest step in ms. */
 const run = async (scenario: Scenario): Promise<number> => {
   const address = Cloud.addressOf(await freePort())
   const nodeOptions = { address, seeds: [], data: Programs.makeTempFolder("limits", "disk") }
@@ -54,13 +54,16 @@ const run = async (scenario: Scenario): Promise<number> => {
     (stats) => (version = stats.version)
   )
   // A node may report that it is ready while it is still catching up.
-  const caughtUp = Effect.promise(() => Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version }))
+  const awaitCaughtUp = Effect.promise(() =>
+    Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version })
+  )
   const operations: ReturnType<Scenario> = {
     ...scenario(client!, watchers),
-    "the node restarts": Effect.all([recordVersion, restart, caughtUp]),
-    "a second node joins": Effect.andThen(join, caughtUp)
+    "the node restarts": Effect.all([recordVersion, restart, awaitCaughtUp]),
+    "a second node joins": Effect.andThen(join, awaitCaughtUp)
   }
   let longestStepMs = 0
+  // Discard the steps of the startup.
   await takeLongestStep(nodes[0]!)
   for (const [label, operation] of Object.entries(operations)) {
     const startMs = performance.now()
@@ -84,10 +87,11 @@ if (!names.every((name) => scenarioNames.includes(name))) {
   print(`Takes a node to the limits of the database. Fails if one step takes over ${stepMaxMs} ms.`)
   process.exit(names.includes("--help") ? 0 : 2)
 }
-let longestStepMs = 0
+let overallLongestMs = 0
 for (const name of names) {
   printRow(name, "step, ms", "with GC", "elapsed")
-  longestStepMs = Math.max(longestStepMs, await run(scenarios[name]!).finally(Programs.stopAll))
+  const longestStepMs = await run(scenarios[name]!).finally(Programs.stopAll)
+  overallLongestMs = Math.max(overallLongestMs, longestStepMs)
 }
-print(`longest step: ${longestStepMs.toFixed(0)} ms of ${stepMaxMs} allowed`)
-process.exit(longestStepMs > stepMaxMs ? 1 : 0)
+print(`longest step: ${overallLongestMs.toFixed(0)} ms of ${stepMaxMs} allowed`)
+process.exit(overallLongestMs > stepMaxMs ? 1 : 0)

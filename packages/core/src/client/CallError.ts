@@ -30,11 +30,11 @@ export class CloudUnreachable extends Schema.TaggedError<CloudUnreachable>()("Cl
 }
 
 /**
- * The connection broke after the request was sent, and the client could not safely retry. The call may or may
- * not have run. If `idempotencyKey` is set, a retry with that key takes effect only once.
+ * The connection to `node` broke after the request was sent, and the client could not safely retry. The call
+ * may or may not have run. If `idempotencyKey` is set, a retry with that key takes effect only once.
  *
- * If `before` is set, that node was lost during an earlier attempt of the same call. The client then does not
- * try a third node, because the call itself may be crashing them.
+ * If two nodes were lost during the same call, `before` names the first one. The client then does not try a
+ * third node, because the call itself may be crashing them.
  *
  * @category errors
  * @since 0.1.0
@@ -129,8 +129,8 @@ export class StreamBroken extends Schema.TaggedError<StreamBroken>()("StreamBrok
 }
 
 /**
- * The errors of a streaming call. Here a `CallError` may also arrive after the handler has started, if an
- * item is invalid or too large.
+ * The errors of a streaming call. If an item is invalid or too large, an error that `CallError` lists as "not
+ * started" may arrive after the handler has started.
  *
  * @category models
  */

@@ -29,7 +29,7 @@ export class NodeRequest extends Service.make("distri/NodeRequest", {
 export class NodeRequests extends Context.Service<
   NodeRequests,
   {
-    /** Handles the requests of a topic until the scope closes. */
+    /** Handles the requests of a topic until the scope closes. Register one handler per topic at a time. */
     readonly serve: (topic: string, handler: Handler) => Effect.Effect<void, never, Scope.Scope>
     /** Sends up to 2 MiB to the named node, without retries. Fails if the node does not serve the topic. */
     readonly call: (node: string, topic: string, body: ReadonlyArray<string>) => ReturnType<Handler>

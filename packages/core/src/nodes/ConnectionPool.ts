@@ -61,7 +61,10 @@ export class ConnectionPool extends Context.Service<
     readonly nodeAt: (address: string) => NodeId | undefined
     /** Resets the dial backoff of a node from which a message has arrived. */
     readonly resetBackoff: (node: string) => void
-    /** Closes the connections to nodes that are not needed, once their pending requests have completed. */
+    /**
+     * Closes the connections to nodes that are not needed, once their pending requests have completed.
+     * `ConnectionPool.layer` always provides it; a test double may omit it.
+     */
     readonly keepOnly?: (isNeeded: (node: NodeId) => boolean) => Effect.Effect<void>
     /** The connection to `address`, dialled if there is none. Callers share one attempt. */
     readonly connect: (address: Address.Address) => Effect.Effect<ClientConnection, OpenError>
@@ -118,7 +121,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     isWanted: (node: NodeId) => boolean
   ) {
     const unreachable: Array<Unreachable> = []
-    const pending: Array<Entry> = []
+    const slowEntries: Array<Entry> = []
     const tryDial = (entry: Entry) =>
       dial(entry).pipe(
         Effect.tapError((error) =>
@@ -128,21 +131,22 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
       )
     for (const entry of entries) {
       const result = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
-      if (result._tag === "None") pending.push(entry)
+      if (result._tag === "None") slowEntries.push(entry)
       else if (result.value._tag === "Success") return result.value.success
     }
-    if (pending.length === 0) return yield* Effect.fail(unreachable)
-    return yield* Effect.mapError(Effect.raceAll(pending.map(tryDial)), () => unreachable)
+    if (slowEntries.length === 0) return yield* Effect.fail(unreachable)
+    // The timeout does not cancel a dial, so `tryDial` joins it if it is still running.
+    return yield* Effect.mapError(Effect.raceAll(slowEntries.map(tryDial)), () => unreachable)
   })
 
   const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
-    const isSkipped = (node: NodeId) => exclude.has(node) || book.connections.has(node)
-    const idle = book.entries.filter(
-      ({ connection, node }) => connection === undefined && (node === undefined || !isSkipped(node))
+    const isEligible = (node: NodeId) => !exclude.has(node) && !book.connections.has(node)
+    const eligible = book.entries.filter(
+      ({ connection, node }) => connection === undefined && (node === undefined || isEligible(node))
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
-    const candidates = (yield* Random.shuffle(idle)).toSorted((a, b) => a.failures - b.failures)
+    const candidates = (yield* Random.shuffle(eligible)).toSorted((a, b) => a.failures - b.failures)
     return yield* dialFirst(candidates, () => true)
   })
 
@@ -160,6 +164,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     addresses: Effect.map(syncAddresses, () => new Set(book.entries.map(({ address }) => address))),
     register: (address) => Effect.sync(() => book.addPermanent(address)),
     resetBackoff: (node) => {
+      // The first entry is the address that the node advertises.
       const [advertised] = book.entriesOf(node, nowMs())
       if (advertised !== undefined) book.resetBackoff(advertised, nowMs())
     },
@@ -184,7 +189,7 @@ const mismatchTags: ReadonlySet<string> = new Set([
   "HelloRefused"
 ])
 
-/** Whether the server belongs to another cloud, has another key or release, or is not a Distri node. */
+/** Whether the server belongs to another cloud, has another key or version, or is not a Distri node. */
 const isMismatch = (error: OpenError): boolean =>
   error._tag === "DialFailed" ? error.isMismatch === true : mismatchTags.has(error._tag)
 
@@ -195,9 +200,9 @@ const makeDial = Effect.fnUntraced(function* (
   nowMs: () => number
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
-  // The pool opens `selfDenied` if another node has this node's name on its deny list.
+  // A latch that signals that another node has this node's name on its deny list.
   const { selfDenied } = yield* CurrentDenyList
-  const refusesOwnName = (error: OpenError) =>
+  const isOwnNameRefused = (error: OpenError) =>
     error._tag === "HelloRefused" && hello.node !== undefined && error.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
@@ -207,7 +212,7 @@ const makeDial = Effect.fnUntraced(function* (
         Effect.suspend(() => {
           const isFirstMismatch = entry.lastError === undefined || !isMismatch(entry.lastError)
           book.recordFailure(entry, error, nowMs())
-          if (refusesOwnName(error)) selfDenied.openUnsafe()
+          if (isOwnNameRefused(error)) selfDenied.openUnsafe()
           // Only nodes log the mismatch. A client gets it as the error of its calls.
           return isFirstMismatch && hello.node !== undefined && isMismatch(error)
             ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${error.message}`)
@@ -288,7 +293,7 @@ const makeOpen = Effect.fnUntraced(function* (
 ) {
   const table = yield* NodeTable
   /** Detects two processes with the same node name. Undefined in a client. */
-  const names = Option.getOrUndefined(yield* Effect.serviceOption(NameRegistry))
+  const nameRegistry = Option.getOrUndefined(yield* Effect.serviceOption(NameRegistry))
   const transport = yield* Transport
   const denyList = yield* CurrentDenyList
   const scope = yield* Effect.scope
@@ -298,7 +303,7 @@ const makeOpen = Effect.fnUntraced(function* (
     const connectionScope = yield* Scope.fork(scope)
     const firstReport = yield* Deferred.make<void>()
     let connection: ClientConnection | undefined
-    // A report can ask for a disconnect before `openConnection` has returned the connection.
+    // A report of a draining or rejected node causes a disconnect, possibly before `connection` is set.
     let shouldDisconnect = false
     let nameError: DialFailed | undefined
     const disconnect = Effect.suspend(() => {
@@ -309,15 +314,16 @@ const makeOpen = Effect.fnUntraced(function* (
     })
     // `from` is the node at the other end. It also forwards reports about other nodes.
     const onReport = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
-      const reason = names?.rejectionReason(info)
-      if (reason !== undefined && info.node === from) {
-        nameError = new DialFailed({ address: entry.address, reason })
+      const rejection = nameRegistry?.rejectionReason(info)
+      if (rejection !== undefined && info.node === from) {
+        nameError = new DialFailed({ address: entry.address, reason: rejection })
         yield* disconnect
       }
       yield* Deferred.succeed(firstReport, undefined)
-      if (reason !== undefined) return
+      if (rejection !== undefined) return
       // A report under this node's own name stays out of the table, but may reveal a name conflict.
-      if (info.node === hello.node) return yield* names?.checkOwnName(info, from) ?? Effect.void
+      if (info.node === hello.node)
+        return yield* nameRegistry?.checkOwnName(info, from) ?? Effect.void
       yield* table.report(info, ageMs)
       // Only clients disconnect from a draining node. Nodes replicate the log with it until it has left.
       if (hello.node !== undefined) return
@@ -336,7 +342,7 @@ const makeOpen = Effect.fnUntraced(function* (
     if (nameError !== undefined)
       return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), nameError)
     // A node sends its own report first, so that the other node can detect a name conflict.
-    if (names !== undefined) yield* Effect.ignore(connection.sendReport(names.self))
+    if (nameRegistry !== undefined) yield* Effect.ignore(connection.sendReport(nameRegistry.self))
     book.recordConnect(entry, connection)
     yield* Effect.forkIn(
       Effect.delay(resetFailuresIfConnected(entry, connection), stableAfter),

@@ -2,9 +2,9 @@
  * Decides the size of the output picture, which is made from an input picture (the "cover") and hides
  * encrypted bytes (the "body") in its low bits.
  *
- * An RGB pixel has three samples, one byte per colour. A header, which gives the body's length and `bits`,
- * uses one bit of each of the first 256 samples, and the body uses `bits` bits of each sample after that. By
- * default the output has just enough pixels for both.
+ * An RGB pixel has three samples, one byte per colour. A header uses one bit of each of the first 256
+ * samples, and the body uses 1, 2 or 4 bits (`bits`) of each sample after that. The header gives the body's
+ * length and `bits`. By default the output has just enough pixels for both header and body.
  */
 
 /** @category models */
@@ -18,7 +18,7 @@ export type Bits = 1 | 2 | 4
 
 /**
  * How the cover becomes the output: `crop` cuts out its centre, `fit` scales all of it, and `keep` leaves its
- * size. A cover that is too small is always enlarged.
+ * size. A cover that is too small for the body is always enlarged.
  *
  * @category models
  */
@@ -28,7 +28,7 @@ export type SizePolicy = "crop" | "fit" | "keep"
 export const headerSamples = 256
 /** The pixel limit for pictures that are written or read. @category constants */
 export const pixelsMax = 40_000_000
-/** Neither side of a cover is made smaller than this many pixels. @category constants */
+/** The minimum of an output's side in pixels, unless the cover's side is shorter. @category constants */
 export const sideMin = 64
 // Extreme shapes would make the file too large (IM12): PNG adds a filter byte per row, and the unused rest of
 // a long row is stored too.

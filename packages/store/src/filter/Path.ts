@@ -3,10 +3,10 @@
  * these rules, so that they agree on the values at a path.
  *
  * - A numeric segment selects that element of an array.
- * - Any other segment passes through an array to the objects in it, one level deep.
+ * - Any other segment passes through an array to the objects in it, one level deep, and skips the other
+ *   elements.
  * - Only own fields count: `a.length` and `a.constructor` count as missing.
- * - A missing field resolves to `undefined`, and so does a path below a scalar. Array elements that are not
- *   objects are skipped.
+ * - A missing field resolves to `undefined`, and so does a path below a scalar.
  */
 import { pathMax } from "../command/Limits.ts"
 import { isWellFormed } from "../value/Canonical.ts"
@@ -99,8 +99,8 @@ export const some = (
     const segment = segments[at]!
     if (segment.index < 0 && Array.isArray(reached)) {
       const items: ReadonlyArray<Value> = reached
-      for (let item = 0; item < items.length; item += 1)
-        if (isObject(items[item]) && some(items[item], segments, at, check)) return true
+      for (let index = 0; index < items.length; index += 1)
+        if (isObject(items[index]) && some(items[index], segments, at, check)) return true
       return false
     }
     reached = step(reached, segment)
@@ -140,8 +140,8 @@ const parseArrayIndex = (name: string) => {
 }
 
 /** Computed once per segment, because `Object.hasOwn` on every lookup would double its cost. */
-const isInherited = (name: string) => prototypes.some((prototype) => name in prototype)
+const isInherited = (name: string) => emptyValues.some((value) => name in value)
 
-const prototypes: ReadonlyArray<object> = [{}, [], date(0), new Uint8Array()]
+const emptyValues: ReadonlyArray<object> = [{}, [], date(0), new Uint8Array()]
 
 const pathIssue = (text: string): PathIssue => ({ _tag: "Issue", issue: text })

@@ -34,8 +34,9 @@ export interface Branch {
   readonly children: Map<string, Branch | Change>
 }
 
-/** The changes of a document. `computed` lists the `Compute` changes of the whole tree. @category models */
+/** The changes of a document. @category models */
 export interface Root extends Branch {
+  /** The `Compute` changes of the whole tree. They may pause, so `Update.ts` runs them before the others. */
   readonly computed: Array<{ readonly path: Path; readonly compute: Compute }>
 }
 
@@ -76,8 +77,11 @@ interface RequestedChange {
 const listChanges = (update: Operators) => {
   const all: Array<RequestedChange> = []
   for (const operator of operatorNames) {
-    if (operator === "unset") for (const path of update.unset ?? []) all.push({ operator, path })
-    const operands = operator === "unset" ? undefined : update[operator]
+    if (operator === "unset") {
+      for (const path of update.unset ?? []) all.push({ operator, path })
+      continue
+    }
+    const operands = update[operator]
     if (operands === undefined) continue
     for (const path of sortedNames(operands)) {
       const operand = operands[path]
@@ -90,8 +94,9 @@ const listChanges = (update: Operators) => {
   return all
 }
 
-const rename = (source: Value) =>
-  typeof source === "string" ? copyFrom(source) : Issue.make("expected the new path of the field")
+/** `operand` is the source path. If the new path is not a string, `listChanges` passes that value instead. */
+const rename = (operand: Value) =>
+  typeof operand === "string" ? copyFrom(operand) : Issue.make("expected the new path of the field")
 
 const computeOperators = {
   mul,

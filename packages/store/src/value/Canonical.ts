@@ -21,6 +21,9 @@ import * as TextBuffer from "./TextBuffer.ts"
 
 export { isId, isName, isWellFormed, utf8Bytes } from "./Text.ts"
 
+/** The output buffer, shared by all calls. `measure` and `serialize` clear it first. */
+const out = TextBuffer.make()
+
 /** `bytes`: the size of `text` in UTF-8. @category models */
 export interface Canonical {
   readonly _tag: "Canonical"
@@ -76,8 +79,8 @@ export const measure = (value: unknown): Measured | Issue.Issue => {
  * @category getters
  */
 export const bytesAtMost = (value: unknown, depth = 1): number => {
-  // The longest encoding of a code unit is `\u0000`.
-  // Older browsers lack `isWellFormed`, and so leave all strings to `measure`.
+  // A code unit takes at most 6 bytes (`\u0000`), and the quotes take 2.
+  // If the platform lacks `isWellFormed`, as older browsers do, every string counts as possibly invalid.
   if (typeof value === "string") return value.isWellFormed?.() ? 6 * value.length + 2 : Infinity
   if (value === null || typeof value === "boolean") return scalarMaxBytes
   if (Number.isFinite(isDate(value) ? value.getTime() : value)) return scalarMaxBytes
@@ -113,8 +116,6 @@ const serialize = (value: unknown, isFilter: boolean): Canonical | Issue.Issue =
   if (issue !== undefined) return issue
   return { _tag: "Canonical", text: TextBuffer.textOf(out), bytes: out.length + out.extraUtf8Bytes }
 }
-
-const out = TextBuffer.make()
 
 /** Appends `value` to `out`. The path of a returned issue is relative to `value`. */
 const write = (value: unknown, depth: number, isFilter: boolean): Issue.Issue | undefined => {

@@ -4,7 +4,7 @@
  *
  * - `linearizable`: until a new barrier is applied.
  * - `bounded`: the same, unless the last barrier began at most `maxLag` ago.
- * - `session`: until the highest version that the caller has seen is applied.
+ * - `session`: until the highest version that the caller has seen is applied (unrelated to write sessions).
  * - `local`: does not wait.
  */
 import * as Clock from "effect/Clock"
@@ -55,19 +55,20 @@ export const make = Effect.fnUntraced(function* (
   const { readLocally } = yield* CurrentInjectedBugs
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const wallMs = () => clock.currentTimeMillisUnsafe()
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */
-  let lastSync = { monotonicMs: -Infinity, wallMs: -Infinity }
+  let lastBarrier = { monotonicMs: -Infinity, wallMs: -Infinity }
   /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
   const barrierAgeMs = () =>
-    Math.max(nowMs() - lastSync.monotonicMs, clock.currentTimeMillisUnsafe() - lastSync.wallMs)
+    Math.max(nowMs() - lastBarrier.monotonicMs, wallMs() - lastBarrier.wallMs)
 
   const barrier = Effect.gen(function* () {
     yield* replica.running
-    const started = { monotonicMs: nowMs(), wallMs: clock.currentTimeMillisUnsafe() }
+    const started = { monotonicMs: nowMs(), wallMs: wallMs() }
     const index = yield* log.barrier
     yield* replica.applied(index)
-    if (started.monotonicMs > lastSync.monotonicMs) lastSync = started
+    if (started.monotonicMs > lastBarrier.monotonicMs) lastBarrier = started
     return index
   })
 
@@ -91,21 +92,21 @@ export const make = Effect.fnUntraced(function* (
    * never arrive.
    *
    * If the caller's log differs from this node's, either may be outdated, and only the leader can decide. A
-   * version of another log means nothing here, and counts as 0. An empty `callerLog` stands for this log.
+   * version of another log means nothing here, and counts as 0.
    */
   const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
     yield* replica.running
-    const { log: callerLog, seen } = yield* CurrentRequest
-    if (logId === undefined || (callerLog !== "" && callerLog !== logId)) {
+    const { log: callerLogId, seen } = yield* CurrentRequest
+    if (logId === undefined || !isSameLog(callerLogId, logId)) {
       const id = yield* confirmLog
-      return { log: id, seen: callerLog === "" || callerLog === id ? seen : 0 }
+      return { log: id, seen: isSameLog(callerLogId, id) ? seen : 0 }
     }
     return { log: logId, seen }
   })
 
   const stateNow = (
     { consistency = "linearizable", maxLag = maxLagDefault }: ReadOptions,
-    { log: callerLog, seen }: Pick<Request, "log" | "seen">
+    { log: callerLogId, seen }: Pick<Request, "log" | "seen">
   ): State | undefined => {
     const state = replica.current()
     if (consistency === "local") return state
@@ -113,8 +114,8 @@ export const make = Effect.fnUntraced(function* (
     if (!replica.isRunning()) return undefined
     if (consistency === "bounded")
       return barrierAgeMs() <= Duration.toMillis(maxLag) ? state : undefined
-    const isSameLog = logId !== undefined && (callerLog === "" || callerLog === logId)
-    return isSameLog && state.index >= seen ? state : undefined
+    if (logId === undefined || !isSameLog(callerLogId, logId)) return undefined
+    return state.index >= seen ? state : undefined
   }
 
   const stateFor = (options: ReadOptions): Effect.Effect<State, Unavailable> =>
@@ -135,6 +136,10 @@ export const make = Effect.fnUntraced(function* (
   return { barrier, confirmLog, sessionPosition, logId: () => logId, stateFor, stateNow }
 })
 
+/** An empty `callerLogId` stands for this node's log. */
+const isSameLog = (callerLogId: string, logId: string) =>
+  callerLogId === "" || callerLogId === logId
+
 type Log = ReplicatedLog["Service"]
 
 /** Waits until `seen` is applied. The number comes from the caller and may be bogus. */
@@ -143,11 +148,11 @@ const awaitVersion = (log: Log, replica: Replica, seen: number) =>
     ? Effect.void
     : Effect.raceFirst(replica.applied(seen), failIfBeyondLog(log, seen))
 
-/** Fails if the leader reports that the log ends before `seen`. Otherwise never completes. */
+/** Fails if `seen` is beyond the leader's commit index. Otherwise never completes. */
 const failIfBeyondLog = (log: Log, seen: number) =>
   Effect.orElseSucceed(log.barrier, () => Infinity).pipe(
     Effect.delay(askLeaderDelay),
-    Effect.flatMap((last) => (last < seen ? failBehind : Effect.never))
+    Effect.flatMap((commitIndex) => (commitIndex < seen ? failBehind : Effect.never))
   )
 
 const maxLagDefault = "5 seconds"

@@ -1,12 +1,12 @@
-/** Describes where and how a received value fails to match the reader's schema. */
+/** Describes where and how a received value fails to match the schema of its receiver (the reader). */
 import * as Data from "effect/Data"
 import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 
 /**
- * The reader's schema rejects the value at `path`. `writerType` describes the value, and `readerType` the
- * expected type.
+ * The reader's schema rejects the value at `path`. `writerType` describes the value that was sent, and
+ * `readerType` the expected type.
  *
  * @category errors
  */
@@ -39,6 +39,7 @@ export const mismatchOf = (
     .replace(/^Missing key$/, "a required field")
     .replace(/^Expected never$/, "nothing")
     .replace(/^Expected /, "")
+    // Unquotes field names. For `, ...` the group is empty, so that match is removed.
     .replaceAll(/readonly "(\w+)"|, \.\.\./g, "$1")
   return new ValueMismatch({
     path: part + segments.join(""),
