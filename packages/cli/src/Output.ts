@@ -69,7 +69,10 @@ export const plural = (count: number, noun: string) =>
 export const formatBytes = (bytes: number) =>
   bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
 
-/** Sets a command's help, wrapped at 100 columns. The first sentence is its summary in the command list. */
+/**
+ * Sets a command's help, wrapped at 100 columns including an indent of two. The first sentence is its summary
+ * in the command list.
+ */
 export const describe =
   (description: string, ...examples: ReadonlyArray<string>) =>
   <Name extends string, Input, ContextInput, E, R>(
@@ -78,7 +81,7 @@ export const describe =
     command.pipe(
       Command.withDescription(description.replaceAll(/(.{1,98})(?: |$)/g, "$1\n  ").trimEnd()),
       Command.withShortDescription(description.split(". ")[0]!),
-      Command.withExamples(examples.map((command) => ({ command })))
+      Command.withExamples(examples.map((example) => ({ command: example })))
     )
 
 /** Fails because `name` is unknown. The error suggests a similar name from `known`, or else lists them. */

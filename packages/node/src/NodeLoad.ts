@@ -4,7 +4,7 @@
  * The event loop delay is the 99th percentile over about the last five seconds (the window). A histogram
  * cannot expire old values, so two of them overlap: every half window the older one is reset, and a sample
  * reads the one with more history. Each histogram wakes the process 100 times a second, so both are
- * disabled while the process is idle.
+ * disabled when the process is idle, and enabled again by the next sample that finds it busy.
  *
  * **Gotchas**: Node.js records the time between two timer ticks, so the timer's interval is subtracted. A
  * single long stall is one tick among hundreds and does not show: the percentile measures sustained load.
@@ -33,7 +33,7 @@ const makeHistogram = Effect.acquireRelease(
   (histogram) => Effect.sync(() => histogram.disable())
 )
 
-/** The process counts as idle if it was active for less than this during half a window. */
+/** The process counts as busy once its event loop has been active for this long since the last reset. */
 const busyMinMs = 100
 
 const readOrEmpty = (file: string) =>
@@ -43,7 +43,7 @@ const readOrEmpty = (file: string) =>
   )
 
 const make = Effect.gen(function* () {
-  const { memory, ratio } = yield* Memory.make()
+  const { memory, ratio: heapRatio } = yield* Memory.make()
   const { eventLoopUtilization } = perfHooks.performance
   let older = yield* makeHistogram
   let newer = yield* makeHistogram
@@ -64,7 +64,7 @@ const make = Effect.gen(function* () {
       const tickMs = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
       return {
         eventLoopP99Ms: Math.max(0, tickMs - intervalMs),
-        heapRatio: ratio()
+        heapRatio: heapRatio()
       }
     }),
     cores: usableCores(os.availableParallelism(), readOrEmpty),

@@ -19,7 +19,7 @@ export const query: ReadonlyArray<Benchmark> = [
   compare("skip", "A page of 10 after half of the documents", "mingo"),
   compare("contains", "$contains without an index (mingo: $regex)", "mingo"),
   compare("folded", "$startsWith with an index on $folded (mingo: $regex)", "mingo"),
-  // 1,000,000 documents would have 18 million index entries.
+  // Omits the largest size: 1,000,000 documents would have 18 million index entries.
   compare(
     "suffixes",
     "$contains with an index on $suffixes (mingo: $regex)",

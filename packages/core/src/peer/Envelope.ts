@@ -85,6 +85,9 @@ export interface Sealed extends SealedBody {
 const nonceBytes = aes256Gcm.nonceLength
 const domainLabel = Uint8Array.from("distri/img/1", (letter) => letter.charCodeAt(0))
 
+/** The header's `bits`: in a picture, how many bits of each colour byte hold the body. A file has 0. */
+const fileCarrierBits = 0
+
 const additionalData = (sealId: Uint8Array) => concat(domainLabel, sealId)
 
 /**
@@ -104,12 +107,12 @@ export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aea
     const sealId = yield* random.randomBytes(EnvelopeHeader.sealIdBytes)
     const nonce = yield* random.randomBytes(nonceBytes)
     // Every argument is made here, so a failure of the cipher is a bug or a broken platform.
-    const key = yield* Effect.orDie(aead.generateKey(aes256Gcm))
+    const aeadKey = yield* Effect.orDie(aead.generateKey(aes256Gcm))
     const ciphertext = yield* Effect.orDie(
-      aead.encrypt(key, content, { nonce, aad: additionalData(sealId) })
+      aead.encrypt(aeadKey, content, { nonce, aad: additionalData(sealId) })
     )
-    const bytes = yield* Effect.orDie(keyToBytes(key))
-    return { key: contentKey(bytes), sealId, body: concat(nonce, ciphertext) }
+    const rawKey = yield* Effect.orDie(keyToBytes(aeadKey))
+    return { key: contentKey(rawKey), sealId, body: concat(nonce, ciphertext) }
   })
 
 /**
@@ -129,8 +132,8 @@ export const unseal: (
         new TypeError("the key must be a ContentKey; make one with Envelope.contentKey(bytes)")
       )
     const aead = yield* Aead
-    const secret = yield* makeAeadKey(aes256Gcm, Redacted.value(key))
-    return yield* aead.decrypt(secret, body.subarray(nonceBytes), {
+    const aeadKey = yield* makeAeadKey(aes256Gcm, Redacted.value(key))
+    return yield* aead.decrypt(aeadKey, body.subarray(nonceBytes), {
       nonce: body.subarray(0, nonceBytes),
       aad: additionalData(sealId)
     })
@@ -159,7 +162,7 @@ export const open = (
  * @since 0.1.0
  */
 export const toBytes = ({ body, sealId }: SealedBody): Uint8Array =>
-  concat(EnvelopeHeader.write(0, sealId, body.length), body)
+  concat(EnvelopeHeader.write(fileCarrierBits, sealId, body.length), body)
 
 /**
  * Parses a file that `toBytes` made. Fails with `HeaderDamaged` if the body's length differs from the
@@ -172,8 +175,8 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
   Effect.fnUntraced(function* (file) {
     const header = EnvelopeHeader.read(
       file,
-      // In a picture, `bits` is how many bits of each colour byte hold the body. In a file it is 0.
-      (bits, bodyBytes) => bits === 0 && EnvelopeHeader.headerBytes + bodyBytes === file.length
+      (bits, bodyBytes) =>
+        bits === fileCarrierBits && EnvelopeHeader.headerBytes + bodyBytes === file.length
     )
     if (header._tag !== "EnvelopeHeader") return yield* header
     return { sealId: header.sealId, body: file.subarray(EnvelopeHeader.headerBytes) }

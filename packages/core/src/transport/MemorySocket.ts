@@ -73,8 +73,8 @@ const makePipe = (): Pipe => {
     endReason === abnormalClose ? Effect.fail(writeError) : Effect.void
   )
 
-  const finish = (error: Socket.SocketError) => {
-    endReason = error
+  const endWith = (reason: Socket.SocketError) => {
+    endReason = reason
     readable.openUnsafe()
     writable.openUnsafe()
   }
@@ -93,11 +93,11 @@ const makePipe = (): Pipe => {
         return writable.whenOpen(failIfReset)
       }),
     end: () => {
-      if (endReason === undefined) finish(normalClose)
+      if (endReason === undefined) endWith(normalClose)
     },
     reset: () => {
       segments = []
-      finish(abnormalClose)
+      endWith(abnormalClose)
     }
   }
 }
@@ -105,6 +105,7 @@ const makePipe = (): Pipe => {
 const makeSocket = (incoming: Pipe, outgoing: Pipe, reset: Effect.Effect<void>): Socket.Socket => {
   const writer: Socket.Writer = {
     writeAll: (chunks) => outgoing.write(chunks.map(toBytes)),
+    // A `CloseEvent` aborts the connection. To close only this direction, release the writer.
     write: (chunk) => (Socket.isCloseEvent(chunk) ? reset : outgoing.write([toBytes(chunk)]))
   }
   const reader: Socket.Reader = {

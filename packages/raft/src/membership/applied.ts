@@ -46,19 +46,20 @@ const applyConfChange = (state: State, data: Uint8Array): void => {
     state.configuration.voters.length > 0,
     "RA10: a node that applies a change knows the voters"
   )
-  const next = applyChange(state.configuration, change)
+  const configurationOrError = applyChange(state.configuration, change)
   invariant(
-    typeof next !== "string",
-    `RA10: a committed membership change is valid for the configuration: ${next}`
+    typeof configurationOrError !== "string",
+    `RA10: a committed membership change is valid for the configuration: ${configurationOrError}`
   )
-  activateConfiguration(state, next)
+  activateConfiguration(state, configurationOrError)
 }
 
 const activateConfiguration = (state: State, configuration: Configuration): void => {
   state.tracker.reconfigure(configuration, state.log.lastIndex)
   if (state.role !== "leader") return
   const self = state.tracker.get(state.id)
-  if (self === undefined || self.isLearner) {
+  const isRemovedOrDemoted = self === undefined || self.isLearner
+  if (isRemovedOrDemoted) {
     if (state.config.stepDownOnRemoval) becomeFollower(state, state.term, undefined)
     return
   }
@@ -66,8 +67,9 @@ const activateConfiguration = (state: State, configuration: Configuration): void
   if (advanceCommit(state)) {
     broadcastAppend(state)
   } else {
+    const sendIfEmpty = false
     for (const progress of state.tracker.progress) {
-      if (progress.id !== state.id) sendAppend(state, progress, false)
+      if (progress.id !== state.id) sendAppend(state, progress, sendIfEmpty)
     }
   }
   if (state.transferee !== undefined && !isVoter(configuration, state.transferee)) {

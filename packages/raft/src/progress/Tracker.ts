@@ -57,12 +57,12 @@ export class Tracker {
   reconfigure(configuration: Configuration, lastIndex: LogIndex): void {
     this.#configuration = configuration
     this.#progress = members(configuration).map((id) => {
-      const learner = isLearner(configuration, id)
       const existing = this.#byId.get(id)
       if (existing === undefined) {
-        return new Progress(id, learner, Math.max(lastIndex, 1), this.#limits)
+        const next = Math.max(lastIndex, 1)
+        return new Progress(id, isLearner(configuration, id), next, this.#limits)
       }
-      existing.isLearner = learner
+      existing.isLearner = isLearner(configuration, id)
       return existing
     })
     this.#byId.clear()
@@ -70,7 +70,7 @@ export class Tracker {
     this.#voterSets = this.#voterSetsOf(configuration)
   }
 
-  /** Clears the votes and the progress of all other members, for a new term. */
+  /** Clears the votes and all progress, for a new term. This node's own `match` becomes `lastIndex`. */
   reset(lastIndex: LogIndex, selfId: IncarnationId): void {
     this.#votes.clear()
     for (const progress of this.#progress) {
@@ -119,8 +119,9 @@ export class Tracker {
   #voterSetsOf({ voters, votersOutgoing }: Configuration): Joint.VoterSets<Progress> {
     return {
       voters: this.#progress.filter(
-        ({ id, isLearner: learner }) =>
-          voters.includes(id) || (learner && this.#injectedBugs.countLearners === true)
+        (progress) =>
+          voters.includes(progress.id) ||
+          (progress.isLearner && this.#injectedBugs.countLearners === true)
       ),
       votersOutgoing: this.#progress.filter(({ id }) => votersOutgoing.includes(id))
     }

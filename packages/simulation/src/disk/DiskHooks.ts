@@ -30,7 +30,10 @@ export interface DiskHooks {
   readonly fault?: (operation: DiskOperation, path: string) => DiskFailed["reason"] | undefined
 }
 
-/** Runs one operation through the hooks. If the process has ended, the operation never completes (SIM3). */
+/**
+ * Runs one operation through the hooks. If the process has ended, the operation never completes (SIM3). If
+ * `hooks.fault` fails it, `onFault` runs instead of `body`: a sync uses it to lose the unsynced data.
+ */
 export const runWithHooks = <A>(
   { hooks, lifetime }: { readonly hooks: DiskHooks; readonly lifetime: ProcessLifetime },
   operation: DiskOperation,

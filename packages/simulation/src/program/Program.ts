@@ -104,7 +104,7 @@ export interface Program<in out Input, in out Output, Extra = never> {
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
   /**
    * Computes a summary of a node's state, such as a hash, for `Sim.stateMachinesAgree` to compare. Runs at
-   * the end, with each node's services.
+   * the end, with each node's services. Without it, that check fails.
    */
   readonly digest?: Effect.Effect<string, unknown, any>
   /**

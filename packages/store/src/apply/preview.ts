@@ -40,7 +40,7 @@ export const Preview = Schema.TaggedStruct("Preview", {
 /** @category models */
 export type Preview = typeof Preview.Type
 
-/** `nowMs` stands in for the timestamp that the write would get. @category getters */
+/** The update operator `currentDate` writes `nowMs`. The log time stays that of `state`. @category getters */
 export const preview = Work.fn(function* (
   state: State,
   nowMs: number,
@@ -50,8 +50,8 @@ export const preview = Work.fn(function* (
   const entry = { index: next(state.index), time: state.time }
   const draft = { ...Draft.make(state, entry, Tree.makeEdit()), nowMs }
   const refused = yield* Work.wait(checkInSteps(write))
-  const result = refused ?? (yield* Work.wait(applyOperation(draft, write)))
-  if (result._tag !== "Written") return result
+  const writeResult = refused ?? (yield* Work.wait(applyOperation(draft, write)))
+  if (writeResult._tag !== "Written") return writeResult
   if (read === undefined)
     return {
       _tag: "Preview",
@@ -59,9 +59,9 @@ export const preview = Work.fn(function* (
       written: writtenBy(draft),
       hash: yield* Work.wait(hashOfWrites(draft))
     }
-  const outcome = yield* Work.wait(runRead(draft, read))
-  if (outcome._tag !== "ReadResult") return outcome
-  const { hash, matches } = outcome
+  const readResult = yield* Work.wait(runRead(draft, read))
+  if (readResult._tag !== "ReadResult") return readResult
+  const { hash, matches } = readResult
   return matches.reduce((sum, { bytes }) => sum + bytes, 0) > selectionMaxBytes
     ? { _tag: "LimitReached", what: "bytes in one read of a transaction", max: selectionMaxBytes }
     : { _tag: "Preview", found: matches.map(toFound), written: [], hash }

@@ -10,8 +10,8 @@ import type { Located } from "./locate.ts"
 import * as Sort from "./Sort.ts"
 
 /**
- * The maximum size of a cursor's sort values: the fields by which the page's last document is sorted. The
- * cursor must fit into one message with its page.
+ * The maximum size of the sort values in a cursor's position, which are those of the page's last document.
+ * The cursor must fit into one message with its page.
  */
 export const positionMaxBytes = 64 * 1024
 

@@ -35,8 +35,8 @@ export const usageOf = (state: State, { heap, maxBytes, maxDocuments }: Limits):
   return { bytes, documents, utilization }
 }
 
-/** Limits the stored idempotency keys. A caller with a high write rate should use a session instead. */
-const keysMax = 1_000_000
+/** A caller with a high write rate should use a session instead of idempotency keys. */
+const idempotencyKeysMax = 1_000_000
 
 const sessionsMax = 100_000
 
@@ -51,12 +51,12 @@ export const limitError = (
   const bytesPerSession = maxResultBytes / Math.max(1, sessions.size)
   const isOverloaded =
     (sender._tag === "Key" &&
-      (keys.size >= keysMax || heap.exceedsResultLimit(state, mayGrow(operation)))) ||
+      (keys.size >= idempotencyKeysMax || heap.isDeduplicationFull(state, mayGrow(operation)))) ||
     (sender._tag === "Session" &&
       areResultsFull &&
       !mayStoreResult(state, sender, bytesPerSession)) ||
     (operation._tag === "OpenSession" &&
-      (areResultsFull || sessions.size >= sessionsMax || heap.exceedsResultLimit(state, false)))
+      (areResultsFull || sessions.size >= sessionsMax || heap.isDeduplicationFull(state, false)))
   if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
   const isFull =
     (documents >= maxDocuments && addsDocument(state, operation)) ||
@@ -82,11 +82,11 @@ const addsDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "UpdateDocuments") return operation.upsert === true
   if (operation._tag !== "UpdateDocument" || operation.upsert !== true)
     return operation._tag === "AddDocument"
-  const found = Tree.get(state.collections, operation.collection)
-  return found === undefined || Tree.get(found.documents, operation.id) === undefined
+  const collection = Tree.get(state.collections, operation.collection)
+  return collection === undefined || Tree.get(collection.documents, operation.id) === undefined
 }
 
-const growingTags = [
+const tagsThatMayGrow = [
   "CreateCollection",
   "CreateIndex",
   "AddDocument",
@@ -98,7 +98,7 @@ const growingTags = [
 const mayGrow = (operation: Operation): boolean =>
   operation._tag === "Batch"
     ? operation.operations.some(mayGrow)
-    : growingTags.includes(operation._tag)
+    : tagsThatMayGrow.includes(operation._tag)
 
 /**
  * Keeps the database within the heap (LI5).
@@ -114,21 +114,22 @@ export interface HeapLimit {
   readonly utilization: (state: State) => number
   /**
    * Whether idempotency keys, sessions and their results use too much memory for another key or session. The
-   * limit is lower if the command `addsData`, so that deletes still work.
+   * limit is below the database's budget if the command `addsData`, and otherwise above it, so that deletes
+   * still work.
    */
-  readonly exceedsResultLimit: (state: State, addsData: boolean) => boolean
+  readonly isDeduplicationFull: (state: State, addsData: boolean) => boolean
 }
 
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
   const budgetBytes = memoryBudgets(heapBytes).database
-  let measured: ReturnType<typeof spare> | undefined
+  /** `spare` returns the free memory, as a new object after each garbage collection. */
+  let lastSpare: ReturnType<typeof spare> | undefined
   /** The second limit: the footprint plus the free memory, at the latest measurement. */
   let ceilingBytes = Infinity
   const observe = (state: State) => {
-    // `spare` returns the free memory, as a new object after each garbage collection.
-    if (spare() === measured) return
-    measured = spare()
-    ceilingBytes = footprintOf(state) + Math.max(0, measured.bytes)
+    if (spare() === lastSpare) return
+    lastSpare = spare()
+    ceilingBytes = footprintOf(state) + Math.max(0, lastSpare.bytes)
   }
   return {
     observe,
@@ -140,7 +141,7 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
       return footprint >= Math.min(budgetBytes, ceilingBytes)
     },
     utilization: (state) => footprintOf(state) / Math.max(1, Math.min(budgetBytes, ceilingBytes)),
-    exceedsResultLimit: (state, addsData) =>
+    isDeduplicationFull: (state, addsData) =>
       Footprint.ofResults(state) >= budgetBytes * (addsData ? 0.75 : 1.25)
   }
 }

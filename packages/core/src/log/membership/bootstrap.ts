@@ -97,8 +97,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
   let discovery: Discovery = toDiscovery([], [])
-  /** The start and end of the current period in which every address has refused connections. */
-  let refusedMs: readonly [number, number] | undefined
+  /** The current period in which every address has refused connections, if there is one. */
+  let outage: { readonly startMs: number; readonly endMs: number } | undefined
 
   const round = Effect.gen(function* () {
     const result = yield* poll({
@@ -124,7 +124,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     )
     if (!isSuperseded && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    refusedMs = isRefused ? [refusedMs?.[0] ?? nowMs(), nowMs()] : undefined
+    outage = isRefused ? { startMs: outage?.startMs ?? nowMs(), endMs: nowMs() } : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
       if (yield* abandon) abandonedLogs.add(emptyLog!)
       return yield* Effect.logWarning(abandonedWarning)
@@ -141,16 +141,16 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (mismatch !== undefined) return yield* warn(mismatch)
     if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
-    const isFirst = replies.every((other) => nodeOf(id) < nodeOf(other.id))
-    const isNew = replies.every(({ log }) => log === undefined)
-    if (isFirst && isNew && unreachable.length === 0)
+    const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
+    const noneHasLog = replies.every(({ log }) => log === undefined)
+    if (isBootstrapNode && noneHasLog && unreachable.length === 0)
       return yield* createCloud(options, random, replies)
-    yield* warn(isFirst ? bootstrapWarning(unreachable) : joiningWarning(unreachable))
+    yield* warn(isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable))
   })
 
   const run = Effect.gen(function* () {
-    if (isActiveMember(raftNode(), id) && !isLeaving() && raftNode()?.view.leader !== undefined) {
-      refusedMs = undefined
+    if (isMemberWithLeader(raftNode(), id) && !isLeaving()) {
+      outage = undefined
       resetWait()
       return yield* coarseSleep(pollMs)
     }
@@ -160,7 +160,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     yield* Effect.sleep((isEager ? eagerPollMs : pollMs) * (0.75 + (yield* Random.next) / 2))
   }).pipe(Effect.forever)
 
-  const isIsolated = () => refusedMs !== undefined && refusedMs[1] - refusedMs[0] >= isolatedAfterMs
+  const isIsolated = () => outage !== undefined && outage.endMs - outage.startMs >= isolatedAfterMs
   return { run, discovery: () => discovery, isIsolated } satisfies Bootstrap
 })
 
@@ -173,6 +173,7 @@ const buildRequest = (
   id,
   durability,
   ...(raftNode()?.isEmpty === false && { log: LogId.make(raftNode()!.log) }),
+  // `false` withdraws an earlier request to leave.
   ...(isLeaving() ? { leaves: true } : isRejoining && { leaves: false })
 })
 
@@ -181,9 +182,10 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
     ? []
     : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
 
-/** Whether the node is a voter or learner, and knows the leader. */
-const isActiveMember = (raftNode: RaftNode | undefined, id: string) =>
-  raftNode?.hasLeader === true && membersOf(raftNode).includes(id)
+const isMemberWithLeader = (raftNode: RaftNode | undefined, id: string) =>
+  raftNode?.hasLeader === true &&
+  raftNode.view.leader !== undefined &&
+  membersOf(raftNode).includes(id)
 
 const createCloud = Effect.fnUntraced(function* (
   { initialize, cluster, id, initial, votersMax }: Options,
@@ -194,8 +196,8 @@ const createCloud = Effect.fnUntraced(function* (
   const voterCount = voterCountFor(others.length + 1, votersMax)
   const ids = others.map((other) => other.id).toSorted()
   const voters = [id, ...ids.slice(0, voterCount - 1)]
-  const empty = founding(withVoters(voters))
-  yield* initialize(logId, initial ? yield* install(initial, empty) : empty)
+  const emptyState = founding(withVoters(voters))
+  yield* initialize(logId, initial ? yield* install(initial, emptyState) : emptyState)
   if (initial !== undefined)
     yield* Effect.logInfo(`restored the backup of version ${initial.index}, digest ${initial.id}`)
   // Bootstrapping a single-node cloud is routine, so it is logged at debug level.
@@ -235,15 +237,16 @@ const bootstrapWarning = (unreachable: ReadonlyArray<string>) =>
 const joiningWarning = (unreachable: ReadonlyArray<string>) =>
   `this node looks for a cloud to join; ${unreachable.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${unreachable.join(", ")} did not reply`}`
 
-/** Says why this node must not join `log` or found a cloud with the nodes that replied. */
+/** Says why this node must not join `joinableLog` or found a cloud with the nodes that replied. */
 const mismatchWarning = (
   { durability, initial }: Options,
   replies: ReadonlyArray<JoinResponse>,
-  log: LogId | undefined
+  joinableLog: LogId | undefined
 ): string | undefined => {
   const other = replies.find((reply) => reply.durability !== durability)
   if (other !== undefined) return durabilityWarning(other, durability)
-  if (initial === undefined || (log !== undefined && initialStateOf(log) === initial.id)) return
+  if (initial === undefined) return
+  if (joinableLog !== undefined && initialStateOf(joinableLog) === initial.id) return
   const foreign = replies.find(({ log }) => log !== undefined && initialStateOf(log) !== initial.id)
   return (
     foreign &&
@@ -319,7 +322,7 @@ export class AbandonedLogDetector {
 }
 
 /**
- * Whether so many voters now have a different log that this node's log can never reach a quorum again. This
+ * Whether at least half of the voters have a different log, so that this node's log has lost its quorum. This
  * tells a recreated cloud from an unrelated one: a non-voter with a different log proves nothing.
  * `lastMembers` stands in for the voters on a replica, which has no configuration of its own.
  */
@@ -335,6 +338,6 @@ export const majorityHasOtherLog = (
       other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]
     )
   )
-  const staying = nodes.filter((node) => !withOtherLog.has(node))
-  return nodes.length > 0 && staying.length * 2 <= nodes.length
+  const remaining = nodes.filter((node) => !withOtherLog.has(node))
+  return nodes.length > 0 && remaining.length * 2 <= nodes.length
 }

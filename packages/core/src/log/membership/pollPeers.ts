@@ -33,11 +33,11 @@ export interface PollResult {
   readonly sentAtMs: number
 }
 
-/** The result of one request, when it was sent (`sentAtMs`) and when it ended (`atMs`). */
+/** A request that has ended, with a reply or a failure. */
 interface Outcome {
   readonly reply: Result.Result<JoinResponse, unknown>
   readonly sentAtMs: number
-  readonly atMs: number
+  readonly endedAtMs: number
 }
 
 type LocalState = Pick<PollTargets.PollState, "id" | "leader" | "log" | "members">
@@ -64,10 +64,10 @@ export const make = Effect.fnUntraced(function* (
   let waitStartMs = nowMs()
   let roundEndMs = waitStartMs
   /** The time since `waitStartMs` that was spent in rounds with insufficient replies. */
-  let silentMs = 0
+  let insufficientMs = 0
   const resetWait = () => {
     waitStartMs = roundEndMs = nowMs()
-    silentMs = 0
+    insufficientMs = 0
   }
 
   const pollInStages = Effect.fnUntraced(function* (state: PollTargets.PollState) {
@@ -75,11 +75,8 @@ export const make = Effect.fnUntraced(function* (
     if (hasLeader(leaderResult) && nowMs() - leaderResult.lastReplyAtMs < leaderSilenceMaxMs)
       return leaderResult
     const subsetResult = yield* pollAddresses(PollTargets.subset(state))
-    // While a reply from the subset is outstanding, polling all nodes could not decide anything either.
-    if (
-      subsetResult.isReplyOutstanding ||
-      PollTargets.areRepliesSufficient(state, subsetResult.replies)
-    )
+    // While a node of the subset may still reply, polling all nodes could not decide anything either.
+    if (subsetResult.mayStillReply || PollTargets.areRepliesSufficient(state, subsetResult.replies))
       return subsetResult
     return yield* pollAddresses(Array.from(state.nodeByAddress.keys()))
   })
@@ -99,11 +96,12 @@ export const make = Effect.fnUntraced(function* (
       ...local,
       replies: lastReplies,
       nodeByAddress,
-      silentMs,
+      silentMs: insufficientMs,
       waitedMs: nowMs() - waitStartMs
     }
     const result = yield* pollInStages(state)
-    if (!PollTargets.areRepliesSufficient(state, result.replies)) silentMs += nowMs() - roundEndMs
+    if (!PollTargets.areRepliesSufficient(state, result.replies))
+      insufficientMs += nowMs() - roundEndMs
     roundEndMs = nowMs()
     if (hasLeader(result)) resetWait()
     if (result.replies.length > 0) lastReplies = result.replies
@@ -136,7 +134,7 @@ const makePoller = Effect.fnUntraced(function* (
         Effect.flatMap((reply) => Effect.fromOption(reply)),
         Effect.result,
         Effect.map((reply) => {
-          outcomes.set(address, { reply, sentAtMs, atMs: nowMs() })
+          outcomes.set(address, { reply, sentAtMs, endedAtMs: nowMs() })
           inFlight.delete(address)
           if (inFlight.size === 0) noneInFlight.openUnsafe()
         })
@@ -144,8 +142,8 @@ const makePoller = Effect.fnUntraced(function* (
     })
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
-    for (const [address, { atMs }] of outcomes)
-      if (nowMs() - atMs > replyMaxMs) outcomes.delete(address)
+    for (const [address, { endedAtMs }] of outcomes)
+      if (nowMs() - endedAtMs > replyMaxMs) outcomes.delete(address)
     const idleAddresses = addresses.filter((address) => !inFlight.has(address))
     yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(pollAddress(address), scope), {
       discard: true
@@ -156,33 +154,39 @@ const makePoller = Effect.fnUntraced(function* (
     }
     const recent = addresses.flatMap((address) => {
       const last = outcomes.get(address)
-      return last === undefined || nowMs() - last.atMs > replyMaxMs ? [] : [{ address, ...last }]
+      return last === undefined || nowMs() - last.endedAtMs > replyMaxMs
+        ? []
+        : [{ address, ...last }]
     })
-    const succeeded = recent.flatMap(({ address, reply, atMs }) =>
-      Result.isSuccess(reply) ? [{ address, reply: reply.success, atMs }] : []
+    const succeeded = recent.flatMap(({ address, reply, endedAtMs }) =>
+      Result.isSuccess(reply) ? [{ address, reply: reply.success, endedAtMs }] : []
     )
     const byId = new Map(succeeded.map(({ reply }) => [reply.id, reply]))
     const responders = new Set(succeeded.map(({ reply }) => nodeOf(reply.id)))
-    const isSilent = (address: string) =>
+    const isUnreachable = (address: string) =>
       !succeeded.some((other) => other.address === address) &&
       !responders.has(nodeAt(transport, address) ?? "")
     // Drop this node's own reply: one of the addresses may be an alias of this node.
     byId.delete(buildRequest().id)
     const result: PollResult = {
       replies: Array.from(byId.values()),
-      unreachable: addresses.filter(isSilent),
+      unreachable: addresses.filter(isUnreachable),
       isRefused:
-        recent.length === addresses.length && recent.every(({ reply }) => isRefused(reply)),
+        recent.length === addresses.length &&
+        recent.every(({ reply }) => isConnectionRefused(reply)),
       sentAtMs: Math.min(...recent.map(({ sentAtMs }) => sentAtMs))
     }
-    const refused = recent.filter(({ reply }) => isRefused(reply)).map(({ address }) => address)
+    const refused = recent
+      .filter(({ reply }) => isConnectionRefused(reply))
+      .map(({ address }) => address)
     return {
       ...result,
-      lastReplyAtMs: Math.max(...succeeded.map(({ atMs }) => atMs)),
-      isReplyOutstanding: result.unreachable.some((address) => !refused.includes(address))
+      lastReplyAtMs: Math.max(...succeeded.map(({ endedAtMs }) => endedAtMs)),
+      // An address that has neither replied nor refused the connection may only be slow.
+      mayStillReply: result.unreachable.some((address) => !refused.includes(address))
     }
   })
 })
 
-const isRefused = (reply: Result.Result<JoinResponse, unknown>): boolean =>
+const isConnectionRefused = (reply: Result.Result<JoinResponse, unknown>): boolean =>
   Result.isFailure(reply) && reply.failure instanceof CallFailed && reply.failure.refused === true

@@ -1,5 +1,5 @@
 /**
- * Decides which snapshots a storage retains: the latest two that the log refers to, and a few pending ones.
+ * Decides which snapshots a storage retains: those that the log refers to, and a few pending ones.
  * A snapshot is pending from when it is fully written until a log record refers to it. A snapshot's
  * reference is its name in the storage.
  */
@@ -8,7 +8,7 @@
 const pendingMax = 4
 
 export interface SnapshotRetention {
-  /** The snapshots that the log refers to, newest first. */
+  /** The snapshots that the log refers to, newest first. The storage passes the latest two. */
   readonly referenced: ReadonlyArray<string>
   /** Complete snapshots that the log does not refer to yet, newest last. */
   readonly pending: ReadonlyArray<string>
@@ -21,13 +21,10 @@ export interface SnapshotRetention {
 export const withPending = (
   { referenced, pending }: SnapshotRetention,
   reference: string
-): SnapshotRetention => ({
-  referenced,
-  pending: [
-    ...without(pending, [reference, ...referenced]),
-    ...without([reference], referenced)
-  ].slice(-pendingMax)
-})
+): SnapshotRetention => {
+  const newestLast = [...without(pending, [reference]), reference]
+  return { referenced, pending: without(newestLast, referenced).slice(-pendingMax) }
+}
 
 /** Records that the log now refers to exactly `references`. */
 export const withReferenced = (
