@@ -29,7 +29,7 @@ export const share = Command.make(
       Argument.variadic(),
       Argument.withDescription("Up to 16 MiB each. Files that were shared before stay published")
     ),
-    viewers: repeatableFlag(
+    viewersToGrant: repeatableFlag(
       "with",
       "PEER",
       "Grants views of the files to this name or id, replacing earlier grants"
@@ -42,26 +42,34 @@ export const share = Command.make(
       Flag.optional,
       Flag.withDescription("New grants expire after this time, such as 12h. Default: never")
     ),
-    revoked: repeatableFlag(
+    viewersToRevoke: repeatableFlag(
       "revoke",
       "PEER",
       "Revokes this peer's grants of the files; without files, all of them"
     ),
-    withdrawn: repeatableFlag("withdraw", "NAME", "Removes a file from the catalog"),
+    namesToWithdraw: repeatableFlag("withdraw", "NAME", "Removes a file from the catalog"),
     ...peerFlags
   },
-  Effect.fnUntraced(function* ({ files, revoked, validFor, viewers, views, withdrawn }) {
+  Effect.fnUntraced(function* ({
+    files,
+    namesToWithdraw,
+    validFor,
+    viewersToGrant,
+    viewersToRevoke,
+    views
+  }) {
     const peer = yield* Peer
-    if (viewers.length > 0 && files.length === 0)
+    if (viewersToGrant.length > 0 && files.length === 0)
       return yield* failCommand("--with grants views of files; name them")
-    const findPeers = (names: ReadonlyArray<string>) =>
+    const findPeers = (flagValues: ReadonlyArray<string>) =>
       Effect.forEach(
-        names.flatMap((list) => list.split(",")),
+        flagValues.flatMap((list) => list.split(",")),
         peer.findPeer
       )
-    const [peersToGrant, peersToRevoke] = [yield* findPeers(viewers), yield* findPeers(revoked)]
-    const names = yield* publish(files, withdrawn)
-    const grantOptions = Effect.map(DateTime.now, (now) => ({
+    const peersToGrant = yield* findPeers(viewersToGrant)
+    const peersToRevoke = yield* findPeers(viewersToRevoke)
+    const fileNames = yield* publish(files, namesToWithdraw)
+    const currentGrantOptions = Effect.map(DateTime.now, (now) => ({
       expires: Option.getOrNull(
         Option.map(validFor, (duration) => DateTime.addDuration(now, duration))
       )
@@ -70,7 +78,7 @@ export const share = Command.make(
     for (const { id, name, state, viewer, viewerName } of yield* peer.sharedImages) {
       const isSelected =
         peersToRevoke.some((revokedPeer) => revokedPeer.id === viewer) &&
-        (names.length === 0 || names.includes(name))
+        (fileNames.length === 0 || fileNames.includes(name))
       if (!isSelected || state !== "active") continue
       yield* peer.updatePermissions(id, { revoke: true })
       yield* report(
@@ -78,12 +86,12 @@ export const share = Command.make(
         `revoked the grant of ${name} to ${viewerName}`
       )
     }
-    for (const { id, name: viewer } of peersToGrant)
-      for (const name of names) {
-        yield* peer.grantResource(id, name, views, yield* grantOptions)
+    for (const { id: viewer, name: viewerName } of peersToGrant)
+      for (const name of fileNames) {
+        yield* peer.grantResource(viewer, name, views, yield* currentGrantOptions)
         yield* report(
-          { event: "granted", name, viewer: id, viewerName: viewer, views },
-          `granted ${formatViews(views)} of ${name} to ${viewer} (${id})`
+          { event: "granted", name, viewer, viewerName, views },
+          `granted ${formatViews(views)} of ${name} to ${viewerName} (${viewer})`
         )
       }
 
@@ -92,7 +100,7 @@ export const share = Command.make(
       `${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`
     )
     const answerRequests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
-      promptAndGrant(request, grantOptions)
+      promptAndGrant(request, currentGrantOptions)
     )
     const printGrantUsage = Stream.runForEach(
       eachItem(peer.sharedImagesChanges),
@@ -114,12 +122,12 @@ export const share = Command.make(
 )
 
 /**
- * Unpublishes the names in `withdrawn`, then publishes `files` and returns their names. Checks all files
+ * Unpublishes `namesToWithdraw`, then publishes `files` and returns their names. Checks all files
  * first, and holds one at a time in memory.
  */
 const publish = Effect.fnUntraced(function* (
   files: ReadonlyArray<string>,
-  withdrawn: ReadonlyArray<string>
+  namesToWithdraw: ReadonlyArray<string>
 ) {
   const { publishInfo } = yield* Peer
   const fs = yield* FileSystem.FileSystem
@@ -136,7 +144,7 @@ const publish = Effect.fnUntraced(function* (
     if (names.indexOf(resourceNameOf(file)) < index)
       return yield* failCommand(`two files are named ${resourceNameOf(file)}; rename one`)
   }
-  for (const name of withdrawn.map(resourceNameOf)) {
+  for (const name of namesToWithdraw.map(resourceNameOf)) {
     // `keep` selects which of the previously published files stay published.
     const { removed } = yield* publishInfo([], { keep: (other) => other !== name })
     yield* removed.length > 0
@@ -165,7 +173,7 @@ const resourceNameOf = (file: string) => path.basename(file).normalize()
 
 const promptAndGrant = Effect.fnUntraced(function* (
   { name, note: message, viewer, viewerName, views }: ResourceRequest,
-  grantOptions: Effect.Effect<GrantOptions>
+  currentGrantOptions: Effect.Effect<GrantOptions>
 ) {
   const { grantResource } = yield* Peer
   yield* report(
@@ -174,7 +182,7 @@ const promptAndGrant = Effect.fnUntraced(function* (
   )
   const grantedViews = yield* promptForViews
   if (grantedViews === undefined) return
-  yield* grantResource(viewer, name, grantedViews, yield* grantOptions).pipe(
+  yield* grantResource(viewer, name, grantedViews, yield* currentGrantOptions).pipe(
     Effect.catch((error) => note(errorLine(error)))
   )
 })

@@ -44,8 +44,8 @@ export interface ByteSocket {
  */
 export interface Events {
   /**
-   * Delivers received bytes. The socket may reuse the chunk's memory only if this returns `true`, which means
-   * that the receiver keeps no view on the chunk.
+   * Delivers received bytes. Returns `true` if the receiver keeps no view on the chunk, so that the socket
+   * may reuse its memory. Any other result forbids that.
    */
   readonly onData: (chunk: Uint8Array) => unknown
   readonly onDrain: () => void
@@ -69,16 +69,16 @@ export const fromSocket = Effect.fnUntraced(function* (
   socket: Socket.Socket,
   defer: ByteSocket["defer"] = inMicrotask
 ): Effect.fn.Return<ByteSocket, Socket.SocketError, Scope.Scope> {
-  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const runFork = Effect.runForkWith(yield* Effect.context<never>())
   const pull = yield* Socket.readerBytes(socket)
   const writeScope = yield* Scope.fork(yield* Effect.scope)
   const writer = yield* Scope.provide(socket.writer, writeScope)
 
   let events: Events
   let isPaused = true
-  let wake: (() => void) | undefined
-  const awaitResume = Effect.callback<void>((resume) => {
-    wake = () => resume(Effect.void)
+  let wakeReader: (() => void) | undefined
+  const awaitResume = Effect.callback<void>((complete) => {
+    wakeReader = () => complete(Effect.void)
   })
   yield* Effect.gen(function* () {
     while (true) {
@@ -86,12 +86,12 @@ export const fromSocket = Effect.fnUntraced(function* (
       for (const chunk of yield* pull) events.onData(chunk)
     }
   }).pipe(
-    Effect.catch((error) => Effect.sync(() => reportError(events, error))),
+    Effect.catch((error) => Effect.sync(() => emitEndOrError(events, error))),
     Effect.forkScoped({ startImmediately: true })
   )
 
   const onWriteDone = (exit: Exit.Exit<void, Socket.SocketError>) => {
-    if (Exit.isFailure(exit)) reportError(events, Cause.squash(exit.cause) as Socket.SocketError)
+    if (Exit.isFailure(exit)) emitEndOrError(events, Cause.squash(exit.cause) as Socket.SocketError)
   }
   return {
     start: (callbacks) => {
@@ -99,15 +99,15 @@ export const fromSocket = Effect.fnUntraced(function* (
     },
     resume: () => {
       isPaused = false
-      const wakeReader = wake
-      wake = undefined
-      wakeReader?.()
+      const wake = wakeReader
+      wakeReader = undefined
+      wake?.()
     },
     pause: () => {
       isPaused = true
     },
     write: (buffers) => {
-      const writeFiber = run(writer.writeAll(buffers))
+      const writeFiber = runFork(writer.writeAll(buffers))
       const exit = writeFiber.pollUnsafe()
       if (exit === undefined) {
         writeFiber.addObserver((exit) => {
@@ -119,14 +119,14 @@ export const fromSocket = Effect.fnUntraced(function* (
       onWriteDone(exit)
       return true
     },
-    end: () => void run(Scope.close(writeScope, Exit.void)),
-    destroy: () => void run(Effect.ignore(writer.write(new Socket.CloseEvent()))),
+    end: () => void runFork(Scope.close(writeScope, Exit.void)),
+    destroy: () => void runFork(Effect.ignore(writer.write(new Socket.CloseEvent()))),
     defer
   }
 })
 
 /** Effect's `Socket` also reports a normal close as an error, with the WebSocket close code 1000. */
-const reportError = (events: Events, { reason }: Socket.SocketError): void => {
+const emitEndOrError = (events: Events, { reason }: Socket.SocketError): void => {
   if (reason._tag !== "SocketCloseError") {
     // Prefer the message of the cause: the wrapper's message is generic.
     events.onError(reason.cause instanceof Error ? reason.cause.message : reason.message)

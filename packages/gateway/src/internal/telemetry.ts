@@ -22,7 +22,7 @@ export const metricsRoute: ApiRoute = {
   }
 }
 
-const duration = Metric.histogram("http.server.request.duration", {
+const durationHistogram = Metric.histogram("http.server.request.duration", {
   description: "Time from the head of an HTTP request to the end of its response.",
   attributes: { unit: "s" },
   boundaries
@@ -42,10 +42,10 @@ export const makeObserve = Effect.gen(function* () {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
   const hasTracer = Tracing.hasTracer(context)
-  const series = new Map<Route | undefined, Record<number, Metric.Histogram<number>>>()
+  const seriesCache = new Map<Route | undefined, Record<number, Metric.Histogram<number>>>()
   const seriesOf = (route: Route | undefined, status: number) => {
-    if (!series.has(route)) series.set(route, {})
-    return (series.get(route)![status] ??= Metric.withAttributes(duration, {
+    if (!seriesCache.has(route)) seriesCache.set(route, {})
+    return (seriesCache.get(route)![status] ??= Metric.withAttributes(durationHistogram, {
       ...attributesOf(route),
       "http.response.status_code": String(status)
     }))
@@ -67,7 +67,7 @@ const traced = (exchange: Exchange, route: Route, serve: Effect.Effect<void>) =>
     Effect.onExit(() =>
       Effect.annotateCurrentSpan("http.response.status_code", statusOf(exchange))
     ),
-    // A span gets the status "error" only from a failure.
+    // A span gets the status "error" only from a failure, so a 5xx fails here and is ignored after the span.
     Effect.andThen(() =>
       statusOf(exchange) < 500 ? Effect.void : Effect.fail(`status ${statusOf(exchange)}`)
     ),

@@ -11,13 +11,14 @@ import * as v8 from "node:v8"
 const flag = "external-memory-accounted-in-global-limit"
 
 const maySetFlag =
-  // Another V8 may not know the flag, and would print an error.
+  // Other versions of V8 may not know the flag, and would print an error.
   process.versions.v8.startsWith("13.6.") &&
   // With the flag, V8 collects continuously once buffers exceed twice the heap limit.
   v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
   // A setting on the command line takes precedence.
   !process.execArgv.some((argument) => argument.includes(flag))
 
+/** `Infinity` if the flag must not be set, or is already set. */
 let bytesUntilThreshold = maySetFlag ? 128 * 1024 * 1024 : Infinity
 
 /** Counts received bytes of large frames, and sets the V8 flag at the threshold. */

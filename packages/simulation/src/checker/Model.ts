@@ -33,9 +33,9 @@ export const impossible: unique symbol = Symbol("impossible")
  */
 export interface Model<State, Input, Output> {
   /**
-   * Returns the state before the first operation. The checker calls it at the start of each search of a
-   * partition, so it may allocate data that all states of that search share. A model may look ahead in
-   * `operations` to prune steps that a later operation contradicts.
+   * Returns the state before the first operation. The checker may search a partition several times, and calls
+   * this at the start of each search, so it may allocate data that all states of that search share. A model
+   * may look ahead in `operations` to prune steps that a later operation contradicts.
    */
   readonly initial: (
     partition: string,

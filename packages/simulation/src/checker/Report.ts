@@ -20,7 +20,8 @@ export interface Placed<State, Input, Output> {
  * - `NotLinearizable`: the model accepts no order of the `operations` of `partition`. `prefix` is the longest
  *   valid order found. One of `stuck` must come next, but none is possible in `state`.
  * - `Unknown`: the step budget ran out for `partitions`. Use smaller histories.
- * - `ModelFailed`: the model threw `cause`, for `operation` or before the first operation.
+ * - `ModelFailed`: the model threw `cause`, for `operation` or before the first operation. `partition` is
+ *   undefined if `Model.partition` threw, and `state` is undefined if the search had not started.
  * - `Refused`: the history is malformed, as `problem` describes.
  *
  * @category models
@@ -54,13 +55,12 @@ export type Report<State, Input, Output> =
 /** How many operations of `prefix` are shown, counted from the end, where the violation is. */
 const shownOperationsMax = 12
 
-/** How many characters are kept at each end of a long line. */
-const lineEndChars = 120
+const charsKeptAtEachEnd = 120
 
 const shorten = (line: string): string =>
-  line.length <= 2 * lineEndChars
+  line.length <= 2 * charsKeptAtEachEnd
     ? line
-    : `${line.slice(0, lineEndChars)} ... ${line.slice(-lineEndChars)}`
+    : `${line.slice(0, charsKeptAtEachEnd)} ... ${line.slice(-charsKeptAtEachEnd)}`
 
 /**
  * Formats a report: the verdict, and the operations and states that explain it.

@@ -17,18 +17,18 @@ import { parentOf } from "./DirectoryEntries.ts"
 
 /**
  * Creates the `Disk` service of one process; `image` holds the disk's contents. After `image.endProcesses()`,
- * which `crash` and `lose` also call, no pending or new operation completes (SIM3).
+ * `image.crash()` or `image.lose()`, no pending or new operation completes (SIM3).
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] => {
-  const process = { image, hooks, lifetime: image.begin() }
+  const simProcess = { image, hooks, lifetime: image.begin() }
   const run = <A>(
     operation: DiskOperation,
     path: string,
     body: () => Effect.Effect<A, DiskFailed>
-  ) => runWithHooks(process, operation, path, body)
+  ) => runWithHooks(simProcess, operation, path, body)
   /** Runs an operation on the file at `path`, or fails with `NotFound`. */
   const runOnFile = <A>(
     operation: DiskOperation,
@@ -43,11 +43,12 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
   return {
     makeDirectory: (path) =>
       run("makeDirectory", path, () => Effect.sync(() => image.makeDirectory(path))),
+    // In the mode `create`, the hooks run twice: before the file is created, and before it is opened.
     open: (path, mode) =>
       Effect.andThen(
-        mode === "create" ? run("open", path, () => create(image, path)) : Effect.void,
+        mode === "create" ? run("open", path, () => createIfMissing(image, path)) : Effect.void,
         runOnFile("open", path, (file) =>
-          Effect.succeed(SimHandle.open(process, file, mode === "read"))
+          Effect.succeed(SimHandle.open(simProcess, file, mode === "read"))
         )
       ),
     list: (directory) =>
@@ -64,16 +65,16 @@ export const make = (image: DiskImage, hooks: DiskHooks = {}): Disk["Service"] =
     lock: (directory) =>
       Effect.acquireRelease(
         run("lock", directory, () =>
-          image.lock(directory, process.lifetime)
+          image.lock(directory, simProcess.lifetime)
             ? Effect.void
             : failOperation("lock", directory, "InUse")
         ),
-        () => Effect.sync(() => image.unlock(directory, process.lifetime))
+        () => Effect.sync(() => image.unlock(directory, simProcess.lifetime))
       )
   }
 }
 
-const create = (image: DiskImage, path: string): Effect.Effect<void, DiskFailed> => {
+const createIfMissing = (image: DiskImage, path: string): Effect.Effect<void, DiskFailed> => {
   if (image.file(path) !== undefined) return Effect.void
   return image.hasDirectory(parentOf(path))
     ? Effect.sync(() => image.create(path))

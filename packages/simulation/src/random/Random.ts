@@ -35,7 +35,7 @@ export class Random {
     return sum >>> 0
   }
 
-  /** In [0, 1), in steps of 2^-32. */
+  /** A float in [0, 1), in steps of 2^-32. */
   next(): number {
     return this.uint32() / 0x1_0000_0000
   }
@@ -45,7 +45,7 @@ export class Random {
     return Math.floor(this.next() * limit)
   }
 
-  /** In [low, high). */
+  /** A float in [low, high). */
   between(low: number, high: number): number {
     return low + this.next() * (high - low)
   }

@@ -1,6 +1,6 @@
 /**
  * Measures and validates strings. The results decide which commands a node accepts, so they must be the same
- * in every release and runtime. That rules out regular expressions.
+ * in every release and runtime. So this file uses no regular expressions (ST5).
  */
 
 /** The UTF-8 size of `text`, which must have no lone surrogates. @category getters */
@@ -78,7 +78,7 @@ const findLoneSurrogate = (text: string, from: number): number => {
   for (let at = from; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
     if (!isSurrogate(unit)) continue
-    if (unit >= 0xdc00 || !isLowSurrogate(text.charCodeAt(at + 1))) return at
+    if (isLowSurrogate(unit) || !isLowSurrogate(text.charCodeAt(at + 1))) return at
     at += 1
   }
   return text.length

@@ -25,7 +25,8 @@ export type LogWriter = Pick<LogStorage["Service"], "begin" | "write" | "compact
 
 /**
  * `tail` is the position at which appending resumes. `initial` is undefined for an empty folder. After a
- * record that refers to a new snapshot has become durable, the writer calls `onSnapshot` with the new state.
+ * record that refers to a new snapshot has become durable, the writer calls `removeObsoleteSnapshots` with
+ * the new state.
  *
  * @category constructors
  */
@@ -34,7 +35,7 @@ export const make = Effect.fnUntraced(function* (
   segmentBytes: number,
   tail: WriteAheadLog.WalTail,
   initial: LogState | undefined,
-  onSnapshot: (state: LogState) => Effect.Effect<void, DiskFailed>
+  removeObsoleteSnapshots: (state: LogState) => Effect.Effect<void, DiskFailed>
 ): Effect.fn.Return<LogWriter, never, Scope | SecureRandom> {
   let state = initial
   const currentState = (): LogState => {
@@ -52,7 +53,7 @@ export const make = Effect.fnUntraced(function* (
     })
   const removeObsoleteFiles = (keepFrom: LogIndex) =>
     Effect.andThen(
-      Effect.suspend(() => onSnapshot(currentState())),
+      Effect.suspend(() => removeObsoleteSnapshots(currentState())),
       wal.compact(keepFrom)
     )
 
@@ -70,12 +71,13 @@ export const make = Effect.fnUntraced(function* (
     begin: (id: LogId, { hardState, snapshot, entries }: Restored) =>
       runUnlessFailed("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log is initialized only once")
-        // `head` is the state before `entries`, so it ends just before the first of them.
+        // `before` is the state without `entries`, so it ends just before the first of them.
         const lastIndex = (entries[0]?.index ?? snapshot.index + 1) - 1
-        const head: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
+        const before: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
         const firstBatch = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
-        state = assertConsistent(afterBatch(head, firstBatch))
-        return wal.begin(WriteAheadLog.bodyOf("head", encodeHead(head, entries), state.lastIndex))
+        state = assertConsistent(afterBatch(before, firstBatch))
+        const head = encodeHead(before, entries)
+        return wal.begin(WriteAheadLog.bodyOf("head", head, state.lastIndex))
       }),
 
     write: (batches: ReadonlyArray<Batch>) =>
@@ -86,14 +88,14 @@ export const make = Effect.fnUntraced(function* (
             state = assertConsistent(withHardState(currentState(), hardState))
           return Effect.void
         }
-        const written = Effect.forEach(
+        const appendAll = Effect.forEach(
           mergeBatches(batches),
           (merged) => append(merged, merged.batches.reduce(applyBatch, currentState())),
           { discard: true }
         )
         return batches.some(({ snapshot }) => snapshot !== undefined)
-          ? Effect.andThen(written, () => removeObsoleteFiles(currentState().snapshot.index + 1))
-          : written
+          ? Effect.andThen(appendAll, () => removeObsoleteFiles(currentState().snapshot.index + 1))
+          : appendAll
       }),
 
     compact: (snapshot: SnapshotMeta, keepFrom: LogIndex) =>

@@ -2,8 +2,8 @@
  * Derives a schema's `Layout`: its writer and reader for the binary encoding of `CompactCodec.ts`. Values
  * follow each other without names or types: caller and node both know the schema. This is a wire format.
  *
- * Invariant: the layout depends only on the encoded side of the schema, without its checks and annotations.
- * That is what `Fingerprint.ts` hashes, so two processes with the same fingerprint have the same layout.
+ * Invariant: the byte format depends only on the encoded side of the schema, without its checks and
+ * annotations. That is what `Fingerprint.ts` hashes, so processes with the same fingerprint use one format.
  */
 import * as SchemaAST from "effect/SchemaAST"
 import * as Layouts from "./layouts.ts"
@@ -24,8 +24,8 @@ export interface Options {
 /** Returns `undefined` if a part of the schema is not supported. */
 export const make = (ast: SchemaAST.AST, options: Options): Layout | undefined => {
   if (options.checks === "ignored") return makeWithoutOwnChecks(ast, options)
-  const isTransformed = ast.encoding !== undefined || checksOfEncoded(ast) !== undefined
-  const layout = isTransformed ? undefined : makeWithoutOwnChecks(ast, options)
+  if (ast.encoding !== undefined || checksOfEncoded(ast) !== undefined) return undefined
+  const layout = makeWithoutOwnChecks(ast, options)
   if (layout === undefined || ast.checks === undefined) return layout
   return Layouts.withFilters(layout, ast, ast.checks.flatMap(filtersOf))
 }
@@ -56,11 +56,11 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
       if (!isBinary(ast)) return undefined
       return ast.annotations?.["zeroCopy"] === true ? Layouts.binaryView : Layouts.binary
     case "Arrays":
-      return arrayOf(ast, options)
+      return makeArray(ast, options)
     case "Objects":
-      return ast.indexSignatures.length === 0 ? structOf(ast, options) : recordOf(ast, options)
+      return ast.indexSignatures.length === 0 ? makeStruct(ast, options) : makeRecord(ast, options)
     case "Union":
-      return unionOf(ast, options)
+      return makeUnion(ast, options)
     // Includes `Suspend`: a recursive schema would need a limit on the depth of values.
     default:
       return undefined
@@ -81,7 +81,7 @@ const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
   return layouts
 }
 
-const arrayOf = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout | undefined => {
+const makeArray = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout | undefined => {
   const layouts = makeAll(elements, options)
   if (layouts === undefined || elements.some(isOptional) || rest.length > 1) return undefined
   if (rest.length === 0) return Layouts.tuple(layouts)
@@ -89,7 +89,7 @@ const arrayOf = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout
   return item && Layouts.array(layouts, item)
 }
 
-const structOf = ({ propertySignatures }: SchemaAST.Objects, options: Options) => {
+const makeStruct = ({ propertySignatures }: SchemaAST.Objects, options: Options) => {
   const layouts = makeAll(
     propertySignatures.map(({ type }) => type),
     options
@@ -116,16 +116,17 @@ const acceptsUndefined = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Void" ||
   (ast._tag === "Union" && ast.types.some(acceptsUndefined))
 
-const recordOf = (ast: SchemaAST.Objects, options: Options): Layout | undefined => {
+const makeRecord = (ast: SchemaAST.Objects, options: Options): Layout | undefined => {
   const [signature, ...others] = ast.indexSignatures
   if (signature === undefined || others.length + ast.propertySignatures.length > 0) return undefined
-  // Keys must be plain strings: a schema drops the keys that fail a check, and `Layouts.record` does not.
+  // Keys must be strings. If checks are included, keys must also have none: a schema drops the keys that fail
+  // a check, and `Layouts.record` does not.
   const isPlainKey = make(signature.parameter, options) === Layouts.text
   const value = make(signature.type, options)
   return isPlainKey && value !== undefined ? Layouts.record(value) : undefined
 }
 
-const unionOf = (ast: SchemaAST.Union, options: Options): Layout | undefined => {
+const makeUnion = (ast: SchemaAST.Union, options: Options): Layout | undefined => {
   // Flattening would lose the checks and transformations of a nested union.
   if (options.checks === "included" && ast.types.some(isRefinedUnion)) return undefined
   const members = UnionSelector.membersOf(ast)

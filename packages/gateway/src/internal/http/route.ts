@@ -13,11 +13,11 @@ export interface Route {
   readonly permissions?: ReadonlyArray<Permission>
   /** Skips the check of the `Host` header, so that health probes can use any host name. */
   readonly allowsAnyHost?: boolean
-  /** Exempts the route from `limits.requestsMax`. Its handler must not wait. */
+  /** Exempts the route from `limits.requestsMax`. Its handler must not wait, or requests would pile up. */
   readonly isUnlimited?: boolean
-  /** Decodes the body for `handle`. If absent, the body is not read. */
+  /** Decodes the body of `exchange` (a request with its response) for `handle`. If absent, it is not read. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
-  /** Handles the request and writes the response. An `Exchange` is one request with its response. */
+  /** Handles the request and writes the response. */
   readonly handle: (exchange: Exchange, body: unknown) => Effect.Effect<void, Failure>
 }
 
@@ -37,10 +37,11 @@ export interface Operation {
   readonly responses: Readonly<Record<number, Content | undefined>>
 }
 
-/** Optional parameters by name. Each schema has a description. */
+/** Query parameters or headers by name, all documented as optional. Each schema has a description. */
 export type Parameters = Readonly<Record<string, Schema.Top>>
 
 export interface Content {
+  /** The media type, such as `text/plain`. */
   readonly type: string
   /** Describes the body, each event, or the `error` field of an error response. Absent for bytes and text. */
   readonly schema?: Schema.Top
