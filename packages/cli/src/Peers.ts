@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { text } from "node:stream/consumers"
+import { text as readText } from "node:stream/consumers"
 import { cloudKey } from "./ClientKey.ts"
 import { type AddressFlag, CloudClient, seeds } from "./Connection.ts"
 import { durationFlag } from "./Flags.ts"
@@ -50,6 +50,12 @@ export const invite = Command.make(
   )
 )
 
+/** Removes NUL bytes, because PowerShell writes files as UTF-16. */
+const readStdin = Effect.map(
+  Effect.promise(() => readText(process.stdin)),
+  (text) => text.replaceAll("\0", "")
+)
+
 export const enrol = Command.make(
   "enrol",
   {
@@ -66,9 +72,8 @@ export const enrol = Command.make(
   Effect.fnUntraced(function* ({ again, folder, words }) {
     if (words.length === 0 && process.stdin.isTTY)
       return yield* failCommand("give the invite: distri enrol INVITE, or distri enrol < FILE")
-    // PowerShell writes files as UTF-16, so remove the NUL bytes.
-    const inviteText =
-      words.join("") || (yield* Effect.promise(() => text(process.stdin))).replaceAll("\0", "")
+    // An invite has no spaces, but one that an email has wrapped arrives as several arguments.
+    const inviteText = words.join("") || (yield* readStdin)
     const home = yield* resolveHome(folder)
     const { id, name } = yield* NodePeer.enrol(inviteText, { ...home, again })
     yield* report(
@@ -92,7 +97,7 @@ export const peers = Command.make(
   { folder },
   Effect.fnUntraced(function* () {
     const { fetchCatalog, fetchPeers } = directoryOf(yield* Client)
-    const catalog = Arr.groupBy(
+    const resourcesByOwner = Arr.groupBy(
       yield* Stream.runCollect(fetchCatalog()),
       ({ owner }): string => owner
     )
@@ -100,7 +105,7 @@ export const peers = Command.make(
     if (sortedPeers.length === 0)
       yield* note('no peer has enrolled; "distri invite NAME" makes an invite')
     for (const { id, name } of sortedPeers) {
-      const resources = (catalog[id] ?? [])
+      const resources = (resourcesByOwner[id] ?? [])
         .map(({ bytes, name }) => ({ name, bytes }))
         .toSorted(compareNames)
       const lines = resources.map(

@@ -26,23 +26,24 @@ const { positionals, values } = parseArgs({
   }
 })
 
-const list = <A>(length: number, make: () => A) => Array.from({ length }, make)
-const randomWord = () => String.fromCharCode(...list(8, () => 97 + Math.random() * 26))
+const arrayOf = <A>(length: number, make: () => A) => Array.from({ length }, make)
+const randomWord = () => String.fromCharCode(...arrayOf(8, () => 97 + Math.random() * 26))
 
 /** Document generators by SHAPE. Each shape gets its own cloud, and a collection named after it. */
 const shapes: Record<string, () => Fields> = {
   people: () => ({ name: randomWord(), age: 30, text: "x".repeat(175) }),
   texts: () => ({ text: "x".repeat(100_000) }),
   bytes: () => ({ bytes: new Uint8Array(100_000) }),
-  objects: () => ({ list: list(5000, () => ({})) }),
+  objects: () => ({ list: arrayOf(5000, () => ({})) }),
   // With random field names, the database's size estimate is a quarter of the real size. So `DatabaseFull`
   // must come from the measured heap usage.
-  names: () => Object.fromEntries(list(10, () => [randomWord(), 1]))
+  names: () => Object.fromEntries(arrayOf(10, () => [randomWord(), 1]))
 }
 
 const startNode = (listen: string, seeds: ReadonlyArray<string>) => {
-  const data = values.data === undefined ? [] : [`--data=${values.data}/${listen.split(":")[1]}`]
-  const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...data]
+  const dataArgs =
+    values.data === undefined ? [] : [`--data=${values.data}/${listen.split(":")[1]}`]
+  const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...dataArgs]
   const execArgv = [...process.execArgv, `--max-old-space-size=${values.heap}`]
   return Effect.acquireRelease(
     Effect.sync(() => fork(new URL("../log/node.ts", import.meta.url), args, { execArgv })),
@@ -86,21 +87,22 @@ const runShape = Effect.fnUntraced(function* (collection: string) {
   )
   yield* documents.execute({ _tag: "CreateCollection", collection })
   const countWhenFull = yield* fill
-  const peaks = nodes.map(peakMiB)
-  if (nodes.length >= 3 || values.data !== undefined) {
+  const peaksWhenFull = nodes.map(peakMiB)
+  const dataSurvivesRestart = nodes.length >= 3 || values.data !== undefined
+  if (dataSurvivesRestart) {
     nodes[0]!.kill()
     yield* Effect.promise(() => once(nodes[0]!, "exit"))
     nodes[0] = yield* startNode(seeds[0]!, seeds)
   }
-  const limit = Math.min(10_000, Math.ceil(countWhenFull / 10))
+  const deleteBatchSize = Math.min(10_000, Math.ceil(countWhenFull / 10))
   const countAfterDelete = yield* documents
-    .execute({ _tag: "DeleteDocuments", collection, filter: {}, limit })
+    .execute({ _tag: "DeleteDocuments", collection, filter: {}, limit: deleteBatchSize })
     .pipe(
       Effect.andThen(documents.count(collection)),
       Effect.repeat({ until: (count) => count <= countWhenFull / 2 })
     )
   const countAfterRefill = yield* fill
-  const peak = Math.max(...peaks, ...nodes.map(peakMiB))
+  const peak = Math.max(...peaksWhenFull, ...nodes.map(peakMiB))
   yield* Console.log(
     `${collection}: DatabaseFull at ${countWhenFull}, deleted to ${countAfterDelete}, DatabaseFull at ${countAfterRefill}; at most ${peak} MiB resident`
   )

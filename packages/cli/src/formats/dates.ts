@@ -7,14 +7,14 @@ const months =
 const weekday = "(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?"
 const time = String.raw`(?:(?:T|,?\s+)(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s?(?<meridiem>[ap]m)?\s?(?<offset>Z|UTC|GMT|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?`
 
-/** `first` and `next` are day and month, in an order that the text does not show. */
+/** `left` and `right` are day and month, in an order that the text does not show. */
 const patterns = [
   /(?<year>\d{4})([-/.])(?<month>\d\d?)\2(?<day>\d\d?)/,
-  /(?<first>\d\d?)([-/.])(?<next>\d\d?)\2(?<year>\d{4})/,
-  /(?<first>\d\d?)\/(?<next>\d\d?)\/(?<year>\d\d)/,
+  /(?<left>\d\d?)([-/.])(?<right>\d\d?)\2(?<year>\d{4})/,
+  /(?<left>\d\d?)\/(?<right>\d\d?)\/(?<year>\d\d)/,
   /(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d\d)/,
-  /(?<day>\d\d?)(?:\.|st|nd|rd|th)?[- ](?<name>[a-z]{3,9})\.?[- ](?<year>\d{4}|\d\d)/,
-  /(?<name>[a-z]{3,9})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})/
+  /(?<day>\d\d?)(?:\.|st|nd|rd|th)?[- ](?<monthName>[a-z]{3,9})\.?[- ](?<year>\d{4}|\d\d)/,
+  /(?<monthName>[a-z]{3,9})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})/
 ].map(({ source }) => new RegExp(`^${weekday}${source}${time}$`, "i"))
 
 /** The form that exports use. `Date` reads it much faster than the patterns do. */
@@ -31,33 +31,34 @@ export const parseDate = (
 ): Date | undefined => {
   if (isoUtc.test(text)) {
     const date = new Date(text)
-    return date.getUTCDate() === Number(text.slice(8, 10)) ? date : undefined
+    return isOnDay(date, text.slice(8, 10)) ? date : undefined
   }
   const parts = patterns.find((pattern) => pattern.test(text))?.exec(text)?.groups
-  if (parts === undefined || ("first" in parts && order === undefined)) return undefined
+  if (parts === undefined || ("left" in parts && order === undefined)) return undefined
   const {
-    first,
     fraction = "",
-    meridiem,
     hour = 0,
+    left,
+    meridiem,
     minute = "00",
-    name,
-    next,
+    monthName,
     offset,
+    right,
     second = "00",
     year = ""
   } = parts
-  const day = parts["day"] ?? (order === "dmy" ? first : next)
-  const month = name
-    ? 1 + months.findIndex((full) => full.startsWith(name.toLowerCase()))
-    : (parts["month"] ?? (order === "dmy" ? next : first))
+  const day = parts["day"] ?? (order === "dmy" ? left : right)
+  const month = monthName
+    ? 1 + months.findIndex((full) => full.startsWith(monthName.toLowerCase()))
+    : (parts["month"] ?? (order === "dmy" ? right : left))
   // A year of two digits is between 1950 and 2049.
   const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
+  // Accepts the redundant "13:00 pm", but not "13:00 am".
   if (meridiem && Number(hour) > (/p/i.test(meridiem) ? 23 : 12)) return undefined
-  const hours = meridiem ? (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0) : hour
-  const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hours)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
+  const hour24 = meridiem ? (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0) : hour
+  const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hour24)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
   const asUtc = new Date(iso)
-  if (asUtc.getUTCDate() !== Number(day)) return undefined
+  if (!isOnDay(asUtc, day)) return undefined
   if (offset !== undefined) return new Date(asUtc.getTime() - offsetMinutes(offset) * 60_000)
   return timeZone
     ? DateTime.toDateUtc(DateTime.makeZonedUnsafe(asUtc, { timeZone, adjustForTimeZone: true }))
@@ -77,6 +78,9 @@ export const excelSerialToIso = (text: string): string => {
 /** Turns 01.02.26, which `parseDate` reads day first, into 01/02/26, which it reads in the given order. */
 export const withSlashes = (text: string): string =>
   text.replace(/^(\d\d)\.(\d\d)\.(\d\d)\b/, "$1/$2/$3")
+
+/** False for an invalid `Date`, and for one that rolled over, as 30 February does into March. */
+const isOnDay = (date: Date, day: string | undefined) => date.getUTCDate() === Number(day)
 
 const pad = (part: string | number | undefined) => String(part).padStart(2, "0")
 

@@ -29,10 +29,13 @@ export const withRetry = <A, E extends { readonly _tag: string }, R>(
     while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous"
   })
 
+/** Every call uses the same id, which a log must allow (RL8). */
 export const append = (log: Log, text: string) =>
   withRetry(log.append(encodeText(text), { id: "id" }))
+
 /** Returns an index at or after every entry that was acknowledged or read before the call. */
 export const barrier = (log: Log) => withRetry(log.barrier)
+
 export const writeSnapshot = (log: Log, index: LogIndex, data: Stream.Stream<Uint8Array>) =>
   withRetry(log.snapshots.write(index, data))
 

@@ -23,7 +23,9 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly seed: number
   /** The seed that determines which of several ready fibers or timers runs next. Default: `seed`. */
   readonly interleave?: number
+  /** The number of nodes, from 1 to 250. They are named n1, n2, and so on. */
   readonly nodes: number
+  /** The number of clients, from 0 to 250. They are named c1, c2, and so on. */
   readonly clients: number
   /** The simulated duration of the fault phase, which ends early if all clients finish. Default 60 s. */
   readonly duration?: Duration.Input
@@ -82,13 +84,13 @@ export const livenessPhaseMs = ({
 }: Pick<AnyOptions, "healing" | "livenessPhase">): number =>
   Duration.toMillis(Duration.fromInputUnsafe(livenessPhase))
 
-const isList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
+const isFaultList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
   Array.isArray(faults)
 
 /** Returns the explicit fault list, or draws one from the plan. */
 export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
   const { faults = [], seed } = options
-  return isList(faults)
+  return isFaultList(faults)
     ? faults
     : drawFaults(seed, faults, machineNames(options), durationMs(options))
 }
@@ -113,9 +115,12 @@ export const validateOptions = (options: AnyOptions): string | undefined => {
   })) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
-  return isList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
+  return isFaultList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
 }
 
+const isClient = (name: string): boolean => !name.startsWith("n")
+
+/** A move restarts its nodes at their new addresses. */
 const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
   fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
     ? machinesOf(fault)
@@ -136,7 +141,7 @@ export const validateFaults = (
     if (unknownName !== undefined) {
       return `${label} names ${unknownName}, but the machines are ${names.join(", ")}`
     }
-    const client = restartedMachines(decoded.success).find((name) => !name.startsWith("n"))
+    const client = restartedMachines(decoded.success).find(isClient)
     if (client !== undefined) return `${label}: ${client} is a client, and only nodes can restart`
   }
   return undefined

@@ -3,18 +3,19 @@
  *
  * The order is: the header, each collection followed by its documents, each session followed by its
  * results, the results of one-shot commands (those with an idempotency key instead of a session), and the
- * footer. Each group is sorted by id, name or number, so equal states produce equal records.
+ * footer. Collections are sorted by name, documents and sessions by id, a session's results by sequence
+ * number, and one-shot results by log index. Equal states therefore produce equal records.
  *
  * Only the definition of an index is stored; its entries are rebuilt from the documents. A document's
- * record is `["d", rev, document]`. For speed, these records are read without a schema. `state/State.ts`
- * explains the fields.
+ * record is `["d", rev, document]`. For speed, it is read without a schema. `state/State.ts` explains the
+ * fields.
  */
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
 import { WrittenV2 } from "../command/Result.ts"
 import { userIndexes } from "../state/Collections.ts"
 import { digest } from "../state/Digest.ts"
-import { ofSession } from "../state/resultFingerprints.ts"
+import { ofSession as fingerprintSession } from "../state/resultFingerprints.ts"
 import type { Collection, StoredResult, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
@@ -108,8 +109,8 @@ export const KeyRecord = Schema.Tuple([
 ])
 
 /**
- * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the preceding chunks' content. `keys`
- * counts the one-shot results.
+ * Counts, the hash of the state (`state/Digest.ts`), and the SHA-256 of the content of the preceding chunks
+ * (`Chunks.ts`). `keys` counts the one-shot results.
  *
  * @category schemas
  */
@@ -167,15 +168,15 @@ export function* contents(state: State): Generator<SizedRecord, void> {
   }
   for (const [id, session] of Tree.entries(state.sessions)) {
     // Cache the fingerprint now, so that the digest in the footer need not hash all sessions at once.
-    ofSession(id, session)
-    const { lowest, owner, results, seen } = session
-    yield withSize(["s", id, owner, lowest, seen])
+    fingerprintSession(id, session)
+    const { lowest: lowestUnacknowledged, owner, results, seen: lastUsed } = session
+    yield withSize(["s", id, owner, lowestUnacknowledged, lastUsed])
     for (const [seq, { index, result, time }] of Tree.entries(results))
       yield withSize(["r", seq, index, time, resultToValue(result)])
   }
-  for (const [, name] of Tree.entries(state.keyOrder)) {
-    const { fingerprint, index, result, time } = Tree.get(state.keys, name)!
-    yield withSize(["k", name, index, time, fingerprint, resultToValue(result)])
+  for (const [, ownerAndKey] of Tree.entries(state.keyOrder)) {
+    const { fingerprint, index, result, time } = Tree.get(state.keys, ownerAndKey)!
+    yield withSize(["k", ownerAndKey, index, time, fingerprint, resultToValue(result)])
   }
 }
 
@@ -183,14 +184,14 @@ export function* contents(state: State): Generator<SizedRecord, void> {
 const recordOverheadBytes = 16
 
 const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
-  const { name, options, uid, version } = collection
+  const { name, options, uid: createdIndex, version: changedIndex } = collection
   const indexes = userIndexes(collection).map(({ keys, multi, name, unique }) => ({
     name,
     keys,
     unique,
     multi
   }))
-  return ["c", uid, version, name, sortFields({ ...options }), indexes]
+  return ["c", createdIndex, changedIndex, name, sortFields({ ...options }), indexes]
 }
 
 const resultToValue = (result: StoredResult["result"]): Value => sortFields(result as Fields)

@@ -17,6 +17,12 @@ export type Kind = "$folded" | "$suffixes"
 
 const kinds: ReadonlyArray<Kind> = ["$folded", "$suffixes"]
 
+/**
+ * How many UTF-16 code units of a suffix are indexed. A longer search text is looked up by its start, and the
+ * filter checks the rest.
+ */
+const suffixLengthMax = 16
+
 /** Undefined for an ordinary path. @category getters */
 export const kindOf = (path: string): Kind | undefined =>
   kinds.find((kind) => path.endsWith(`.${kind}`))
@@ -25,12 +31,13 @@ export const kindOf = (path: string): Kind | undefined =>
 export const fieldOf = (path: string): string =>
   kindOf(path) === undefined ? path : path.slice(0, path.lastIndexOf("."))
 
-/** The value as a `$folded` index stores it. @category getters */
+/** The value as a `$folded` index stores it. A missing value counts as null. @category getters */
 export const foldValue = (value: Value = null): Value =>
   typeof value === "string" ? fold(value) : value
 
 /**
- * The entries of a `$suffixes` index for the strings among `values`. Undefined if they are too long to index.
+ * The entries of a `$suffixes` index for the strings among `values`. One per folded character. Returns
+ * undefined if that makes more than `indexEntriesMax`.
  *
  * @category getters
  */
@@ -50,12 +57,6 @@ export const suffixesOf = (values: ReadonlyArray<Value | undefined>): Array<stri
 
 /** The indexed part of the suffix that begins at `at`. Never splits a surrogate pair. @category getters */
 export const suffixAt = (folded: string, at: number): string => {
-  const end = at + suffixLength
+  const end = at + suffixLengthMax
   return folded.slice(at, (folded.codePointAt(end - 1) ?? 0) > 0xffff ? end + 1 : end)
 }
-
-/**
- * How many UTF-16 code units of a suffix are indexed. A longer search text is looked up by its start, and the
- * filter checks the rest.
- */
-const suffixLength = 16

@@ -33,6 +33,17 @@ export const tryReplace = <E>(
 const isConflict = (error: unknown): boolean =>
   Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
 
+const isUndecodable = (error: unknown): error is DocumentDecodeError =>
+  Predicate.isTagged(error, "DocumentDecodeError")
+
+type Outcome = "skipped" | "rewritten" | "undecodable"
+
+interface Position {
+  /** Absent for the first page. */
+  readonly cursor?: string
+  readonly progress: MigrationProgress
+}
+
 /** Migrates the documents in `_id` order, and reports the progress after each page. */
 export const migrate = <E>(
   { count, execute, get, read }: Documents<E>,
@@ -52,13 +63,13 @@ export const migrate = <E>(
 
   const migrateOrWarn = (found: Found) =>
     Effect.catchIf(migrateOne(found), isUndecodable, ({ message }) =>
-      Effect.as(Effect.logWarning(`not migrated: ${message}`), "undecodable")
-    ) as Effect.Effect<string, ReadError | WriteError | E>
+      Effect.as(Effect.logWarning(`not migrated: ${message}`), "undecodable" as const)
+    ) as Effect.Effect<Outcome, ReadError | WriteError | E>
 
   const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: Position) {
     const { found, next } = yield* read({ collection }, { cursor })
     const outcomes = yield* Effect.forEach(found, migrateOrWarn, { concurrency: "unbounded" })
-    const countOf = (outcome: string) => outcomes.filter((each) => each === outcome).length
+    const countOf = (outcome: Outcome) => outcomes.filter((each) => each === outcome).length
     const nextProgress: MigrationProgress = {
       total: progress.total,
       scanned: progress.scanned + found.length,
@@ -81,11 +92,3 @@ export const migrate = <E>(
     )
   )
 }
-
-interface Position {
-  readonly cursor?: string
-  readonly progress: MigrationProgress
-}
-
-const isUndecodable = (error: unknown): error is DocumentDecodeError =>
-  Predicate.isTagged(error, "DocumentDecodeError")

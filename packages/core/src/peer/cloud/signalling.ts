@@ -20,7 +20,10 @@ import { getPeer } from "./enrolment.ts"
 const answerTimeout = "5 seconds"
 const requestTtlMs = 10_000
 
-/** Stores the request under its random id, `session`, and waits for the other peer's addresses. */
+/**
+ * Stores the request under its random id, `session`, and waits for the addresses of the peer `to`. Returns
+ * that peer's name, and an `answer` that is null after a timeout.
+ */
 export const connectPeer = Effect.fnUntraced(function* ({
   avoid: failedRelay,
   ...request
@@ -57,6 +60,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
   }
 }, retryOnConflict)
 
+/** Ignores a request that has expired, is already answered, or is for another peer. */
 export const answerPeer = Effect.fnUntraced(function* ({
   addresses,
   session
@@ -74,12 +78,13 @@ export const answerPeer = Effect.fnUntraced(function* ({
 const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)
   const rankOf = ({ info }: NodeView) =>
-    info.role === "leader" ? 2 : Number(info.address === failedRelay)
+    info.role === "leader" ? 2 : info.address === failedRelay ? 1 : 0
   const best = (yield* Random.shuffle(nodeViews.values()))
     .filter(({ info, status }) => status === "up" && info.state === "ready")
     .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
     .toSorted((one, other) => rankOf(one) - rankOf(other))
     .map(({ info }) => info.address)
     .find(Address.is)
-  return best ?? (yield* redirect("it knows no node that can relay"))
+  if (best === undefined) return yield* redirect("it knows no node that can relay")
+  return best
 })

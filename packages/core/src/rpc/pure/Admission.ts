@@ -1,14 +1,16 @@
 /**
  * Admission control: decides which requests a node accepts, when each starts, and why others are rejected.
  *
- *            refused                drained, expired, cancelled
- *               ^                               ^
- *   admit ------+--> uploading --> queued ------+--> running --> replying --> released
+ *   admit --> uploading --> queued --> running --> replying --> released
+ *     |           |           |
+ *     v           v           v
+ *  refused   drained, expired or cancelled
  *
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a bulkhead, its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters that
  * the service `Stats` reports live here, because this state machine checks that they add up (CL21). A service
- * with the option `always` is exempt from load shedding, and is not counted; all others are "sheddable".
+ * with the option `always` is served in every mode and under any load, and is not counted. All others are
+ * "sheddable".
  *
  * **Gotchas**
  *
@@ -30,6 +32,7 @@ import {
 
 export * from "./AdmissionState.ts"
 
+/** What interrupted a handler: `tick`, `cancel`, `stop` or `drain`, respectively. */
 export type Interruption = "deadline" | "cancelled" | "stopped" | "draining"
 
 /** An action for `RequestTable` to execute, in order. */
@@ -44,6 +47,35 @@ export type Command =
       readonly _tag: "Reject"
       readonly id: number
       readonly reason: "Draining" | "DeadlineExceeded"
+    }
+
+export interface Arrival {
+  readonly id: number
+  readonly connection: number
+  /** True if the caller is another node, which gets higher limits for `always` services. */
+  readonly isFromNode: boolean
+  readonly service: string
+  /** Length of the body. */
+  readonly bytes: number
+  /** The time until the caller's deadline. */
+  readonly remainingMs: number
+  readonly nowMs: number
+  /** The used fraction of the process's memory limit. */
+  readonly heapRatio: number
+  readonly eventLoopP99Ms: number
+}
+
+export type Decision =
+  | { readonly _tag: "Accepted" }
+  | {
+      readonly _tag: "Refused"
+      readonly reason: "Draining" | "NotReady" | "DeadlineExceeded"
+    }
+  | { readonly _tag: "Refused"; readonly reason: "BodyTooLarge"; readonly maxBytes: number }
+  | {
+      readonly _tag: "Overloaded"
+      readonly reason: Overloaded["reason"]
+      readonly retryAfterMs: number
     }
 
 /** Counts a request that was refused before admission: unknown service, not authorized. */
@@ -185,7 +217,10 @@ export const cancel = (state: State, id: number): ReadonlyArray<Command> => {
   return noCommands
 }
 
-/** Enforces deadlines, and disconnects stalled transfers if memory is short. */
+/**
+ * Enforces deadlines. If a request was refused for lack of memory since the last tick, also disconnects
+ * stalled transfers.
+ */
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
   if (nowMs < state.earliestExpiryMs && !state.isMemoryShort) return noCommands
   const commands: Array<Command> = []
@@ -298,7 +333,7 @@ const startNext = (
 /** `handedBack`: rejected by a drain, so that the caller tries another node. */
 type UnstartedOutcome = "failed" | "cancelled" | "handedBack"
 
-/** Ends a request that has not started. */
+/** Ends a request that has not started. One that is still uploading is not in the queue yet. */
 const dequeueAndEnd = (state: State, request: AdmittedRequest, outcome: UnstartedOutcome): void => {
   const at = request.bulkhead.queue.indexOf(request)
   if (at >= 0) request.bulkhead.queue.splice(at, 1)
@@ -321,9 +356,9 @@ const removeRequest = (state: State, request: AdmittedRequest): void => {
   updateUsage(state, request, -1)
 }
 
-const countOverload = (state: State, limit: string): void => {
+const countOverload = (state: State, reason: Overloaded["reason"]): void => {
   countRefusal(state, "Overloaded")
-  state.counters.overloaded[limit] = (state.counters.overloaded[limit] ?? 0) + 1
+  state.counters.overloaded[reason] = (state.counters.overloaded[reason] ?? 0) + 1
 }
 
 const countRefusal = (state: State, reason: string): void => {
@@ -331,52 +366,24 @@ const countRefusal = (state: State, reason: string): void => {
   state.counters.refused[reason] = (state.counters.refused[reason] ?? 0) + 1
 }
 
-export interface Arrival {
-  readonly id: number
-  readonly connection: number
-  /** True if the caller is another node, which gets higher limits for `always` services. */
-  readonly isFromNode: boolean
-  readonly service: string
-  /** Length of the body. */
-  readonly bytes: number
-  /** The time until the caller's deadline. */
-  readonly remainingMs: number
-  readonly nowMs: number
-  /** The used fraction of the process's memory limit. */
-  readonly heapRatio: number
-  readonly eventLoopP99Ms: number
-}
-
-export type Decision =
-  | { readonly _tag: "Accepted" }
-  | {
-      readonly _tag: "Refused"
-      readonly reason: "Draining" | "NotReady" | "DeadlineExceeded"
-    }
-  | { readonly _tag: "Refused"; readonly reason: "BodyTooLarge"; readonly maxBytes: number }
-  | {
-      readonly _tag: "Overloaded"
-      readonly reason: Overloaded["reason"]
-      readonly retryAfterMs: number
-    }
-
 const accepted: Decision = { _tag: "Accepted" }
 const retryMinMs = 50
 const retryMaxMs = 5000
 /** Not estimated from the queue, because the end of a long poll or stream is unpredictable. */
-const longPollRetryMs = 1000
+const longLivedRetryMs = 1000
 
-/** The limits of `always` services, for clients and for nodes: bytes per body, requests per connection. */
-const clientLimits = { bytes: 4096, requests: 64 }
-const nodeLimits = { bytes: 2 * 1024 * 1024, requests: 4096 }
+const alwaysLimits = {
+  client: { bodyBytesMax: 4096, connectionRequestsMax: 64 },
+  node: { bodyBytesMax: 2 * 1024 * 1024, connectionRequestsMax: 4096 }
+}
 
 /** `always` services skip load shedding, but their memory must still be bounded. */
-const decideExempt = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
-  const limits = arrival.isFromNode ? nodeLimits : clientLimits
-  if (arrival.bytes > limits.bytes)
-    return { _tag: "Refused", reason: "BodyTooLarge", maxBytes: limits.bytes }
+const decideAlways = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
+  const limits = arrival.isFromNode ? alwaysLimits.node : alwaysLimits.client
+  if (arrival.bytes > limits.bodyBytesMax)
+    return { _tag: "Refused", reason: "BodyTooLarge", maxBytes: limits.bodyBytesMax }
   const { requests } = usageOf(state, bulkhead, arrival.connection)
-  return requests >= limits.requests
+  return requests >= limits.connectionRequestsMax
     ? { _tag: "Overloaded", reason: "connection", retryAfterMs: retryMinMs }
     : accepted
 }
@@ -384,7 +391,7 @@ const decideExempt = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decis
 const decide = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision =>
   bulkhead.isSheddable
     ? decideSheddable(state, bulkhead, arrival)
-    : decideExempt(state, bulkhead, arrival)
+    : decideAlways(state, bulkhead, arrival)
 
 /** The order of the checks matters: the reasons that a caller can least influence come first. */
 const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
@@ -401,18 +408,20 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
     _tag: "Overloaded",
     reason,
     retryAfterMs: bulkhead.isLongLived
-      ? longPollRetryMs
+      ? longLivedRetryMs
       : Math.min(Math.max(expectedWaitMs, retryMinMs), retryMaxMs)
   })
   const usage = usageOf(state, bulkhead, arrival.connection)
   const { bytes, requests } = usage
+  const requestsMax = bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax
   if (
-    requests >= (bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax) ||
+    requests >= requestsMax ||
     (requests > 0 && bytes + arrival.bytes > limits.connectionBytesMax)
   ) {
     return overloaded("connection")
   }
-  // The database limits its own memory, so its services are admitted when the heap is nearly full.
+  // Only database services have `decodingBytesMax`. The database limits its own memory, so they are admitted
+  // when the heap is nearly full.
   const isDatabaseService = bulkhead.decodingBytesMax !== undefined
   if (
     !hasMemoryForBody(state, usage, arrival.bytes) ||
@@ -424,8 +433,8 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   const mustWait = bulkhead.queue.length > 0 || !canStart(bulkhead, arrival.bytes)
   // Long polls are never queued: a poll that could return at once would starve behind the blocked ones.
   const queueMax = bulkhead.isLongLived ? 0 : limits.queueMax
-  if ((mustWait && bulkhead.queue.length >= queueMax) || state.queued >= limits.waitingMax) {
-    return overloaded("queue")
-  }
+  const isServiceQueueFull = mustWait && bulkhead.queue.length >= queueMax
+  const isNodeQueueFull = state.queued >= limits.waitingMax
+  if (isServiceQueueFull || isNodeQueueFull) return overloaded("queue")
   return expectedWaitMs > arrival.remainingMs ? overloaded("deadline") : accepted
 }

@@ -2,28 +2,28 @@
 import { groupBy } from "effect/Array"
 import { duration, list } from "../../page/format.ts"
 import type { CloudEvent, Level } from "../api.ts"
-import type { TrackedNode } from "./nodes.ts"
+import { isSilent, type TrackedNode } from "./nodes.ts"
 
 /** Refusals that are at most this far apart belong to the same event. */
 const refusalGapMaxMs = 20_000
 
 /** Merges the same change on several nodes into one event. */
 export const nodeEvents = (
-  before: ReadonlyMap<string, TrackedNode>,
+  previousByName: ReadonlyMap<string, TrackedNode>,
   nodes: ReadonlyArray<TrackedNode>
 ): ReadonlyArray<CloudEvent> => {
-  const all = nodes.flatMap((node) =>
+  const changes = nodes.flatMap((node) =>
     // Events get the time of the node's last reply, so "stopped answering" sorts before its consequences.
-    Array.from(changesOf(before.get(node.row.name), node), ([level, what]) => ({
+    Array.from(changesOf(previousByName.get(node.row.name), node), ([level, phrase]) => ({
       name: node.row.name,
       atMs: node.repliedAtMs,
       level,
-      what
+      phrase
     }))
   )
-  return Object.values(groupBy(all, ({ what }) => what)).map((group) => {
-    const [{ atMs, level, what }] = group
-    return { atMs, level, text: `${list(group.map(({ name }) => name))} ${what}.` }
+  return Object.values(groupBy(changes, ({ phrase }) => phrase)).map((group) => {
+    const [{ atMs, level, phrase }] = group
+    return { atMs, level, text: `${list(group.map(({ name }) => name))} ${phrase}.` }
   })
 }
 
@@ -31,23 +31,25 @@ function* changesOf(
   before: TrackedNode | undefined,
   node: TrackedNode
 ): Generator<readonly [Level, string]> {
-  const [was, now] = [before?.lastReply?.stats, node.reply?.stats]
-  if (before === undefined || was === undefined) {
-    if (now !== undefined) yield ["ok", "joined"]
+  const oldStats = before?.lastReply?.stats
+  const newStats = node.reply?.stats
+  if (before === undefined || oldStats === undefined) {
+    if (newStats !== undefined) yield ["ok", "joined"]
     return
   }
   // Reports silence once, at the second missed poll in a row. A single missed poll is tolerated.
   if (node.missed === 2)
-    yield was.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped answering"]
-  if (now === undefined) return
-  if (was.incarnation !== now.incarnation) yield ["ok", "restarted"]
-  else if (before.missed > 1)
+    yield oldStats.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped answering"]
+  if (newStats === undefined) return
+  if (oldStats.incarnation !== newStats.incarnation) yield ["ok", "restarted"]
+  else if (isSilent(before))
     yield ["ok", `answered again after ${duration(node.repliedAtMs - before.repliedAtMs)}`]
-  if (was.state !== now.state) {
-    if (now.state === "ready") yield ["ok", "became ready"]
-    if (now.state === "draining") yield ["unknown", "began to drain"]
-    if (now.state === "failed") yield ["critical", "failed"]
+  if (oldStats.state !== newStats.state) {
+    if (newStats.state === "ready") yield ["ok", "became ready"]
+    if (newStats.state === "draining") yield ["unknown", "began to drain"]
+    if (newStats.state === "failed") yield ["critical", "failed"]
   }
-  if (node.row.metrics.refused && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs)
-    yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]
+  const beganToRefuse =
+    node.row.metrics.refused && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs
+  if (beganToRefuse) yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]
 }

@@ -1,5 +1,5 @@
 /**
- * Authorizes and executes the writes of WebSocket clients. Each write is rebuilt with its collection's
+ * Authorizes and executes the writes of WebSocket clients. Each write is checked against its collection's
  * schema, because code in a browser cannot be trusted to have used it.
  */
 import type { CallOptions, Client } from "@distri/core/client/Client"
@@ -28,6 +28,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     ])
   )
 
+  /** Returns the reason why the user may not access the collection `name`, or undefined if the user may. */
   const denial = (user: User, action: "read" | "write", name: string) =>
     exposed.has(name)
       ? auth.denial(user, { action, name })
@@ -49,6 +50,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     return yield* exposed.get(name)!.rebuild(operation)
   })
 
+  /** Authorizes and validates an operation, and returns it as rebuilt with the schema. */
   const check = Effect.fnUntraced(function* (operation: Operation, user: User) {
     if (operation._tag !== "Batch") return yield* checkOne(operation, user)
     for (const { collection } of operation.reads ?? []) yield* authorize(user, "read", collection)
@@ -58,32 +60,35 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
 
   /**
    * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
-   * conflict, so the gateway makes one attempt: it checks the documents of a dry run, and commits if the
-   * outcome is still the same.
+   * conflict, so the gateway makes one attempt. It sends the batch as it arrived, not rebuilt: it checks the
+   * documents of a dry run against the schema, and commits if the outcome is still the same.
    */
-  const commit = Effect.fnUntraced(function* (write: typeof Batch.Type, options: CallOptions) {
+  const commit = Effect.fnUntraced(function* (batch: typeof Batch.Type, options: CallOptions) {
     // `isReserved` keeps the dry run from waiting for the advisory locks of other transactions.
-    const outcome = yield* Effect.result(client.call(Preview, { write, isReserved: true }))
-    const { hash = 0, written = [] } = outcome._tag === "Success" ? outcome.success : {}
-    const invalid = written.find(
+    const preview = yield* Effect.result(client.call(Preview, { write: batch, isReserved: true }))
+    const { hash = 0, written = [] } = preview._tag === "Success" ? preview.success : {}
+    const invalidWrite = written.find(
       ({ collection, document }) =>
         Schema.decodeUnknownExit(exposed.get(collection)!.schema)(document)._tag === "Failure"
     )
     // If the dry run failed or is invalid, send the hash 0, which matches no outcome. The write then cannot
     // take effect, but a retry of an already committed write still gets its stored result.
-    const execution = client.documents.execute({ ...write, previewed: invalid ? 0 : hash }, options)
-    if (invalid === undefined) return yield* execution
-    const issue = `"${String(invalid.document["_id"])}" would not fit the schema of "${invalid.collection}"`
+    const execution = client.documents.execute(
+      { ...batch, previewed: invalidWrite ? 0 : hash },
+      options
+    )
+    if (invalidWrite === undefined) return yield* execution
+    const issue = `"${String(invalidWrite.document["_id"])}" would not fit the schema of "${invalidWrite.collection}"`
     return yield* Effect.catchTag(execution, "InvalidCommand", () =>
       Effect.fail(new InvalidDocument({ path: "", issue }))
     )
   })
 
   const write = (operation: Operation, user: User, options: CallOptions) =>
-    Effect.flatMap(check(operation, user), (checked) =>
+    Effect.flatMap(check(operation, user), (rebuilt) =>
       operation._tag === "Batch" && operation.reads !== undefined
         ? commit(operation, options)
-        : client.documents.execute(checked, options)
+        : client.documents.execute(rebuilt, options)
     )
 
   return { denial, authorize, check, write }

@@ -15,11 +15,13 @@ export const pathOf = ({ directory }: Folder, name: string): string => `${direct
 
 /** A segment (one file of the write-ahead log) is named after the sequence number of its first record. */
 export const segmentName = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
+
+/** `reference` is the name by which the log refers to the snapshot. */
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
 /**
  * A restore from a backup writes a snapshot first, and then the log's first record (BK8). If the node crashes
- * in between, this marker file tells recovery that the missing segments were never written, rather than lost.
+ * in between, this file tells recovery that the missing segments were never written, rather than lost.
  */
 export const initializingName = "initializing"
 

@@ -34,6 +34,7 @@ const kinds = ["head", "batches", "compact"] as const
 export type Kind = (typeof kinds)[number]
 
 export interface Header {
+  /** The `formatVersion` of the release that wrote the record. */
   readonly format: number
   readonly kind: Kind
   /** The sequence number: 1, 2, 3, ... without gaps, across segments and restarts. */
@@ -78,7 +79,10 @@ export const finishRecord = (
   return checksum
 }
 
-/** Returns undefined if there is no valid header at `position`. Does not verify the body. */
+/**
+ * Returns undefined if there is no valid header at `position`, or if the body would extend past `bytes`.
+ * `isIntact` verifies the body.
+ */
 export const readHeader = (
   bytes: Uint8Array,
   position: number,
@@ -125,7 +129,7 @@ export const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte
 export const nextRecordAt = (position: number, header: Header): number =>
   position + alignToPage(headerBytes + header.length)
 
-/** Returns the offset of the first intact record at or after `position`, if any. */
+/** Returns the offset of the first intact record at or after the page boundary `position`, if any. */
 export const findRecord = (
   bytes: Uint8Array,
   position: number,
@@ -168,7 +172,7 @@ export interface ScanEnd {
  *
  * Only the last record can be torn, since each record is written after the previous one is synced (WA2). If
  * an intact record follows a bad one, the bad one was once acknowledged, so it counts as damage.
- * `acceptTorn` is a deliberate bug, which only tests enable.
+ * `acceptTorn` is a deliberate bug, which only tests enable: it returns a torn record as if it were intact.
  */
 export const scanSegment = (
   bytes: Uint8Array,
