@@ -6,7 +6,7 @@ import * as TransportLimits from "@distri/core/transport/TransportLimits"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { address, path, protocolsFor, toByteSocket } from "./internal/websocket/wire.ts"
+import * as Wire from "./internal/websocket/wire.ts"
 
 /** @category models */
 export interface Options {
@@ -25,8 +25,9 @@ export interface Options {
  * @category layers
  */
 export const layer = (options: Options): Layer.Layer<Client> =>
-  // To the client, the gateway is the only node. `address` is a placeholder: the transport dials `url`.
-  Client.layer({ seeds: [address], warm: 1 }).pipe(
+  // To the client, the gateway is the only node, so it keeps one connection open. The seed is a placeholder:
+  // the transport dials `url`.
+  Client.layer({ seeds: [Wire.address], warm: 1 }).pipe(
     Layer.provide([Layer.effect(Transport, makeTransport(options)), SecureRandom.layerWebCrypto]),
     Layer.orDie
   )
@@ -35,14 +36,14 @@ const makeTransport = Effect.fnUntraced(function* ({ token, url }: Options) {
   if (!/^(http|ws)s?:\/\//.test(String(url)))
     throw new TypeError(`"${url}" is not the URL of a gateway; write it like http://127.0.0.1:8080`)
   const base = String(url).replace(/^http/, "ws").replace(/\/$/, "")
-  const remote = base.endsWith(path) ? base : base + path
+  const remote = base.endsWith(Wire.path) ? base : base + Wire.path
   const limits = yield* TransportLimits.current
   // Browsers do not tell a page why a WebSocket failed to open.
   const reason = `${remote} accepted no WebSocket; check that the gateway runs, and that its "hosts" and "origins" options allow this page`
-  const failed = Effect.fail(new DialFailed({ address, reason }))
+  const failed = Effect.fail(new DialFailed({ address: Wire.address, reason }))
 
   const open = Effect.gen(function* () {
-    const protocols = protocolsFor(Effect.isEffect(token) ? yield* token : token)
+    const protocols = Wire.protocolsFor(Effect.isEffect(token) ? yield* token : token)
     const socket = yield* Effect.acquireRelease(
       Effect.sync(() => new WebSocket(remote, protocols)),
       (socket) => Effect.sync(() => socket.close())
@@ -51,7 +52,7 @@ const makeTransport = Effect.fnUntraced(function* ({ token, url }: Options) {
       socket.addEventListener("open", () => resume(Effect.void))
       socket.addEventListener("error", () => resume(failed))
     })
-    return toByteSocket(socket)
+    return Wire.toByteSocket(socket)
   }).pipe(Effect.timeoutOrElse({ duration: limits.dialTimeout, orElse: () => failed }))
 
   return Transport.of({

@@ -60,8 +60,8 @@ export const layer: Layer.Layer<Platform> = withTransport(
 export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDamaged> =>
   withTransport(Layer.unwrap(loadTlsLayer(key, "the option key")))
 
-const loadTlsLayer = (key: string, source: string) =>
-  Effect.map(KeyFile.read(key, source), (key) =>
+const loadTlsLayer = (pathOrContents: string, sourceForErrors: string) =>
+  Effect.map(KeyFile.read(pathOrContents, sourceForErrors), (key) =>
     Layer.merge(TlsTransport.layer(key), CloudKeys.layer(key))
   )
 
@@ -75,7 +75,8 @@ const loadTlsLayer = (key: string, source: string) =>
  * - `DISTRI_DATA`: the folder for its data. Default: none, so the data is only in memory.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  *
- * The node listens on all interfaces, unless its address is a loopback address. Fails with `SettingRefused`.
+ * The node listens on all interfaces, unless its address is a loopback address. If a setting is invalid, the
+ * promise rejects with `SettingRefused`.
  *
  * @category configuration
  * @since 0.1.0

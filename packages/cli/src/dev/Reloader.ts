@@ -6,6 +6,7 @@ import type { LocalCloud, LocalNode } from "./LocalCloud.ts"
 import { ProgramProcess } from "./ProgramProcess.ts"
 import { nextRestarts } from "./restartPolicy.ts"
 
+/** Whether the node has never started, or has loaded a file that has changed since. */
 const isOutdated = ({ process }: LocalNode) =>
   process === undefined || process.changedFile() !== undefined
 
@@ -34,7 +35,7 @@ export const makeReloader = (main: string, cloud: LocalCloud, log: (text: string
     if (changed !== undefined || compilation === undefined) return yield* compile
     if (compileError !== undefined) return
     const batch = nextRestarts(cloud.nodes, isOutdated)
-    // If a file has changed since the check above, the next step compiles it before any node restarts.
+    // `isOutdated` reads the disk again, and may have seen a newer change. The next step compiles that first.
     if (batch.length > 0 && compilation.changedFile() !== undefined) return
     isRestarting ||= batch.length > 0
     yield* Effect.forEach(batch, (node) => cloud.restart(node), { concurrency: "unbounded" })

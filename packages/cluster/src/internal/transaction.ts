@@ -24,10 +24,11 @@ export const write = (
   operations: ReadonlyArray<SingleOperation>
 ): Effect.Effect<void, WriteError> =>
   Effect.flatMap(bufferedWrites, (buffered) => {
-    buffered?.push(...operations)
-    return buffered !== undefined || operations.length === 0
-      ? Effect.void
-      : Effect.asVoid(documents.execute({ _tag: "Batch", operations }))
+    if (operations.length === 0) return Effect.void
+    if (buffered === undefined)
+      return Effect.asVoid(documents.execute({ _tag: "Batch", operations }))
+    buffered.push(...operations)
+    return Effect.void
   })
 
 /** Runs `effect` in a transaction, and commits if it succeeds. A failed commit is a defect. */
@@ -37,6 +38,7 @@ export const run = <A, E, R>(documents: Documents, effect: Effect.Effect<A, E, R
     return effect.pipe(
       Effect.provideService(CurrentTransaction, transaction),
       Effect.ensuring(Effect.sync(() => (transaction.isOpen = false))),
+      // This `write` runs outside `transaction`, so it commits, or adds to an enclosing transaction.
       Effect.tap(() => Effect.orDie(write(documents, transaction.operations)))
     )
   })

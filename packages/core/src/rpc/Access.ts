@@ -73,7 +73,8 @@ export type Identity =
  * - a function: returns `undefined` to allow the call, or a reason to reject it. If the function throws, the
  *   call is rejected.
  *
- * Without a cloud key only `nodes` is checked, since there are no identities to tell apart.
+ * In a cloud without a cloud key, all clients are anonymous. There `clients` admits every caller, and a
+ * function is never called; only `nodes` still applies.
  *
  * @category models
  * @since 0.1.0
@@ -102,7 +103,7 @@ export const PeerIdentity = Context.Reference<Identity>("@distri/core/service/Pe
 /** The facts about a caller that authorization uses. @category models */
 export interface Principal {
   readonly identity: Identity
-  /** True if the cloud has no key, so callers are not authenticated. */
+  /** True if the cloud has no key, so callers are on this machine and not authenticated. Default: false. */
   readonly isLocal?: boolean
 }
 
@@ -114,11 +115,11 @@ export interface Principal {
  */
 export const identify = (proof: Proof, node: string | undefined): Identity | string => {
   switch (proof._tag) {
-    case "Local":
+    case "Local": // The cloud has no key, so the hello is trusted.
       return node === undefined ? { _tag: "Anonymous" } : { _tag: "Node", node }
-    case "Node":
+    case "Node": // The caller has the cloud key, but need not be a node.
       return node === undefined ? { _tag: "Cloud" } : { _tag: "Node", node }
-    case "Nothing":
+    case "Nothing": // The caller has no key of this cloud.
       return node === undefined
         ? { _tag: "Anonymous" }
         : `the caller claims to be the node ${node}, but has no key; give it the key of the cloud`

@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { attempt, retry } from "./connection.ts"
-import { register, type Streams } from "./streams.ts"
+import { register as makeRegister, type Streams } from "./streams.ts"
 
 /** The index and time of an entry. A reader can start after it. */
 const Position = Schema.Struct({ index: LogIndex, time: LogTime })
@@ -30,14 +30,15 @@ export type Snapshots = ReturnType<typeof make>
 
 export const make = (streams: Streams) => {
   const { download, purgeExcept, upload } = makeChunks(streams)
-  const { get, swap } = register(streams, "manifest", Manifest, {
+  const { get, swap: compareAndSet } = makeRegister(streams, "manifest", Manifest, {
     snapshots: [],
     compacted: { index: LogIndex.make(0), time: LogTime.make(0) }
   })
+  /** If another node updates the manifest first, runs `change` again. Returns the new manifest. */
   const update = (change: (manifest: Manifest) => Manifest) =>
     Effect.flatMap(get, ({ revision, value }) => {
       const changed = change(value)
-      return Effect.as(swap(revision, changed), changed)
+      return Effect.as(compareAndSet(revision, changed), changed)
     }).pipe(retry)
 
   return {
@@ -56,7 +57,10 @@ export const make = (streams: Streams) => {
         Effect.tap(({ snapshots }) => Effect.ignore(purgeExcept(snapshots))),
         Effect.map(({ snapshots }) => snapshots[0]!)
       ),
-    /** Compacts only up to a snapshot, because a reader needs the time of the last compacted entry. */
+    /**
+     * Compacts the log up to the newest snapshot at or before `through`. It stops at a snapshot, because a
+     * reader needs the time of the last compacted entry.
+     */
     trim: Effect.fnUntraced(function* (through: LogIndex) {
       const { compacted } = yield* update(({ compacted, snapshots }) => ({
         snapshots,
@@ -71,7 +75,7 @@ export const make = (streams: Streams) => {
   }
 }
 
-const makeChunks = ({ api, client, prefix, state }: Streams) => {
+const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
   const subjectOf = (id: string, chunk: number | "*") => `${prefix}.state.chunk.${id}.${chunk}`
   return {
     upload: Effect.fnUntraced(function* (
@@ -97,13 +101,13 @@ const makeChunks = ({ api, client, prefix, state }: Streams) => {
       return { id, index, time, bytes } satisfies StoredSnapshot
     }),
 
-    download: ({ bytes, id }: SnapshotRef, offset = 0) =>
-      Stream.iterate(offset, (at) => at - (at % chunkBytes) + chunkBytes).pipe(
+    download: ({ bytes, id }: SnapshotRef, fromByte = 0) =>
+      Stream.iterate(fromByte, (at) => at - (at % chunkBytes) + chunkBytes).pipe(
         Stream.takeWhile((at) => at < bytes),
         Stream.mapEffect(
           Effect.fnUntraced(function* (at) {
             const query = { last_by_subj: subjectOf(id, Math.floor(at / chunkBytes)) }
-            const message = yield* retry(attempt(() => api.getMessage(state.name, query)))
+            const message = yield* retry(attempt(() => api.getMessage(stateStream.name, query)))
             if (message === null) return yield* new Unavailable({ reason: "SnapshotGone" })
             return message.data.subarray(at % chunkBytes)
           })
@@ -116,13 +120,13 @@ const makeChunks = ({ api, client, prefix, state }: Streams) => {
      */
     purgeExcept: (kept: ReadonlyArray<StoredSnapshot>) =>
       attempt(async () => {
-        const info = await api.info(state.name, { subjects_filter: subjectOf("*", "*") })
+        const info = await api.info(stateStream.name, { subjects_filter: subjectOf("*", "*") })
         const ids = new Set(
           Object.keys(info.state.subjects ?? {}).map((subject) => subject.split(".").at(-2)!)
         )
         for (const id of ids)
           if (Number.parseInt(id, 10) <= kept[0]!.index && !kept.some((one) => one.id === id))
-            await api.purge(state.name, { filter: subjectOf(id, "*") })
+            await api.purge(stateStream.name, { filter: subjectOf(id, "*") })
       })
   }
 }

@@ -44,7 +44,8 @@ export class SimNet {
   }
 
   /**
-   * Assigns `ip` to `host`, in addition to its other addresses. Without `host`, packets to `ip` are dropped.
+   * Assigns `ip` to `host`, in addition to its other addresses. The default is a host without power, so that
+   * packets to `ip` are dropped.
    */
   assignIp(ip: string, host: Host = { name: ip, isPoweredOff: true }): void {
     this.hosts.set(ip, host)
@@ -63,7 +64,8 @@ export class SimNet {
     const name = `${from}>${to}`
     let link = this.links.get(name)
     if (link === undefined) {
-      link = new Link(this.seed, name, this.links.size, this.profile)
+      const id = this.links.size
+      link = new Link(this.seed, name, id, this.profile)
       this.links.set(name, link)
     }
     return link

@@ -21,7 +21,7 @@ import type { Change, Dropped } from "../watch/Change.ts"
 
 /** @category models */
 export interface Draft {
-  /** The state before the entry. It stays intact only after a `savepoint`. */
+  /** The state before the entry. A write may mutate its trees, unless a `savepoint` precedes the write. */
   readonly before: State
   /** A shallow copy owned by this draft, so its fields can be assigned. */
   state: { -readonly [K in keyof State]: State[K] }
@@ -31,7 +31,7 @@ export interface Draft {
   readonly language: number | undefined
   /** The time that the update operator `currentDate` writes. */
   readonly nowMs: number
-  /** The size of the documents updated so far. */
+  /** The size of the documents updated so far (old or new, whichever is larger). Limits updates by filter. */
   updatedBytes: number
   /** The size of the documents and cursors put into the result so far. */
   returnedBytes: number
@@ -65,7 +65,8 @@ export const make = (
 }
 
 /**
- * Starts a new edit, so that later writes copy existing tree nodes instead of mutating them.
+ * Starts a new edit, so that later writes copy existing tree nodes instead of mutating them. Unlike in
+ * SQL, there is no rollback: the earlier state simply stays intact.
  *
  * @category combinators
  */
@@ -77,18 +78,23 @@ export const savepoint = (draft: Draft): void => {
 export const getCollection = ({ state }: Draft, name: string): Collection | undefined =>
   Tree.get(state.collections, name)
 
-/** Replaces `before` with `changed`, and updates the totals of the state. @category combinators */
+/**
+ * Stores `after` at the entry's version, and updates the totals of the state. `before` is the collection that
+ * it replaces, or undefined if it is new.
+ *
+ * @category combinators
+ */
 export const putCollection = (
   draft: Draft,
   before: Collection | undefined,
-  changed: Collection
+  after: Collection
 ): void => {
   const { edit, state } = draft
-  const versioned = { ...changed, version: state.index }
-  state.collections = Tree.set(state.collections, changed.name, versioned, edit)
-  state.documents += changed.documents.size - (before?.documents.size ?? 0)
-  state.bytes += changed.bytes - (before?.bytes ?? 0)
-  state.footprint += Footprint.ofCollection(changed) - (before ? Footprint.ofCollection(before) : 0)
+  const versioned = { ...after, version: state.index }
+  state.collections = Tree.set(state.collections, after.name, versioned, edit)
+  state.documents += after.documents.size - (before?.documents.size ?? 0)
+  state.bytes += after.bytes - (before?.bytes ?? 0)
+  state.footprint += Footprint.ofCollection(after) - (before ? Footprint.ofCollection(before) : 0)
 }
 
 /** Removes a collection with its documents and indexes. @category combinators */
@@ -109,7 +115,7 @@ export const recordChange = (
   { after, before, kind }: Pick<Change, "kind" | "before" | "after">
 ): void => {
   const { _id: id } = (after ?? before)!.document
-  const op = changes.length
+  const op = changes.length // The position among the entry's changes.
   // No spread of the optional fields: that is slow, and allocates a second object per change.
   if (before === undefined) changes.push({ index, op, collection, uid, id, kind, after: after! })
   else if (after === undefined) changes.push({ index, op, collection, uid, id, kind, before })

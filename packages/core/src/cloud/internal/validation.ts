@@ -29,6 +29,7 @@ export const servicesIssue = (
   custom: Services | undefined,
   builtIn: Services
 ): string | undefined => {
+  // `custom` is the `requests` of what should be a group. A JavaScript caller may have passed anything.
   if (custom?.keys === undefined)
     return "a node offers a group of services, even if there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
   for (const [name, service] of custom) {
@@ -48,6 +49,10 @@ export const servicesIssue = (
     if (concurrency !== "cores" && !(concurrency > 0))
       return `${name} has concurrency ${concurrency}, so that none of its calls would start; write a number from 1, or "cores"`
   }
+  return reportSizeIssue(custom, builtIn)
+}
+
+const reportSizeIssue = (custom: Services, builtIn: Services): string | undefined => {
   const services = [...custom.values(), ...builtIn.values()].map((service) => ({
     name: service._tag,
     fingerprint: Fingerprint.of(service as Service.Any),
@@ -71,16 +76,16 @@ const NodeName = Schema.String.check(
   )
 )
 
-const Callers = Schema.Unknown.check(
+const OptionalCallers = Schema.Unknown.check(
   Schema.makeFilter(
     (callers) => isCallers(callers) || `write "anyone", "clients", "nodes", or a function`
   )
 ).pipe(Schema.optional)
 
-const Limit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
+const OptionalLimit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
 
 /** The options whose invalid values would otherwise crash the node later, with an unhelpful error. */
-const Options = Schema.Struct({
+const CheckedOptions = Schema.Struct({
   cluster: Schema.optional(Schema.NullOr(ClusterId)),
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
   data: Schema.optional(Schema.NonEmptyString),
@@ -88,14 +93,14 @@ const Options = Schema.Struct({
   language: Schema.optional(Schema.Literals([1, 2])),
   databaseLimits: Schema.optional(
     Schema.Struct({
-      maxBytes: Limit,
-      maxDocuments: Limit,
-      maxResultBytes: Limit,
-      changesMax: Limit
+      maxBytes: OptionalLimit,
+      maxDocuments: OptionalLimit,
+      maxResultBytes: OptionalLimit,
+      changesMax: OptionalLimit
     })
   ),
-  database: Callers,
-  backup: Callers,
+  database: OptionalCallers,
+  backup: OptionalCallers,
   restore: Schema.optional(Schema.NonEmptyString),
   log: Schema.optional(Schema.Unknown),
   engine: Schema.optional(Schema.Unknown)
@@ -111,7 +116,7 @@ const Options = Schema.Struct({
     )
   })
 )
-const decodeOptions = Schema.decodeUnknownResult(Options)
+const decodeOptions = Schema.decodeUnknownResult(CheckedOptions)
 
 /** Returns a message if the options are invalid, otherwise `undefined`. */
 export const optionsIssue = (options: unknown): string | undefined => {

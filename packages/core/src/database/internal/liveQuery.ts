@@ -96,26 +96,26 @@ const followView = Effect.fnUntraced(function* <E>(
   options: ReadOptions
 ) {
   const view = new LiveView(prepared, count + spareDocuments)
-  const [firstVersion, lastVersion] = yield* fill(source, view, query, options)
-  const poll = source.openChanges(query, firstVersion)
-  let version = firstVersion
-  let isConsistent = firstVersion === lastVersion
+  const [firstPageVersion, lastPageVersion] = yield* fill(source, view, query, options)
+  const poll = source.openChanges(query, firstPageVersion)
+  let version = firstPageVersion
+  let isConsistent = firstPageVersion === lastPageVersion
 
-  const current = () => (isConsistent ? [{ found: view.first(count), version }] : [])
+  const resultIfConsistent = () => (isConsistent ? [{ found: view.first(count), version }] : [])
   const advance = Effect.fnUntraced(function* (wait: boolean) {
     const { events, token } = yield* poll(wait)
     yield* applyToView(source, view, events, (event) => applyChange(view, event))
     // The token's position (`place`) is that of the next change, which may be in the middle of a log entry.
-    const { index } = Token.decode(token)!.place
+    const nextIndex = Token.decode(token)!.place.index
     const lastEventVersion = events.at(-1)?.version
-    version = LogIndex.make(Math.max(index - 1, version, lastEventVersion ?? 0))
-    // If `version` equals `index`, the view has only some of the changes of that entry.
-    isConsistent = lastVersion <= version && version < index
+    version = LogIndex.make(Math.max(nextIndex - 1, version, lastEventVersion ?? 0))
+    // If `version` equals `nextIndex`, the view has only some of the changes of that entry.
+    isConsistent = lastPageVersion <= version && version < nextIndex
     if (!isConsistent && events.length === 0) yield* backOff
-    return current()
+    return resultIfConsistent()
   })
 
-  const initial = current()
+  const initial = resultIfConsistent()
   // Get a resume token before the consumer can pause the stream. Unlike a version, a token identifies its
   // log, so the next poll detects a log that was replaced during the pause.
   const firstAdvance = yield* Effect.exit(advance(false))
@@ -143,15 +143,16 @@ const fill = Effect.fnUntraced(function* <E>(
   // The view needs the sort values, so it applies the projection itself.
   const { projection: _, ...query } = queryWithProjection
   let page = yield* source.read(query, { ...options, limit: view.freeSlots })
-  const firstVersion = page.version
+  const firstPageVersion = page.version
   for (;;) {
     yield* applyToView(source, view, page.found, (found) => view.put(found))
     if (page.next === undefined || view.freeSlots === 0) break
     const rest = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
     page = yield* source.read(query, { ...options, ...rest })
   }
+  // `truncate` removes nothing: it records that more matches follow the view's last document.
   if (page.next !== undefined) view.truncate()
-  return [firstVersion, page.version] as const
+  return [firstPageVersion, page.version] as const
 })
 
 /** Applies `items` to the view in time slices, and enforces the limit on its size. */
@@ -175,9 +176,10 @@ const isGap = (error: unknown) =>
   ["ResumeExpired", "ResumeInvalid", "SlowConsumer"].some((tag) => Predicate.isTagged(error, tag))
 
 const isSameResult = (a: LiveResult, b: LiveResult) =>
-  a.found.length === b.found.length && a.found.every((each, at) => isSame(each, b.found[at]!))
+  a.found.length === b.found.length &&
+  a.found.every((each, at) => isSameDocument(each, b.found[at]!))
 
-const isSame = (a: Found, b: Found) => a.rev === b.rev && equals(a.document, b.document)
+const isSameDocument = (a: Found, b: Found) => a.rev === b.rev && equals(a.document, b.document)
 
 const tooLarge = () =>
   new InvalidQuery({

@@ -57,7 +57,10 @@ export interface Options {
   readonly nowMs: () => number
   /** Supplies the timestamps of new entries. */
   readonly clock: LogClock
-  /** The memory limit for committed entries. A follower accepts twice as much as the leader. */
+  /**
+   * The memory limit for committed entries. At this size a leader rejects proposals; at twice this size a
+   * follower drops incoming entries.
+   */
   readonly retainedMaxBytes: number
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
@@ -74,15 +77,18 @@ export interface Options {
 
 export class RaftNode {
   readonly id: IncarnationId
+  /** The id of the log. Its entries are in `view.log`. */
   readonly log: string
   readonly view: RaftView
   readonly committed: CommittedEntries
   readonly configurations: ConfigurationHistory
+  /** Transfers of snapshots, not of leadership. */
   readonly transfers: OutgoingTransfers
   readonly disk: GroupCommit
   readonly lastContactMs: LastContact
   readonly #options: Options
   readonly #raft: Raft
+  readonly #electionTimeoutMs: number
   readonly #proposals: Proposals
   readonly #readIndex: ReadIndex
   readonly #output: OutputHandler
@@ -94,7 +100,7 @@ export class RaftNode {
    * The last token (id of a proposal) given to a membership change. These count down from -1, so that they
    * never collide with the tokens of appends, which count up from 1.
    */
-  #confChangeToken = 0
+  #lastConfChangeToken = 0
   #steppedDownAtMs = 0
   #isClosed = false
   #hasReplicaData = false
@@ -121,14 +127,14 @@ export class RaftNode {
     this.#monitor = new LeaderMonitor({ ...options, view: this.view, heartbeatMs })
     this.lastContactMs = this.#monitor.lastContactMs
     this.leaderChanged = this.#monitor.change.next
-    const slowAfterMs = options.tickMs * config.electionTicks
+    this.#electionTimeoutMs = options.tickMs * config.electionTicks
     const onDurable = (durable: CompletedWrite) => {
       this.#output.addDurable(durable)
       this.#loop.runNow()
     }
     this.disk = new GroupCommit(storage, onDurable, injectedBugs, {
       nowMs: options.nowMs,
-      slowAfterMs
+      slowAfterMs: this.#electionTimeoutMs
     })
     this.#proposals = new Proposals({
       proposalsMax: 10_000,
@@ -191,9 +197,8 @@ export class RaftNode {
 
   /** Waits until a snapshot covers all compacted entries, and requests one if necessary. */
   readonly awaitSnapshot: Effect.Effect<void> = Effect.suspend(() => {
-    const { firstIndex } = this.committed
-    if (this.#isClosed || firstIndex === 1 || (this.latestSnapshot?.index ?? 0) >= firstIndex - 1)
-      return Effect.void
+    const compactedThrough = this.committed.firstIndex - 1
+    if (this.#isClosed || (this.latestSnapshot?.index ?? 0) >= compactedThrough) return Effect.void
     this.#options.onSnapshotNeeded()
     return Effect.andThen(this.committed.changed, this.awaitSnapshot)
   })
@@ -244,10 +249,15 @@ export class RaftNode {
     const now = this.#options.nowMs()
     for (const message of messages) {
       this.#monitor.onMessage(message.from, now)
-      if (this.#inbox.length >= inboxMax || this.#isBacklogged(message)) continue
+      if (this.#inbox.length >= inboxMax || this.#isDiskTooSlowFor(message)) continue
+      if (this.#isLogTooFullFor(message)) {
+        this.#options.defer(this.#options.onFull)
+        continue
+      }
+      // Raft sees the offer of a snapshot that it needs only once the download has finished.
       if (
         message._tag === "Snap" &&
-        this.#isAheadOfLog(message) &&
+        this.#isAheadOfCommit(message) &&
         !this.#options.checkOrFetchSnapshot(message)
       )
         continue
@@ -303,10 +313,10 @@ export class RaftNode {
 
   /** Proposes a membership change. There is no reply: observe `view.configuration` for the result. */
   proposeConfChange(changes: ReadonlyArray<ConfChangeStep>): void {
-    this.#confChangeToken -= 1
+    this.#lastConfChangeToken -= 1
     this.enqueue({
       _tag: "ConfChangeProposed",
-      token: this.#confChangeToken,
+      token: this.#lastConfChangeToken,
       change: { transition: "Auto", changes },
       timeMs: this.#options.clock.next()
     })
@@ -329,8 +339,8 @@ export class RaftNode {
     this.#output.reportDurable()
     for (const event of events) this.#handle(event)
     while (!this.#proposals.isQueueEmpty) this.#proposeQueued()
-    const round = this.#readIndex.startRoundIfDue(nowMs())
-    if (round !== undefined) this.#step({ _tag: "ReadRequested", token: round })
+    const readToken = this.#readIndex.startRoundIfDue(nowMs())
+    if (readToken !== undefined) this.#step({ _tag: "ReadRequested", token: readToken })
     if (this.#isTickDue) this.#onTick(nowMs())
     while (hasOutput(this.#raft)) this.#output.handle(take(this.#raft))
     this.#monitor.checkLeader()
@@ -351,7 +361,7 @@ export class RaftNode {
     // Throws if a heartbeat proves that the data folder has lost acknowledged entries.
     if (event._tag === "Received") checkHeartbeat(event.message, this.id, this.view)
     if (event._tag === "SnapshotTaken") {
-      // A newer snapshot has arrived from the leader in the meantime.
+      // If a newer snapshot has arrived from the leader in the meantime, this one is obsolete.
       if (event.snapshot.index < this.view.log.snapshot.index) return
       this.committed.compact(event.keepFrom)
       this.configurations.compact(event.keepFrom - 1)
@@ -368,17 +378,16 @@ export class RaftNode {
 
   #onTick(nowMs: number): void {
     this.#isTickDue = false
-    const { tickMs, raft } = this.#options
     this.#step({ _tag: "Ticked" })
     this.#monitor.pingIfSilent(nowMs)
     // If the leader seems to have failed, campaign without waiting for Raft's election timeout.
-    if (this.#monitor.failureDetector.tick(this.view.role) && !this.hasLeader)
-      this.#step({ _tag: "CampaignRequested" })
+    const isCampaignDue = this.#monitor.failureDetector.tick(this.view.role)
+    if (isCampaignDue && !this.hasLeader) this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
     this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
     // After an election timeout, a new leader would have committed or overwritten the pending proposals.
-    const graceMs = tickMs * (raft.electionTicks ?? defaults.electionTicks)
-    if (!this.isLeader && nowMs - this.#steppedDownAtMs > graceMs) this.#proposals.abandon()
+    if (!this.isLeader && nowMs - this.#steppedDownAtMs > this.#electionTimeoutMs)
+      this.#proposals.abandon()
     for (const { index, peer } of this.transfers.expire(nowMs, this.view.progress))
       this.#step({ _tag: "SnapshotFailed", peer, index })
   }
@@ -389,20 +398,17 @@ export class RaftNode {
   }
 
   /** Raft can answer a stale snapshot offer without the data, so only newer ones are downloaded. */
-  #isAheadOfLog({ snapshot, term }: Snap): boolean {
+  #isAheadOfCommit({ snapshot, term }: Snap): boolean {
     return term >= this.view.term && snapshot.index > this.view.log.commit
   }
 
-  /**
-   * Whether the disk or the database lags so far behind that accepting `message` risks running out of
-   * memory.
-   */
-  #isBacklogged(message: Message): boolean {
-    if (message._tag !== "App" && message._tag !== "Snap") return false
-    if (this.disk.pending >= pendingWritesMax) return true
+  /** Whether so many writes wait for the disk that accepting `message` risks running out of memory. */
+  #isDiskTooSlowFor({ _tag }: Message): boolean {
+    return (_tag === "App" || _tag === "Snap") && this.disk.pending >= pendingWritesMax
+  }
+
+  #isLogTooFullFor(message: Message): boolean {
     const hasEntries = message._tag === "App" && message.entries.length > 0
-    const isFull = hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
-    if (isFull) this.#options.defer(this.#options.onFull)
-    return isFull
+    return hasEntries && this.committed.retainedBytes >= 2 * this.#options.retainedMaxBytes
   }
 }

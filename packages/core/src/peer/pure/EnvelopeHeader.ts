@@ -33,6 +33,8 @@ export const bodyOverheadBytes = 28
 
 const version = 1
 const magic = [0x44, 0x53, 0x54, 0x49] // "DSTI"
+const bodyLengthOffset = 8
+const sealIdOffset = 12
 const checksumOffset = 28
 const allowedBits = [0, 1, 2, 4] as const
 
@@ -67,8 +69,8 @@ export const write = (bits: CarrierBits, sealId: Uint8Array, bodyBytes: number):
   bytes.set(magic)
   bytes[4] = version
   bytes[5] = bits
-  view.setUint32(8, bodyBytes)
-  bytes.set(sealId, 12)
+  view.setUint32(bodyLengthOffset, bodyBytes)
+  bytes.set(sealId, sealIdOffset)
   view.setUint32(checksumOffset, crc32(bytes.subarray(0, checksumOffset)))
   return bytes
 }
@@ -97,9 +99,11 @@ export const read = (
   if (bytes[6] !== 0) return new UnsupportedVersion({ found: `flags ${bytes[6]}` })
   if (bytes[7] !== 0) return new UnsupportedVersion({ found: `reserved byte ${bytes[7]}` })
   const bits = allowedBits.find((known) => known === bytes[5])
-  const bodyBytes = view.getUint32(8)
+  const bodyBytes = view.getUint32(bodyLengthOffset)
+  // Sealing rejects empty content, so a valid body is longer than its overhead.
   if (bits === undefined || bodyBytes <= bodyOverheadBytes || !fits(bits, bodyBytes)) {
     return new HeaderDamaged()
   }
-  return { _tag: "EnvelopeHeader", bits, bodyBytes, sealId: bytes.slice(12, checksumOffset) }
+  const sealId = bytes.slice(sealIdOffset, sealIdOffset + sealIdBytes)
+  return { _tag: "EnvelopeHeader", bits, bodyBytes, sealId }
 }

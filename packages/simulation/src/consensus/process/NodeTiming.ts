@@ -25,7 +25,7 @@ export class NodeTiming {
     return this.random.next() * this.profile.tickMs
   }
 
-  /** The delay until the next Raft tick. */
+  /** Draws the delay until the next Raft tick: the profile's period, plus jitter. */
   tickMs(): number {
     return this.profile.tickMs + this.random.next() * this.profile.tickJitterMs
   }
