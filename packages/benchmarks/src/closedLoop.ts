@@ -12,7 +12,7 @@ export const loopPromise =
   async ({ inFlight, durationMs }: Load): Promise<Run> => {
     const stopwatch = startStopwatch(durationMs)
     const worker = async () => {
-      while (stopwatch.isRunning()) {
+      while (stopwatch.hasTimeLeft()) {
         const callStartMs = performance.now()
         await operation()
         stopwatch.record(callStartMs)
@@ -49,7 +49,7 @@ export const loopEffect =
   ({ inFlight, durationMs }: Load): Promise<Run> => {
     const stopwatch = startStopwatch(durationMs)
     const worker = Effect.gen(function* () {
-      while (stopwatch.isRunning()) {
+      while (stopwatch.hasTimeLeft()) {
         const callStartMs = performance.now()
         yield* operation
         stopwatch.record(callStartMs)
@@ -66,7 +66,7 @@ const startStopwatch = (durationMs: number) => {
   const startMs = performance.now()
   const latenciesMs: Array<number> = []
   return {
-    isRunning: () => performance.now() - startMs < durationMs,
+    hasTimeLeft: () => performance.now() - startMs < durationMs,
     record: (callStartMs: number) => void latenciesMs.push(performance.now() - callStartMs),
     finish: (): Run => summarize(latenciesMs, latenciesMs.length, startMs)
   }

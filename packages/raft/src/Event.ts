@@ -12,6 +12,7 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * - `Proposed`: asks the leader to append `entries` to the log. The caller chooses `token` to identify the
  *   proposal in `Output.proposed` or `Output.refused`. `timeMs` is the current wall clock time. If the last
  *   entry has a later time, the new entries get that one.
+ * - `ConfChangeProposed`: like `Proposed`, for a change of membership.
  * - `ReadRequested`: asks for a read index. `token` must be unique across restarts of this node, or a late
  *   response could be mistaken for the new one. At each start, count from a random number or the time.
  * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,
@@ -21,6 +22,11 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`, another
  *   member. The caller must report one of them for every `Snap` message. Otherwise `peer` gets no entries
  *   until a response shows that it has caught up.
+ * - `PeerUnreachable`: the transport could not deliver a message to the member `peer`.
+ * - `TransferRequested`: asks the leader to transfer leadership to the voter `to`.
+ * - `CampaignRequested`: asks this node to start an election now, without waiting for its election timeout.
+ * - `LeaderForgotten`: the caller believes that the leader is dead. With `checkQuorum`, a follower ignores
+ *   vote requests while it has a leader; after this event it answers them.
  *
  * @category models
  * @since 0.1.0
@@ -49,11 +55,7 @@ export type Event =
       readonly peer: IncarnationId
       readonly index: LogIndex
     }
-  /** The transport could not deliver a message to the member `peer`. */
   | { readonly _tag: "PeerUnreachable"; readonly peer: IncarnationId }
-  /** Asks the leader to transfer leadership to the voter `to`. */
   | { readonly _tag: "TransferRequested"; readonly to: IncarnationId }
-  /** Asks this node to start an election now, without waiting for its election timeout. */
   | { readonly _tag: "CampaignRequested" }
-  /** The caller believes that the leader is dead, so this follower stops ignoring vote requests. */
   | { readonly _tag: "LeaderForgotten" }

@@ -50,6 +50,7 @@ export class State implements RaftView {
   transferee: IncarnationId | undefined = undefined
   pendingConfIndex: LogIndex = 0
   uncommittedBytes = 0
+  /** The linearizable reads that wait at the leader. */
   reads = new ReadQueue()
 
   readonly outbox = new Outbox()
@@ -59,6 +60,7 @@ export class State implements RaftView {
   /** The values at the last `take`, kept to detect changes. */
   lastOutputHardState: HardState
   lastOutputStatus: { readonly role: Role; readonly leader: IncarnationId | undefined; term: Term }
+
   dropped = 0
 
   /** The random source passed to the current `step`. Returns a number in [0, 1). */

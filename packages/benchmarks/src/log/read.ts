@@ -8,7 +8,12 @@ import type { Consistency } from "@distri/core/database/Documents"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
-import { idOf, makePeople, randomBelow, replicatedCount } from "../database/documents.ts"
+import {
+  idOf,
+  makePeople,
+  randomBelow,
+  replicatedCount as documentCount
+} from "../database/documents.ts"
 import { People } from "../database/People.ts"
 import * as Cloud from "./Cloud.ts"
 import { serveWithStorage } from "./distri.ts"
@@ -21,11 +26,11 @@ export const connect: Contender["connect"] = async (port) => {
   const client = await Cloud.connect([Cloud.addressOf(port)])
   const collection = client.collection(People)
   await Effect.runPromise(
-    Effect.andThen(collection.create, collection.addAll(makePeople(replicatedCount)))
+    Effect.andThen(collection.create, collection.addAll(makePeople(documentCount)))
   )
   await Effect.runPromise(warmUp(collection))
   return loopEffect(
-    Effect.suspend(() => collection.get(idOf(randomBelow(replicatedCount)), { consistency }))
+    Effect.suspend(() => collection.get(idOf(randomBelow(documentCount)), { consistency }))
   )
 }
 
@@ -34,14 +39,14 @@ const warmUpRequests = 20_000
 const warmUpConcurrency = 64
 
 /**
- * The client batches reads with equal options, which would send too few requests to warm up the nodes.
- * Different timeouts prevent that.
+ * The client batches reads with equal options, which would send too few requests to warm up the nodes. So
+ * concurrent reads get different timeouts.
  */
 const warmUp = (collection: CollectionClient<typeof People.document, CallError>) =>
   Effect.forEach(
     Array.from({ length: warmUpRequests }).keys(),
     (index) =>
-      collection.get(idOf(index % replicatedCount), {
+      collection.get(idOf(index % documentCount), {
         consistency,
         timeout: 10_000 + (index % warmUpConcurrency)
       }),

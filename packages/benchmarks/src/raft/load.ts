@@ -4,13 +4,13 @@ import { loopSync } from "../closedLoop.ts"
 
 export const makePayload = (): Uint8Array => new Uint8Array(100).fill(7)
 
-/** Calls `propose` in a loop. The result counts entries, not batches. */
+/** Calls `propose` in a loop. The result counts entries, but its percentiles are per batch. */
 export const measureProposals = async (
   load: Load,
   propose: (batch: ReadonlyArray<Uint8Array>) => void
 ): Promise<Run> => {
-  const size = load.inFlight
+  const batchSize = load.inFlight
   const data = makePayload()
-  const run = await loopSync(() => propose(Array.from({ length: size }, () => data)))(load)
-  return { ...run, operations: run.operations * size }
+  const run = await loopSync(() => propose(Array.from({ length: batchSize }, () => data)))(load)
+  return { ...run, operations: run.operations * batchSize }
 }

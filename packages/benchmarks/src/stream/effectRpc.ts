@@ -11,8 +11,10 @@ import * as EffectRpc from "../effectRpc.ts"
 import { Person } from "../request/Message.ts"
 import { loopStream, streamPeople } from "./stream.ts"
 
+const ChunkSize = Schema.Number
+
 class Group extends RpcGroup.make(
-  Rpc.make("People", { payload: Schema.Number, success: Person, stream: true })
+  Rpc.make("People", { payload: ChunkSize, success: Person, stream: true })
 ) {}
 
 export const serve = () =>

@@ -26,18 +26,19 @@ const pendingQuery = { collection: Requests.collection, filter: { isPending: tru
 export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
   const { documents } = yield* Database
   const inbox = new Inbox()
-  const synchronize = yield* makeSynchronize(inbox)
+  const refreshInbox = yield* makeRefreshInbox(inbox)
   /** Opens when the runner should read again. */
   const hasWork = Latch.makeUnsafe()
   const nextDueTimer = yield* FiberHandle.make()
+  /** The interrupts for requests that are no longer pending, and so cannot be claimed from the inbox. */
   const interrupts: Array<Delivery> = []
+  const ownsShard = (shard: string) => fence(shard) !== undefined
 
-  // Wakes the runner when a request becomes pending (`entered`) or changes, in a shard that the runner owns.
-  // `fence` returns undefined for other shards.
+  // Wakes the runner when a request becomes pending (`entered`) or changes.
   yield* documents.watch(pendingQuery).pipe(
     Stream.runForEach((event) =>
       (event.kind === "entered" || event.kind === "changed") &&
-      fence((event.after as Request).shard)
+      ownsShard((event.after as Request).shard)
         ? hasWork.open
         : Effect.void
     ),
@@ -47,7 +48,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
 
   const operations = {
     unprocessedMessages: Effect.fnUntraced(function* (shards, nowMs, options) {
-      yield* synchronize
+      yield* refreshInbox
       const entities = options?.addresses && new Set(options.addresses.map(entityOf))
       const claimed = inbox.claim(shards, nowMs, options?.limit ?? Infinity, entities)
       const waitMs = inbox.nextDueMs(shards, nowMs) - nowMs
@@ -64,10 +65,10 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
         for (const id of ids) inbox.release(String(id))
         return hasWork.open
       }),
-    resetAddresses: (addresses) =>
+    resetAddresses: (entityAddresses) =>
       Effect.sync(() => {
-        const shards = addresses.map(({ shardId }) => shardId.toString())
-        inbox.releaseShards(shards, new Set(addresses.map(entityOf)))
+        const shards = entityAddresses.map(({ shardId }) => shardId.toString())
+        inbox.releaseShards(shards, new Set(entityAddresses.map(entityOf)))
       }),
     resetShards: (shards) => Effect.sync(() => inbox.releaseShards(shards))
   } satisfies Partial<MessageStorage.Encoded>
@@ -84,6 +85,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
 /** Builds the control message that acknowledges a chunk of the reply, or interrupts the request. */
 const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.Encoded => {
   const { address, requestId } = envelopeOf(request)
+  // `request.interrupt` is absent if this runner interrupts the request, and its caller has not.
   return _tag === "AckChunk"
     ? { _tag, address, requestId, id: request.ack!.id, replyId: request.ack!.replyId }
     : { _tag, address, requestId, id: request.interrupt ?? requestId }
@@ -93,7 +95,7 @@ const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.E
  * Returns an effect that brings `inbox` up to date. It polls, because a watch may lag, and the runner must
  * see everything that this node has applied.
  */
-const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
+const makeRefreshInbox = Effect.fnUntraced(function* (inbox: Inbox) {
   const { poll, version } = yield* Database
   const requests = yield* open(Requests)
   /** Where the last call stopped reading changes. If undefined, the inbox has to be loaded. */
@@ -108,8 +110,9 @@ const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
       ["entityType", 1],
       ["finishedAt", 1]
     ] as const
+    const pageSize = 1000
     yield* Stream.runForEach(
-      requests.stream({ filter: pendingQuery.filter, sort }, { ...local, limit: 1000 }),
+      requests.stream({ filter: pendingQuery.filter, sort }, { ...local, limit: pageSize }),
       ({ document, rev }) => Effect.sync(() => inbox.put(document, rev))
     )
     return start
@@ -117,7 +120,7 @@ const makeSynchronize = Effect.fnUntraced(function* (inbox: Inbox) {
 
   return Effect.gen(function* () {
     let position = savedPosition ?? (yield* load)
-    // After a failure, the next call loads everything again.
+    // After a failure, such as `ResumeExpired`, the retry or the next call loads everything again.
     savedPosition = undefined
     while (true) {
       const { events, token } = yield* poll({ ...pendingQuery, after: position })

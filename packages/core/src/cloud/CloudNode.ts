@@ -13,14 +13,15 @@
  *
  * ```
  *   starting --> catchingUp --> ready --> draining --> stopped
- *                                  scope closes (SIGTERM)
+ *                                      ^
+ *                                      the scope closes (SIGTERM)
  * ```
  *
  * **Gotchas**
  *
- * - The node whose name sorts first creates the cloud, once all its seeds (the other nodes whose addresses it
- *   was given) have replied that they belong to no cloud yet. On the first start, give every node all the
- *   others as seeds. Later one seed is enough.
+ * - The node whose name sorts first creates the cloud, once the nodes at all its `seeds` have replied that
+ *   they belong to no cloud yet. On the first start, give every node the addresses of all the others as
+ *   seeds. Later one seed is enough.
  * - Without a `data` folder, a stopping node gives up its vote (stops being a voter) and restarts empty. Wait
  *   until it is ready again before you stop the next one.
  */
@@ -178,6 +179,7 @@ export class NoDisk extends Schema.TaggedError<NoDisk>()("NoDisk", { data: Schem
 export class CloudNode extends Context.Service<
   CloudNode,
   {
+    /** The node's name. */
     readonly node: NodeId
     readonly address: Address.Address
     readonly state: Effect.Effect<NodeState>
@@ -198,7 +200,7 @@ export class CloudNode extends Context.Service<
   /**
    * Runs a node until the scope closes, then drains it. The node is ready once the layer is built. Building
    * waits until the node has caught up and, if it is to be a voter, has its vote. The wait ends early if all
-   * other addresses refuse connections for 2 s, or with a warning after one minute.
+   * other known nodes refuse connections for 2 s, or with a warning after one minute.
    *
    * `group`: the services to offer besides the built-in ones. Requires a handler for each.
    */
@@ -221,7 +223,7 @@ export class CloudNode extends Context.Service<
     Layer.fresh(Tracing.detach(Layer.unwrap(assemble(group as never, options as never)))) as never
 }
 
-const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
+const builtInServices = PublicServices.merge(DatabaseServices, LogServices, AccessServices).add(
   BackupService.TakeBackup,
   NodeRequest,
   DetailedStats,
@@ -229,17 +231,17 @@ const builtIn = PublicServices.merge(DatabaseServices, LogServices, AccessServic
 )
 
 /** With `language: 1`, the node omits the services of language 2. */
-const builtInFor = ({ language }: CloudNodeOptions) =>
+const builtInServicesFor = ({ language }: CloudNodeOptions) =>
   language === 1
-    ? builtIn.omit(...(DatabaseServicesV2.requests.keys() as Iterable<never>))
-    : builtIn
+    ? builtInServices.omit(...(DatabaseServicesV2.requests.keys() as Iterable<never>))
+    : builtInServices
 
 /** Listens first and then composes the layers, because with port 0 the address is not known earlier. */
 const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
 ) {
-  const issue = servicesIssue(group?.requests, builtIn.requests) ?? optionsIssue(options)
+  const issue = servicesIssue(group?.requests, builtInServices.requests) ?? optionsIssue(options)
   if (issue !== undefined) return yield* Effect.die(new Error(issue))
   const transport = yield* transportOf("a CloudNode")
   const listen = yield* Effect.fromResult(Address.parse(options.listen))
@@ -273,13 +275,14 @@ const assemble = Effect.fnUntraced(function* (
     NodeList.layer,
     yield* Extension
   )
-  const callers = configuredCallers(options, transport.isProven === true)
-  const RpcServer = Server.layer(group.merge(builtInFor(options)), node, callers).pipe(
+  const callers = configuredCallers(options, { hasCloudKey: transport.isProven === true })
+  const RpcServer = Server.layer(group.merge(builtInServicesFor(options)), node, callers).pipe(
     Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
   )
-  // The log keeps up to twice this amount, so it stays below 3/4 of `retainedMaxBytes` and is compacted
-  // before it is full. Otherwise a leader with a full log could wait forever for a snapshot.
+  // The log keeps up to 2 * `compactAfterBytes` = 3/4 of `retainedMaxBytes`, so it is compacted before it
+  // is full. Otherwise a leader with a full log could wait forever for a snapshot.
   const compactAfterBytes = (retainedMaxBytes * 3) / 8
+  const isPinnedToLanguage1 = options.language === 1
   return Layer.effect(CloudNode, startNode(listener, options, cluster)).pipe(
     Layer.provide(RpcServer),
     Layer.provide(Handlers),
@@ -288,7 +291,7 @@ const assemble = Effect.fnUntraced(function* (
       Database.layer({ ...options.databaseLimits, home: address, compactAfterBytes, memory })
     ),
     Layer.provide(NodeReport.StatsSource.layer),
-    Layer.provide(OtherNodes.layer(node, options.language === 1)),
+    Layer.provide(OtherNodes.layer(node, isPinnedToLanguage1)),
     Layer.provide(Log),
     Layer.provide(Connections),
     Layer.provide(Table),
@@ -301,8 +304,11 @@ const assemble = Effect.fnUntraced(function* (
  * The access rules that the options set, by service name. Without a cloud key, `database: "nodes"` is also
  * the default for backups, because any client could otherwise read the database through one.
  */
-const configuredCallers = (options: CloudNodeOptions, hasKey: boolean) => {
-  const { database, backup = hasKey || database !== "nodes" ? undefined : database } = options
+const configuredCallers = (
+  options: CloudNodeOptions,
+  { hasCloudKey }: { readonly hasCloudKey: boolean }
+) => {
+  const { database, backup = !hasCloudKey && database === "nodes" ? database : undefined } = options
   const callers = new Map<string, Callers>()
   if (database !== undefined)
     for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
@@ -321,11 +327,10 @@ const embeddedLog = (
   ).pipe(
     Layer.unwrap,
     Layer.provide(layerRaftTransport),
-    Layer.provide(Layer.unwrap(storageOf(data, segmentBytes, node, cluster)))
+    Layer.provide(Layer.unwrap(selectLogStorage(data, segmentBytes, node, cluster)))
   )
 
-/** Selects the log storage: on disk if `data` is set, otherwise in memory. */
-const storageOf = Effect.fnUntraced(function* (
+const selectLogStorage = Effect.fnUntraced(function* (
   data: string | undefined,
   segmentBytes: number,
   node: NodeId,

@@ -159,7 +159,7 @@ export class NoSuchGrant extends Schema.TaggedError<NoSuchGrant>()("NoSuchGrant"
 }
 
 /**
- * The viewer still has views of this resource.
+ * The viewer has asked for views of a resource, but its grant for the same content still has some.
  *
  * @category errors
  * @since 0.1.0
@@ -238,8 +238,8 @@ export class ContentDamaged extends Schema.TaggedError<ContentDamaged>()("Conten
 }
 
 /**
- * The grant's key does not decrypt the resource. If the viewer, rather than the cloud, detects this, one
- * view has been spent.
+ * Either the cloud cannot decrypt the grant's share, or the viewer cannot decrypt the resource with that
+ * share. In the second case, one view has been spent.
  *
  * @category errors
  * @since 0.1.0
@@ -312,10 +312,8 @@ export class PeerUnreachable extends Schema.TaggedError<PeerUnreachable>()("Peer
   tried: Schema.Array(Schema.Struct({ way: Schema.String, why: Schema.String }))
 }) {
   override get message() {
-    // `reason` may come from the other peer, so truncate and sanitize it.
-    const tried = this.tried.map(
-      ({ way: route, why: reason }) => `${route}: ${sanitize(reason.slice(0, 200))}`
-    )
-    return `cannot reach the peer ${this.peer} (${tried.join("; ")}); check that it is online, and try again`
+    // `why` may come from the other peer, so truncate and sanitize it.
+    const failures = this.tried.map(({ way, why }) => `${way}: ${sanitize(why.slice(0, 200))}`)
+    return `cannot reach the peer ${this.peer} (${failures.join("; ")}); check that it is online, and try again`
   }
 }

@@ -2,7 +2,7 @@
  * Parses and normalizes the address on which a node listens: `host:port`.
  *
  * The host is a name, an IPv4 address, or an IPv6 address in brackets. An `Address` is always normalized
- * (`LOCALHOST:7400` becomes `localhost:7400`), so addresses can usually be compared as strings.
+ * (`LOCALHOST:7400` becomes `localhost:7400`), so addresses are compared as strings.
  *
  * **Gotchas**: host names are not resolved, so two names of one machine are different addresses. Port 0
  * means any free port, and only makes sense for listening.
@@ -90,7 +90,7 @@ const describeCommonMistake = (text: unknown): string | undefined => {
   return /[:\]]/.test(text) ? undefined : "the port is missing"
 }
 
-/** Validates an address from a JavaScript caller, which may pass any string. An invalid one is a defect. */
+/** Parses an address from a JavaScript caller, which may pass any string. An invalid one is a defect. */
 export const checked = (address: Address): Effect.Effect<Address> =>
   Effect.orDie(Effect.fromResult(parse(address)))
 
@@ -133,6 +133,7 @@ export const list = (text: string): Result.Result<ReadonlyArray<Address>, Invali
 export const seeds = (
   input: string | Iterable<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
+  // A JavaScript caller may pass any other value, which `parse` then rejects.
   const texts =
     typeof input !== "string" && Predicate.isIterable(input) ? Array.from(input) : [input as string]
   return texts.length === 0

@@ -21,7 +21,9 @@ import { Reader } from "./Reader.ts"
 import { readSnapshot, writeSnapshot } from "./SnapshotCodec.ts"
 import { Writer } from "./Writer.ts"
 
-const version = 1
+const formatVersion = 1
+/** The tag is the byte after the format version. */
+const tagOffset = 1
 
 /** A tag is encoded as its index in this list, so add new tags at the end. */
 const tags = [
@@ -48,7 +50,7 @@ export const encodeMessage = (message: Message): Uint8Array => {
   const writer = new Writer(
     128 + (message._tag === "App" ? estimateEntriesBytes(message.entries) : 0)
   )
-  writer.byte(version)
+  writer.byte(formatVersion)
   writer.byte(tags.indexOf(message._tag))
   writer.string(message.from)
   writer.string(message.to)
@@ -68,9 +70,9 @@ export const decodeMessage: Decode<Message> = (
   bytes: Uint8Array,
   limit?: EntryLimit
 ): Message | Malformed => {
-  const isApp = bytes[1] === tags.indexOf("App")
+  const isApp = bytes[tagOffset] === tags.indexOf("App")
   const reader = new Reader(isApp ? copyToSlab(bytes) : bytes)
-  if (reader.byte() !== version) reader.fail("unknown version")
+  if (reader.byte() !== formatVersion) reader.fail("unknown version")
   const tag = tags[reader.enumIndex(tags.length)]!
   const from = reader.string()
   const to = reader.string()

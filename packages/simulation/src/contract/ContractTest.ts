@@ -17,7 +17,7 @@ export interface Subject {
 
 /** @category models */
 export interface Limits {
-  /** The size of uncompacted entries at which the log rejects appends. */
+  /** The size of uncompacted entries at which the log rejects appends. Default: the engine's own. */
   readonly retainedMaxBytes?: number
 }
 
@@ -29,7 +29,10 @@ export interface Limits {
 export interface Engine<R = never> {
   /** Starts an empty log. */
   readonly open: (limits?: Limits) => Effect.Effect<Subject, never, Scope.Scope | R>
-  /** Stops all nodes of the last opened log at once, and restarts them from their persisted state. */
+  /**
+   * Stops all nodes of the last opened log at once, and restarts them from their persisted state. If it is
+   * omitted, restarts are not tested.
+   */
   readonly reopen?: Effect.Effect<Subject, never, Scope.Scope | R>
   /** Sets the clock that timestamps entries. Omit it if the test cannot control that clock. */
   readonly setTime?: (ms: number) => Effect.Effect<void>

@@ -15,11 +15,12 @@ export interface Histogram {
 
 const smallestMs = 0.01
 /**
- * Exported metrics have bucket boundaries at 1, 2.5 and 5 times a power of ten. With this value, each of them
+ * Chosen so that each bucket boundary of the metrics in `Instruments.ts` (1, 2.5 and 5 times a power of ten)
  * is within 0.5 % of a boundary here.
  */
 const bucketsPerDecade = 30
-const bucketCount = 11 * bucketsPerDecade
+const decadeCount = 11
+const bucketCount = decadeCount * bucketsPerDecade
 
 /** The position of `ms` on the scale of buckets. Bucket `n` holds positions above `n - 1`, up to `n`. */
 const positionOf = (ms: number) => Math.log10(Math.max(ms / smallestMs, 1)) * bucketsPerDecade
@@ -57,7 +58,7 @@ export const percentile = (histograms: ReadonlyArray<Histogram>, quantile: numbe
   return smallestMs * 10 ** (bucket / bucketsPerDecade)
 }
 
-/** The durations of the current and the previous window of 30 s. */
+/** A sliding-window histogram: the durations of the current and the previous window of 30 s. */
 export interface Sliding {
   /** The number of the current window: the time divided by `windowMs`. */
   window: number

@@ -38,14 +38,17 @@ const pollMs = 3000
 const chunkRetries = 20
 
 export interface LogClient {
-  /** Sends the entry once. Fails with `Ambiguous` if the request may have arrived but no reply did. */
+  /**
+   * Sends the entry once. Fails with `Ambiguous` if the request may have arrived but no reply did. `id`
+   * identifies the entry across retries. `deadline` is a timeout, counted from the call.
+   */
   readonly append: (
     target: Target,
     data: Uint8Array,
     options: { readonly id: string; readonly deadline: Duration.Input }
   ) => Effect.Effect<LogIndex, AppendError>
   readonly barrier: (target: Target) => Effect.Effect<LogIndex, Unavailable>
-  /** Like `barrier`, but by address. If that node has a different log, `LogRegressed` has that log's id. */
+  /** Like `barrier`, but by address. If that node has another log, its id is in `LogRegressed.found`. */
   readonly barrierAt: (
     address: string,
     log: LogId
@@ -73,13 +76,13 @@ export interface LogClient {
 export const make = (transport: RaftTransport["Service"], cluster: ClusterId): LogClient => {
   const logIdentity = ({ log }: Target) => ({ cluster, log })
 
-  const append: LogClient["append"] = (target, data, { deadline, id }) => {
-    const deadlineMs = Duration.toMillis(deadline)
+  const append: LogClient["append"] = (target, data, { deadline: timeout, id }) => {
+    const timeoutMs = Duration.toMillis(timeout)
     return transport
-      .call(target.node)(AppendEntry, { ...logIdentity(target), id, data, deadlineMs })
+      .call(target.node)(AppendEntry, { ...logIdentity(target), id, data, deadlineMs: timeoutMs })
       .pipe(
         Effect.map(({ index }) => index),
-        (call) => withTimeout(call, deadlineMs),
+        (call) => awaitReply(call, timeoutMs),
         Effect.catchTag("CallFailed", ({ started }) =>
           Effect.fail(started ? new Ambiguous({ id }) : new Unavailable({ reason: "NoLeader" }))
         ),
@@ -88,9 +91,9 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
   }
 
   const requestBarrier = (call: Caller, log: LogId) =>
-    withTimeout(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
+    awaitReply(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
-      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", failNoLeader),
       Effect.catchTag("WrongCluster", toUnavailable)
     )
 
@@ -99,26 +102,27 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
   const barrierAt = (address: string, log: LogId) => requestBarrier(callAt(transport, address), log)
 
   const entries: LogClient["entries"] = (target, from) =>
-    withTimeout(
+    awaitReply(
       transport.call(target.node)(ReadEntries, { ...logIdentity(target), from, waitMs: pollMs }),
       pollMs + replyTimeoutMs
     ).pipe(Effect.flatMap((reply) => checkContiguous(from, reply.log, reply.entries)))
 
+  // Without the field `snapshot`, `ReadSnapshot` returns only a reference to the latest one.
   const latestSnapshot = (target: Target) =>
-    withTimeout(
+    awaitReply(
       transport.call(target.node)(ReadSnapshot, { ...logIdentity(target), offset: 0 }),
       replyTimeoutMs
     ).pipe(
       Effect.map((reply) => Option.fromUndefinedOr(reply.latest)),
-      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", failNoLeader),
       // This request reads no snapshot data, so `Corrupt` can only come from a faulty reply.
-      Effect.catchTag("Corrupt", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("Corrupt", failNoLeader),
       Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
 
   const readSnapshot: LogClient["readSnapshot"] = (target, ref, offset, member) =>
-    fetchChunks(ref, offset, (at) => {
-      const request = { ...logIdentity(target), snapshot: ref, offset: at }
+    fetchChunks(ref, offset, (chunkOffset) => {
+      const request = { ...logIdentity(target), snapshot: ref, offset: chunkOffset }
       return transport.call(target.node)(
         ReadSnapshot,
         member === undefined ? request : { ...request, member }
@@ -133,37 +137,40 @@ const fetchChunks = (
   ref: SnapshotRef,
   offset: number,
   fetch: (
-    at: number
+    chunkOffset: number
   ) => Effect.Effect<
     { readonly data: Uint8Array },
     Corrupt | LogRegressed | WrongCluster | Unavailable | CallFailed
   >
 ): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
-  Stream.paginate(offset, (at) => {
-    if (at >= ref.bytes) return Effect.succeed([[], Option.none()])
-    return withTimeout(fetch(at), replyTimeoutMs).pipe(
+  Stream.paginate(offset, (chunkOffset) => {
+    if (chunkOffset >= ref.bytes) return Effect.succeed([[], Option.none()])
+    return awaitReply(fetch(chunkOffset), replyTimeoutMs).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "CallFailed",
         schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(chunkRetries)])
       }),
-      Effect.catchTag("CallFailed", () => Effect.fail(new Unavailable({ reason: "NoLeader" }))),
+      Effect.catchTag("CallFailed", failNoLeader),
       Effect.filterOrFail(
-        ({ data }) => data.length > 0 && at + data.length <= ref.bytes,
-        () => new Corrupt({ what: "snapshot", where: `${ref.id} at byte ${at}` })
+        ({ data }) => data.length > 0 && chunkOffset + data.length <= ref.bytes,
+        () => new Corrupt({ what: "snapshot", where: `${ref.id} at byte ${chunkOffset}` })
       ),
-      Effect.map(({ data }) => [[data], Option.some(at + data.length)] as const),
+      Effect.map(({ data }) => [[data], Option.some(chunkOffset + data.length)] as const),
       Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
     )
   })
 
 /** Maps a timeout to `CallFailed`, and also the interruption that a closing connection can cause. */
-const withTimeout = <A, E>(self: Effect.Effect<A, E | CallFailed>, ms: number) =>
-  self.pipe(
+const awaitReply = <A, E>(call: Effect.Effect<A, E | CallFailed>, timeoutMs: number) =>
+  call.pipe(
     Effect.catchCauseIf(Cause.hasInterruptsOnly, () => noReply),
-    Effect.timeoutOrElse({ duration: ms, orElse: () => noReply })
+    Effect.timeoutOrElse({ duration: timeoutMs, orElse: () => noReply })
   )
 
 const noReply = Effect.fail(new CallFailed({ started: true }))
+
+/** `NoLeader` also stands for a node that gives no usable reply. */
+const failNoLeader = () => Effect.fail(new Unavailable({ reason: "NoLeader" }))
 
 const toUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
   Effect.fail(new Unavailable({ reason: _tag }))
@@ -174,7 +181,7 @@ const checkContiguous = (
   log: LogId,
   entries: ReadonlyArray<LogEntry>
 ): Effect.Effect<ReadonlyArray<LogEntry>, LogRegressed> => {
-  const misplaced = entries.find((entry, at) => entry.index !== from + at)
+  const misplaced = entries.find((entry, i) => entry.index !== from + i)
   return misplaced === undefined
     ? Effect.succeed(entries)
     : Effect.fail(

@@ -16,6 +16,9 @@ export interface Frame {
   readonly messages: ReadonlyArray<Message>
 }
 
+const idLengthBytes = 1
+const messageLengthBytes = 4
+
 /** Packs `messages` in order into frames of at most `maxBytes`. A larger message gets its own frame. */
 export const encode = (
   log: string,
@@ -24,18 +27,19 @@ export const encode = (
 ): ReadonlyArray<Uint8Array> => {
   const idBytes = encodeLogId(log)
   const frames: Array<Uint8Array> = []
-  let parts: Array<Uint8Array> = []
-  let bytes = 1 + idBytes.length
+  const headerLength = idLengthBytes + idBytes.length
+  let encodedMessages: Array<Uint8Array> = []
+  let frameLength = headerLength
   const flush = () => {
-    if (parts.length > 0) frames.push(buildFrame(idBytes, parts, bytes))
-    parts = []
-    bytes = 1 + idBytes.length
+    if (encodedMessages.length > 0) frames.push(buildFrame(idBytes, encodedMessages, frameLength))
+    encodedMessages = []
+    frameLength = headerLength
   }
   for (const message of messages) {
-    const part = encodeMessage(message)
-    if (bytes + 4 + part.length > maxBytes) flush()
-    parts.push(part)
-    bytes += 4 + part.length
+    const encoded = encodeMessage(message)
+    if (frameLength + messageLengthBytes + encoded.length > maxBytes) flush()
+    encodedMessages.push(encoded)
+    frameLength += messageLengthBytes + encoded.length
   }
   flush()
   return frames
@@ -44,41 +48,41 @@ export const encode = (
 /** A frame without messages, used as a ping. */
 export const empty = (log: string): Uint8Array => {
   const idBytes = encodeLogId(log)
-  return buildFrame(idBytes, [], 1 + idBytes.length)
+  return buildFrame(idBytes, [], idLengthBytes + idBytes.length)
 }
 
 /** Allocates small frames from a shared buffer, which is faster than one buffer each. */
 const slab = new Slab()
 
 /** Caches the last encoded log id, because all frames of a node carry the same one. */
-let cached = { log: "", idBytes: new Uint8Array() }
+let idCache = { log: "", idBytes: new Uint8Array() }
 
 const encodeLogId = (log: string): Uint8Array => {
-  if (log !== cached.log) cached = { log, idBytes: new TextEncoder().encode(log) }
-  return cached.idBytes
+  if (log !== idCache.log) idCache = { log, idBytes: new TextEncoder().encode(log) }
+  return idCache.idBytes
 }
 
 const decodeLogId = (idBytes: Uint8Array): string => {
-  let isCached = idBytes.length === cached.idBytes.length
+  let isCached = idBytes.length === idCache.idBytes.length
   for (let position = 0; isCached && position < idBytes.length; position += 1)
-    isCached = idBytes[position] === cached.idBytes[position]
-  return isCached ? cached.log : new TextDecoder().decode(idBytes)
+    isCached = idBytes[position] === idCache.idBytes[position]
+  return isCached ? idCache.log : new TextDecoder().decode(idBytes)
 }
 
 const buildFrame = (
   idBytes: Uint8Array,
-  parts: ReadonlyArray<Uint8Array>,
-  bytes: number
+  encodedMessages: ReadonlyArray<Uint8Array>,
+  frameLength: number
 ): Uint8Array => {
-  const frame = slab.allocate(bytes)
+  const frame = slab.allocate(frameLength)
   const view = new DataView(frame.buffer, frame.byteOffset)
   frame[0] = idBytes.length
-  frame.set(idBytes, 1)
-  let position = 1 + idBytes.length
-  for (const part of parts) {
-    view.setUint32(position, part.length)
-    frame.set(part, position + 4)
-    position += 4 + part.length
+  frame.set(idBytes, idLengthBytes)
+  let position = idLengthBytes + idBytes.length
+  for (const encoded of encodedMessages) {
+    view.setUint32(position, encoded.length)
+    frame.set(encoded, position + messageLengthBytes)
+    position += messageLengthBytes + encoded.length
   }
   return frame
 }
@@ -87,15 +91,15 @@ const buildFrame = (
 export const decode = (bytes: Uint8Array): Frame | { readonly issue: string } => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const idLength = bytes[0]
-  if (idLength === undefined || bytes.length < 1 + idLength)
+  if (idLength === undefined || bytes.length < idLengthBytes + idLength)
     return { issue: "the log id is truncated" }
-  const log = decodeLogId(bytes.subarray(1, 1 + idLength))
+  const log = decodeLogId(bytes.subarray(idLengthBytes, idLengthBytes + idLength))
   const messages: Array<Message> = []
-  for (let position = 1 + idLength; position < bytes.length;) {
-    if (position + 4 > bytes.length) return { issue: "a length is truncated" }
-    const end = position + 4 + view.getUint32(position)
+  for (let position = idLengthBytes + idLength; position < bytes.length;) {
+    if (position + messageLengthBytes > bytes.length) return { issue: "a length is truncated" }
+    const end = position + messageLengthBytes + view.getUint32(position)
     if (end > bytes.length) return { issue: "a message is truncated" }
-    const message = decodeMessage(bytes.subarray(position + 4, end))
+    const message = decodeMessage(bytes.subarray(position + messageLengthBytes, end))
     if (message._tag === "Malformed") return { issue: message.problem }
     messages.push(message)
     position = end
