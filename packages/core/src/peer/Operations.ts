@@ -37,7 +37,7 @@ export interface ResourceSource {
 
 /** @category models @since 0.1.0 */
 export interface PublishOptions {
-  /** Whether a resource that this call does not list stays published. By default it is unpublished. */
+  /** Selects the resources that stay published although this call does not list them. Default: none. */
   readonly keep?: ((name: string) => boolean) | undefined
 }
 
@@ -49,7 +49,7 @@ export interface Published {
   readonly removed: ReadonlyArray<string>
 }
 
-/** @category models @since 0.1.0 */
+/** Narrows `Peer.fetchCatalog` to one owner, one resource name, or both. @category models @since 0.1.0 */
 export interface CatalogFilter {
   readonly owner?: PeerId | undefined
   readonly name?: string | undefined
@@ -65,6 +65,7 @@ export interface GrantOptions {
 export interface GrantChange extends GrantOptions {
   /** The total number of allowed views, including those already used. If none remain, the grant ends. */
   readonly views?: number | undefined
+  /** If `true`, ends the grant; `views` and `expires` are then not applied. */
   readonly revoke?: boolean | undefined
 }
 
@@ -102,7 +103,7 @@ type ResourceError =
 
 /** @category errors @since 0.1.0 */
 export type FindPeerError = CloudError | Errors.UnknownPeer | SignatureError
-/** @category errors @since 0.1.0 */
+/** The errors of a call to another peer. @category errors @since 0.1.0 */
 export type ConnectError =
   | CloudError
   | Errors.PeerUnreachable
@@ -116,23 +117,23 @@ export type PublishError =
   | Errors.InvalidName
   | Errors.UnknownPeer
   | Errors.PeerLimitReached
-/** @category errors @since 0.1.0 */
+/** The errors of `Peer.requestResource`. @category errors @since 0.1.0 */
 export type RequestError =
   | CloudError
   | Errors.InvalidName
   | Errors.NoSuchResource
   | Errors.AlreadyGranted
   | Errors.PeerLimitReached
-/** @category errors @since 0.1.0 */
+/** The errors of `Peer.grantResource`. @category errors @since 0.1.0 */
 export type GrantError =
   | FindPeerError
   | ResourceError
   | Errors.NoSuchRequest
   | Errors.Expired
   | Errors.PeerLimitReached
-/** @category errors @since 0.1.0 */
+/** The errors of `Peer.updatePermissions`. @category errors @since 0.1.0 */
 export type UpdateError = CloudError | Errors.NoSuchGrant | GrantEndedError
-/** @category errors @since 0.1.0 */
+/** The errors of `Peer.accessResource`. @category errors @since 0.1.0 */
 export type AccessError =
   | ConnectError
   | DiskFailed

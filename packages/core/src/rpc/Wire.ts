@@ -6,17 +6,17 @@
  *
  *   client                                     node
  *   Request (head, body up to 64 KiB)   -->
- *                                       <--    Proceed      admits a larger body; chunks may precede it
+ *                                       <--    Proceed      admits a larger body; Chunks may be sent first
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`
  *   Interrupt                           -->                 cancels a request
  *   Probe                               -->                 asks for the node's load
- *                                       <--    Load         answered by the connection, no handler
+ *                                       <--    Load         the answer to Probe; runs no service handler
  *                                       <--    Node         the report (UpdateInfo) of any node
  *                                       <--    Alive        heartbeat: report unchanged; since protocol 2
  *   Log (body)                          -->                 between nodes: Raft messages
- *   Node                                -->                 between nodes: the sender's status report
+ *   Node                                -->                 between nodes: the sender's own report
  *   Alive                               -->                 between nodes: the sender's heartbeat
  * ```
  *
@@ -72,6 +72,7 @@ export type StreamMessage =
   | {
       readonly _tag: "Items"
       readonly id: number
+      /** The number of items in `body`. */
       readonly items: number
       readonly body: Uint8Array
     }
@@ -138,23 +139,22 @@ const encodePrefixAndHead = (
   return out
 }
 
-/** Writes the prefix before the head that ends at offset `end` of `headBuffer`. Returns `end`. */
-const writePrefix = (kind: number, id: number, end: number): number => {
-  const { buffer } = Bytes
-  const length = end - prefixBytes
-  invariant(length <= headMaxBytes, "WI4: a head has at most 64 KiB")
-  buffer[0] = kind
-  buffer[1] = id >>> 24
-  buffer[2] = id >>> 16
-  buffer[3] = id >>> 8
-  buffer[4] = id
-  buffer[5] = length >>> 8
-  buffer[6] = length
-  return end
-}
-
 /** The shared output buffer of `writeRequest` and `writeReply`. Copy the bytes before the next write. */
 export const headBuffer = Bytes.buffer
+
+/** Writes the prefix before the head that ends at offset `end` of `headBuffer`. Returns `end`. */
+const writePrefix = (kind: number, id: number, end: number): number => {
+  const headLength = end - prefixBytes
+  invariant(headLength <= headMaxBytes, "WI4: a head has at most 64 KiB")
+  headBuffer[0] = kind
+  headBuffer[1] = id >>> 24
+  headBuffer[2] = id >>> 16
+  headBuffer[3] = id >>> 8
+  headBuffer[4] = id
+  headBuffer[5] = headLength >>> 8
+  headBuffer[6] = headLength
+  return end
+}
 
 /** Writes the prefix and head of a request to `headBuffer`, and returns their length. */
 export const writeRequest = (headCodec: HeadCodec, id: number, head: RequestHead): number =>
@@ -193,9 +193,9 @@ export const encodeCredit = (id: number, { bytes, items }: Amount): Uint8Array =
 export const encodeEnd = (id: number): Uint8Array => encodePrefixAndHead("End", id, empty)
 
 /** A Log frame gets no reply, so it needs no id. */
-const logHead = encodePrefixAndHead("Log", 0, empty)
+const logPrefix = encodePrefixAndHead("Log", 0, empty)
 /** The Raft messages follow as the body. */
-export const encodeLog = (): Uint8Array => logHead.slice()
+export const encodeLog = (): Uint8Array => logPrefix.slice()
 
 export const encodeAlive = (): Uint8Array => encodePrefixAndHead("Alive", 0, empty)
 
@@ -206,11 +206,11 @@ const encodedInfos = new WeakMap<UpdateInfo, Uint8Array>()
  * report's age. A node sends the same report to many clients, so the encoding is cached.
  */
 export const encodeNode = (
-  report: UpdateInfo,
+  info: UpdateInfo,
   ageMs: number
 ): { readonly head: Uint8Array; readonly body: Uint8Array } => {
-  const body = encodedInfos.get(report) ?? infoCodec.encode(report).slice()
-  encodedInfos.set(report, body)
+  const body = encodedInfos.get(info) ?? infoCodec.encode(info).slice()
+  encodedInfos.set(info, body)
   return { head: encodePrefixAndHead("Node", Math.min(Math.round(ageMs), ageMaxMs), empty), body }
 }
 
@@ -237,7 +237,7 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
   )
 }
 
-/** Reads the request id from the prefix of a Chunk frame (head length 0). Returns 0 for other frames. */
+/** Reads the request id from a Chunk frame's prefix. For other frames returns 0, which is no request's id. */
 export const chunkRequestId = (prefix: Uint8Array): number =>
   prefix[0] === chunkKind && prefix[5] === 0 && prefix[6] === 0
     ? ((prefix[1]! << 24) | (prefix[2]! << 16) | (prefix[3]! << 8) | prefix[4]!) >>> 0
@@ -258,7 +258,7 @@ export const decode = (
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
     Bytes.setInput(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(decodeFrequent(headCodec, kind, id, body))
+      return Result.succeed(decodeFromInput(headCodec, kind, id, body))
     } catch (error) {
       return failMalformed(Bytes.issueOf(error))
     }
@@ -284,8 +284,8 @@ export const decode = (
   }
 }
 
-/** Decodes the frequent frames. Call `Bytes.setInput` on the head first. */
-const decodeFrequent = (
+/** Decodes a frame whose head was passed to `Bytes.setInput`. Throws if the head is malformed. */
+const decodeFromInput = (
   headCodec: HeadCodec,
   _tag: "Request" | "Reply" | "Items" | "Credit",
   id: number,
@@ -352,34 +352,39 @@ export class BodyAssembler {
     this.size = size
   }
 
+  get #nextChunkBytes(): number {
+    return Math.min(this.size - this.#received, chunkBytes)
+  }
+
   /**
    * Returns the buffer for the transport to read the next chunk into, or `undefined` if `bytes` is not that
    * chunk's size.
    */
   bufferForChunk(bytes: number): Uint8Array | undefined {
-    if (bytes !== Math.min(this.size - this.#received, chunkBytes)) return undefined
+    if (bytes !== this.#nextChunkBytes) return undefined
     this.#directBytes = bytes
     this.#body ??= allocate(this.size)
     return this.#body.subarray(this.#received, this.#received + bytes)
   }
 
   /**
-   * Adds a chunk, and returns the body once it is complete. After `bufferForChunk`, an empty `part` signals
+   * Adds a chunk, and returns the body once it is complete. After `bufferForChunk`, an empty `chunk` signals
    * that the transport has filled the buffer. Chunks must have exactly the expected size, so that the other
    * side cannot send an unbounded number of tiny or empty ones.
    */
-  add(part: Uint8Array): Uint8Array | "Incomplete" | "WrongSize" {
-    if (part.length === 0 && this.#directBytes > 0) {
+  add(chunk: Uint8Array): Uint8Array | "Incomplete" | "WrongSize" {
+    if (chunk.length === 0 && this.#directBytes > 0) {
       this.#received += this.#directBytes
       this.#directBytes = 0
       return this.#received === this.size ? this.#body! : "Incomplete"
     }
-    if (part.length !== Math.min(this.size - this.#received, chunkBytes)) return "WrongSize"
+    if (chunk.length !== this.#nextChunkBytes) return "WrongSize"
     const at = this.#received
-    this.#received += part.length
-    if (part.length === this.size) return part
+    this.#received += chunk.length
+    // A body of one chunk needs no copy.
+    if (chunk.length === this.size) return chunk
     this.#body ??= allocate(this.size)
-    this.#body.set(part, at)
+    this.#body.set(chunk, at)
     return this.#received === this.size ? this.#body : "Incomplete"
   }
 }

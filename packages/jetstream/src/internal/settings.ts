@@ -31,8 +31,10 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
   yield* Effect.catchTag(checkOptions(options), "SchemaError", ({ message }) =>
     failWithIssue(`invalid options for JetStream: ${message}`)
   )
-  const texts = [options.servers].flat().flatMap((list) => list.match(/[^\s,]+/g) ?? [])
-  const urls = texts.map((text) => URL.parse(text.includes("://") ? text : `nats://${text}`))
+  const addresses = [options.servers].flat().flatMap((list) => list.match(/[^\s,]+/g) ?? [])
+  const urls = addresses.map((address) =>
+    URL.parse(address.includes("://") ? address : `nats://${address}`)
+  )
   if (urls.length === 0 || !urls.every(isServerUrl))
     return yield* failWithIssue(
       "write the NATS servers as nats://[USER:PASSWORD@]HOST[:PORT][/STREAM], separated by commas, and percent-encode the password"
@@ -66,6 +68,7 @@ const isServerUrl = (url: URL | null): url is URL =>
   !url.pathname.includes("@") &&
   url.search + url.hash === ""
 
+/** A user name without a password is a NATS token. */
 const authOptionsOf = (url: URL | undefined) => {
   if (url === undefined) return {}
   const [user, pass] = [unescape(url.username), unescape(url.password)]
@@ -82,6 +85,7 @@ export const serverIssues = ({
 }: Pick<ServerInfo, "max_payload" | "version">) =>
   [
     !isSupportedVersion(version) && `its version is ${version}, and must be 2.14 or later`,
+    // The largest entry alone fills the default limit of 1 MB.
     max_payload < 2 * entryMaxBytes &&
       `max_payload is ${max_payload}, too small for the largest write; set "max_payload: 2MB" on every server`
   ].filter((issue) => issue !== false)
@@ -116,12 +120,12 @@ const normalize = (value: unknown) =>
 /** Returns one message for each setting of an existing stream that differs unsafely from `wanted`. */
 export const streamIssues = (found: Partial<StreamConfig>, wanted: Partial<StreamConfig>) => {
   const issues = Object.entries(fixedSettings).flatMap(([setting, consequence]) => {
-    const [actual, expected] = [found, wanted].map((config) =>
+    const [foundValue, wantedValue] = [found, wanted].map((config) =>
       normalize(config[setting as keyof StreamConfig])
     )
-    return isDeepStrictEqual(actual, expected)
+    return isDeepStrictEqual(foundValue, wantedValue)
       ? []
-      : [`${setting} is ${show(actual)}, and must be ${show(expected)} (${consequence})`]
+      : [`${setting} is ${show(foundValue)}, and must be ${show(wantedValue)} (${consequence})`]
   })
   if (found.num_replicas! < wanted.num_replicas!)
     issues.push(

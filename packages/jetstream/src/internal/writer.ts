@@ -49,7 +49,7 @@ export const make = Effect.fnUntraced(function* (
   state: LogState
 ) {
   let pendingBytes = 0
-  const inFlight = yield* Semaphore.make(inFlightMax)
+  const appendSlots = yield* Semaphore.make(inFlightMax)
 
   const publish = Effect.fnUntraced(function* (
     kind: LogEntry["kind"],
@@ -71,6 +71,7 @@ export const make = Effect.fnUntraced(function* (
         .publish(`${prefix}.log.${kind}`, data, { timeout: timeoutMs, retries: 1 })
         .finally(() => (pendingBytes -= entryBytes(data)))
     }).pipe(Effect.mapError((error) => toAppendError(error, id)))
+    // `offset` is 0, unless the log was restored from a backup.
     const index = (offset + seq) as LogIndex
     // If the new entry got an index that was already committed, the stream has lost entries (JS5).
     if (index <= commitBefore) {
@@ -81,17 +82,16 @@ export const make = Effect.fnUntraced(function* (
     return index
   })
 
-  const append: ReplicatedLog["Service"]["append"] = (data, { deadline = requestTimeoutMs, id }) =>
-    publish(
-      "command",
-      data,
-      id,
-      Math.max(1, Math.min(Duration.toMillis(deadline), requestTimeoutMs))
-    ).pipe(inFlight.withPermits(1))
+  const append: ReplicatedLog["Service"]["append"] = (data, options) => {
+    const { deadline: timeout = requestTimeoutMs, id } = options
+    const timeoutMs = Math.max(1, Math.min(Duration.toMillis(timeout), requestTimeoutMs))
+    return publish("command", data, id, timeoutMs).pipe(appendSlots.withPermits(1))
+  }
 
   const appendEmptyEntry = Effect.mapError(
     publish("internal", new Uint8Array(), "", requestTimeoutMs),
     (error) => {
+      // `pendingMaxBytes` limits only commands, so `Overloaded` means that NATS had no room for the entry.
       if (error._tag === "Overloaded") return new Unavailable({ reason: "StorageFull" })
       return error._tag === "Unavailable" ? error : state.unavailable()
     }
@@ -99,27 +99,27 @@ export const make = Effect.fnUntraced(function* (
   return { append, barrier: Effect.andThen(state.ensureRunning, yield* coalesce(appendEmptyEntry)) }
 })
 
-/** Lets callers share runs of `self`. Each gets the result of a run that began after its call (JS3). */
-export const coalesce = Effect.fnUntraced(function* <A>(self: Effect.Effect<A, Unavailable>) {
+/** Lets callers share runs of `effect`. Each gets the result of a run that began after its call (JS3). */
+export const coalesce = Effect.fnUntraced(function* <A>(effect: Effect.Effect<A, Unavailable>) {
   const requested = yield* Latch.make()
-  let next = Deferred.makeUnsafe<A, Unavailable>()
-  let running = next
+  let nextResult = Deferred.makeUnsafe<A, Unavailable>()
+  let currentResult = nextResult
   yield* Effect.addFinalizer(() =>
-    Effect.forEach([running, next], (result) =>
+    Effect.forEach([currentResult, nextResult], (result) =>
       Deferred.fail(result, new Unavailable({ reason: "Stopping" }))
     )
   )
   const run = Effect.suspend(() => {
     requested.closeUnsafe()
-    running = next
-    next = Deferred.makeUnsafe()
-    return Effect.flatMap(Effect.result(self), (result) =>
-      Deferred.completeWith(running, Effect.fromResult(result))
+    currentResult = nextResult
+    nextResult = Deferred.makeUnsafe()
+    return Effect.flatMap(Effect.result(effect), (result) =>
+      Deferred.completeWith(currentResult, Effect.fromResult(result))
     )
   })
   yield* Effect.forkScoped(Effect.forever(requested.whenOpen(run)))
   return Effect.suspend(() => {
-    const result = next
+    const result = nextResult
     requested.openUnsafe()
     return Deferred.await(result)
   })

@@ -19,6 +19,7 @@ import * as NodeDisk from "../NodeDisk.ts"
 import * as NodeLoad from "../NodeLoad.ts"
 import * as Rejections from "./rejections.ts"
 
+/** Omits `Uptime`, which has a default and so is never a requirement. */
 export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
 
 export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(

@@ -4,8 +4,9 @@
  *
  * `Voter` is generic, so that hot paths can pass objects and avoid lookups by id.
  *
- * **Gotcha**: an empty list agrees to everything, so that an empty `votersOutgoing` has no effect in
- * `Joint.ts`. `membership/change.ts` rejects a configuration without any voters.
+ * **Gotcha**: an empty list agrees to everything, so that `Joint.ts` can always ask both the new and the
+ * outgoing voters, even if there are no outgoing ones. `membership/change.ts` rejects a configuration without
+ * any voters.
  */
 import type { LogIndex } from "../LogIndex.ts"
 
@@ -29,11 +30,11 @@ export const committedIndex = <Voter>(
   if (voters.length === 0) return Infinity
   const quorumSize = majority(voters.length)
   let committed = 0
-  for (const pivot of voters) {
-    const index = matchIndexOf(pivot) ?? 0
+  for (const voter of voters) {
+    const index = matchIndexOf(voter) ?? 0
     if (index <= committed) continue
     let ackCount = 0
-    for (const voter of voters) if ((matchIndexOf(voter) ?? 0) >= index) ackCount += 1
+    for (const other of voters) if ((matchIndexOf(other) ?? 0) >= index) ackCount += 1
     if (ackCount >= quorumSize) committed = index
   }
   return committed

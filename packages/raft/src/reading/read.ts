@@ -24,7 +24,7 @@ export const requestRead = (state: State, token: number): void => {
 
 const hasCapacity = (state: State): boolean => state.reads.size < state.config.readsMax
 
-/** Handles a forwarded read. If the queue is full, the leader drops the read and the follower retries. */
+/** Handles a forwarded read on the leader. If the queue is full, drops it: the calling code has to retry. */
 export const onReadRequest = (state: State, { from, token }: ReadIndex): void => {
   if (hasCapacity(state)) enqueueRead(state, { from, token })
 }
@@ -34,20 +34,21 @@ export const onReadResponse = (state: State, message: ReadIndexResp): void => {
   state.outbox.reads.push({ token: message.token, index: message.index })
 }
 
+/** A new leader's commit index may be stale until it has committed an entry of its own term. */
+const hasCommitInTerm = ({ log, term }: State): boolean => log.term(log.commit) === term
+
 const enqueueRead = (state: State, read: PendingRead): void => {
   const { log, reads, injectedBugs } = state
-  // A new leader's commit index may be stale until it has committed an entry of its own term.
-  const hasCommitInTerm =
-    log.term(log.commit) === state.term || injectedBugs.readBeforeOwnCommit === true
-  if (!hasCommitInTerm) reads.deferredReads.push(read)
+  // Only tests set `injectedBugs`.
+  if (!hasCommitInTerm(state) && injectedBugs.readBeforeOwnCommit !== true)
+    reads.deferredReads.push(read)
   else if (injectedBugs.readWithoutRound === true) respondToRead(state, read, log.commit)
   else reads.add(read, log.commit)
 }
 
 /** Once an entry of the current term is committed, queues the reads that were deferred until then. */
 export const releaseDeferredReads = (state: State): void => {
-  if (state.reads.deferredReads.length === 0 || state.log.term(state.log.commit) !== state.term)
-    return
+  if (state.reads.deferredReads.length === 0 || !hasCommitInTerm(state)) return
   const { deferredReads } = state.reads
   state.reads.deferredReads = []
   for (const read of deferredReads) enqueueRead(state, read)
@@ -65,6 +66,7 @@ export const startReadRound = (state: State): void => {
   confirmReads(state)
 }
 
+/** Responds to the reads whose round of heartbeats a quorum has acknowledged. */
 export const confirmReads = (state: State): void => {
   for (const read of state.reads.confirm(state.configuration))
     respondToRead(state, read, read.index)

@@ -1,14 +1,14 @@
-/** Limits on the cost of a simulated run, so that a run that would never end fails with a named error. */
+/** Limits on the cost of a simulated run. Beyond them, it fails with `BudgetExceeded` or `Livelock`. */
 
 /**
  * @category configuration
  * @since 0.1.0
  */
 export interface Budget {
-  /** How many tasks (scheduler callbacks and timers) the whole run may execute. Default 10,000,000. */
+  /** How many events (scheduler tasks and timers) the whole run may execute. Default 10,000,000. */
   readonly eventsMax: number
   /**
-   * How many tasks may execute at one instant of simulated time. Default 1,000,000. More is reported as a
+   * How many events may execute at one instant of simulated time. Default 1,000,000. More is reported as a
    * livelock.
    */
   readonly instantMax: number

@@ -49,9 +49,10 @@ const usesTextSearch = (operation: Operation): boolean => {
   }
 }
 
-const isTextIndex = ({ keys }: typeof IndexSchema.Type) => keys.some(TextIndex.kindOf)
+const isTextIndex = ({ keys }: typeof IndexSchema.Type) =>
+  keys.some((path) => TextIndex.kindOf(path) !== undefined)
 
-/** Names the tag or a field of the operation, if version 1 cannot decode it. @category getters */
+/** Names the tag or field of the operation that version 1 cannot decode, if any. @category getters */
 export const newFieldOf = (operation: Operation): string | undefined => {
   const fields = version1[operation._tag]
   if (fields === undefined) return operation._tag
@@ -59,7 +60,7 @@ export const newFieldOf = (operation: Operation): string | undefined => {
     if (name !== "_tag" && !fields.includes(name) && operation[name as "_tag"] !== undefined)
       return name
   if (operation._tag !== "Batch") return undefined
-  return operation.operations.map(newFieldOf).find((feature) => feature !== undefined)
+  return operation.operations.map(newFieldOf).find((field) => field !== undefined)
 }
 
 /**

@@ -30,7 +30,7 @@ export const testArray = ({ testsElements, test }: Check, items: ReadonlyArray<V
   return false
 }
 
-/** @category constructors */
+/** `$eq`. A missing value equals null. @category constructors */
 export const equal = (operand: Value): Check => ({ test: equalTo(operand), testsElements: true })
 
 const equalTo = (operand: Value): Predicate => {
@@ -38,11 +38,11 @@ const equalTo = (operand: Value): Predicate => {
   if (typeof operand !== "object") return (value) => value === operand
   // Compile the operand once, instead of traversing it for each element of a long array.
   if (Array.isArray(operand)) {
-    const items = operand.map(equalTo)
+    const itemTests = operand.map(equalTo)
     return (value) =>
       Array.isArray(value) &&
-      value.length === items.length &&
-      items.every((isEqual, at) => isEqual(value[at]))
+      value.length === itemTests.length &&
+      itemTests.every((isEqual, at) => isEqual(value[at]))
   }
   if (!isObject(operand)) return (value) => equals(value, operand)
   const members = Object.entries(operand).map(([name, each]) => ({ name, isEqual: equalTo(each) }))
@@ -64,19 +64,19 @@ export const oneOf = (operands: ReadonlyArray<Value>): Check => {
   return { test: (value) => primitives.has(value), testsElements: true }
 }
 
-/** An exact prefix: case and accents matter. @category constructors */
+/** `$prefix`: case and accents matter. @category constructors */
 export const prefix = (text: string): Check => ({
   test: (value) => typeof value === "string" && value.startsWith(text),
   testsElements: true
 })
 
-/** Ignores case and accents. `folded` is the operand after `fold` removed them. @category constructors */
+/** `$contains`: ignores case and accents. `folded` is the operand after `fold`. @category constructors */
 export const contains = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).includes(folded),
   testsElements: true
 })
 
-/** Like `prefix`, but ignores case and accents. @category constructors */
+/** `$startsWith`: like `prefix`, but ignores case and accents. @category constructors */
 export const startsWith = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).startsWith(folded),
   testsElements: true
@@ -98,15 +98,15 @@ export const size = (length: number): Check => ({
 /** @category constructors */
 export const exists: Check = { test: (value) => value !== undefined, testsElements: false }
 
-/** Matches an array with at least one item that passes `element`. @category constructors */
-export const elemMatch = (element: Predicate): Check => ({
-  test: (value) => Array.isArray(value) && value.some(element),
+/** Matches an array with at least one element that passes `testElement`. @category constructors */
+export const elemMatch = (testElement: Predicate): Check => ({
+  test: (value) => Array.isArray(value) && value.some(testElement),
   testsElements: false
 })
 
 /** Like `elemMatch`, for elements that are objects. @category constructors */
-export const elemMatchObject = (element: Predicate): Check =>
-  elemMatch((item) => isObject(item) && element(item))
+export const elemMatchObject = (testElement: Predicate): Check =>
+  elemMatch((element) => isObject(element) && testElement(element))
 
 /** A range with at least one bound. Both bounds have the same value type. @category models */
 export interface Interval {
@@ -168,9 +168,9 @@ const intervalPredicate = ({ high, low }: Interval): Predicate => {
   const typeRank = rank(operand)
   return (value) => {
     if (rank(value) !== typeRank) return false
-    const toLow = low === undefined ? 1 : compare(value, low.value)
-    if (excludesLow ? toLow <= 0 : toLow < 0) return false
-    const toHigh = high === undefined ? -1 : compare(value, high.value)
-    return excludesHigh ? toHigh < 0 : toHigh <= 0
+    const comparedToLow = low === undefined ? 1 : compare(value, low.value)
+    if (excludesLow ? comparedToLow <= 0 : comparedToLow < 0) return false
+    const comparedToHigh = high === undefined ? -1 : compare(value, high.value)
+    return excludesHigh ? comparedToHigh < 0 : comparedToHigh <= 0
   }
 }

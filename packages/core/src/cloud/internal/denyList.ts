@@ -23,23 +23,23 @@ const pollSchedule = Schedule.spaced("20 millis")
  * Returns an effect that waits until the database has applied all entries known to be committed.
  */
 export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
-  const { follow, running, version } = yield* Database
+  const { follow, running: ensureRunning, version: appliedIndex } = yield* Database
   const { guard } = yield* Halt
   const pool = yield* ConnectionPool
   const member = yield* LogMember
   const denyList = yield* CurrentDenyList
-  const versionNow = yield* databaseVersion
+  const readLogVersion = yield* databaseVersion
   // The log id and database version show how recent this node's deny list is. `DenyList` needs them
-  // synchronously. If `versionNow` returns an effect that has yet to run, they count as unknown.
+  // synchronously. If `readLogVersion` returns an effect that has yet to run, they count as unknown.
   denyList.localVersion = () => {
-    const now = versionNow()
-    return Exit.isExit(now) && Exit.isSuccess(now) ? (now.value as LogVersion) : undefined
+    const result = readLogVersion()
+    return Exit.isExit(result) && Exit.isSuccess(result) ? (result.value as LogVersion) : undefined
   }
   // Each document of the collection is one refused name. Its revision is the version that refused it.
-  follow?.(denyListCollection, (versions) => denyList.set(versions))
+  follow?.(denyListCollection, (revisions) => denyList.set(revisions))
 
-  // Whenever another node refuses this one, waits for the grace period. If no node is connected then,
-  // `guard` halts this node.
+  // When another node refuses this one, the latch `selfDenied` opens. This loop resets it and waits for the
+  // grace period. If no node is connected then, `guard` halts this node.
   yield* denyList.selfDenied.await.pipe(
     Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
@@ -52,12 +52,12 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   )
 
   const hasAppliedCommitted = Effect.zipWith(
-    version,
+    appliedIndex,
     member.status,
     (applied, { commit }) => applied >= commit
   )
-  // If the database has stopped for good, `running` fails and ends the wait.
-  return Effect.repeat(Effect.andThen(running, hasAppliedCommitted), {
+  // If the database has stopped for good, `ensureRunning` fails and ends the wait.
+  return Effect.repeat(Effect.andThen(ensureRunning, hasAppliedCommitted), {
     until: (isDone) => isDone,
     schedule: pollSchedule
   }).pipe(Effect.ignore)

@@ -1,21 +1,22 @@
 /**
  * Decides when to compact the log and when to write a snapshot. Only voters and learners do either.
  *
+ * `log.forget` compacts in memory only, and needs no snapshot; only the embedded engine has it. `log.trim`
+ * compacts the stored log after a snapshot.
+ *
  * Each compaction discards the entries before the previous compaction, so a follower that lags a little can
- * still catch up from the log. A small database keeps fewer entries: its snapshot is cheap, and small
- * entries use three times their size in memory.
+ * still catch up from the log. A small database is compacted more often: a follower can fetch its snapshot
+ * cheaply, whereas small entries use three times their size in memory.
  *
  * A snapshot takes time proportional to the database, so one is written only if:
  *
  * - another node needs it;
- * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by half
- *   its size if that is more. So the snapshots written while a database fills take time linear in its size
- *   (LI15). Jitter keeps the nodes from all writing at once;
+ * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by
+ *   half its size if that is more. So the snapshots written while a database fills take time linear in its
+ *   size (LI15). Jitter keeps the nodes from all writing at once;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory frees nothing;
  * - the log is in memory, and cannot discard entries without one.
- *
- * `log.forget` evicts entries from memory only, and needs no snapshot. `log.trim` compacts after a snapshot.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -63,14 +64,16 @@ export const make = Effect.fnUntraced(function* (
   const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, 1 + (yield* Random.next) / 2)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
-  /** Whether another node requested a snapshot, and may still need the entries after it: the log's tail. */
+  /**
+   * Whether another node requested a snapshot, and may still need the entries after it: the log's tail. The
+   * next `compactInMemory` clears it.
+   */
   let isTailNeeded = false
   /** The index through which the log was last compacted because it was full. */
   let freedThrough = start
-  /** Bytes applied since the last compaction. */
-  let appliedBytes = 0
-  /** Since the last snapshot: the bytes of entries, and of the disk pages that they occupy. */
-  let loggedBytes = 0
+  let bytesSinceCompaction = 0
+  let bytesSinceSnapshot = 0
+  /** The size of the disk pages that the entries since the last snapshot occupy. */
   let diskBytes = 0
   /**
    * The applied index at the last compaction or snapshot, or the index of the snapshot that was restored. The
@@ -78,9 +81,9 @@ export const make = Effect.fnUntraced(function* (
    */
   let checkpoint = start
 
-  const resetCounters = (index: LogIndex): void => {
-    appliedBytes = loggedBytes = diskBytes = 0
-    checkpoint = index
+  const resetCounters = (newCheckpoint = checkpoint): void => {
+    bytesSinceCompaction = bytesSinceSnapshot = diskBytes = 0
+    checkpoint = newCheckpoint
   }
 
   /**
@@ -90,7 +93,7 @@ export const make = Effect.fnUntraced(function* (
   const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
     Effect.gen(function* () {
       writingIndex = state.index
-      resetCounters(checkpoint)
+      resetCounters()
       checkpoint = yield* writeAndCompact(log, state, through)
       isTailNeeded ||= isRequested
     }).pipe(
@@ -105,13 +108,13 @@ export const make = Effect.fnUntraced(function* (
     if (writingIndex !== undefined) return
     log.forget?.(checkpoint)
     checkpoint = state.index
-    appliedBytes = 0
+    bytesSinceCompaction = 0
     isTailNeeded = false
   }
 
   /**
-   * Compacts the entries up to `checkpoint`, or else all applied entries. If neither is possible, writes a
-   * snapshot.
+   * Compacts the entries up to `checkpoint`, or else all applied entries. Writes a snapshot instead if that
+   * frees nothing, or if the tail is needed and no snapshot is being written.
    */
   const makeRoom = (state: State) => {
     const target = checkpoint > freedThrough ? checkpoint : state.index
@@ -126,14 +129,13 @@ export const make = Effect.fnUntraced(function* (
   return {
     restored: resetCounters,
     applied: (state: State, bytes: number, pauses = 0) => {
-      appliedBytes += bytes
-      loggedBytes += Math.max(bytes, (pauses - 1) * sliceBytes)
+      bytesSinceCompaction += bytes
+      bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
       // An unbatched write occupies a whole page, however small it is.
       diskBytes += Math.max(bytes, pageBytes)
-      if (isOnDisk && isSnapshotDue(state, loggedBytes, diskBytes))
+      if (isOnDisk && isSnapshotDue(state, bytesSinceSnapshot, diskBytes))
         return takeSnapshot(state, checkpoint)
-      // Compaction is due after twice the database's size (8 to 24 MiB), or after `compactAfterBytes`.
-      if (appliedBytes < Math.min(compactAfterBytes, thresholdBytes(state, 8, 24))) return undefined
+      if (bytesSinceCompaction < compactionDueBytes(state, compactAfterBytes)) return undefined
       if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
       compactInMemory(state)
       return undefined
@@ -149,13 +151,17 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
+const compactionDueBytes = (state: State, compactAfterBytes: number): number =>
+  Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24))
+
 const makeSnapshotTrigger = (compactAfterBytes: number, jitter: number) => {
   // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
   // `compactAfterBytes`, which scales with the available memory (LI29).
   const loggedMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
-  return (state: State, loggedBytes: number, diskBytes: number) =>
-    loggedBytes >= jitter * Math.max(thresholdBytes(state, 24, loggedMaxMiB), state.bytes / 2) ||
-    diskBytes >= thresholdBytes(state, 128, 512)
+  return (state: State, bytesSinceSnapshot: number, diskBytes: number) =>
+    bytesSinceSnapshot >=
+      jitter * Math.max(twiceSizeClamped(state, 24, loggedMaxMiB), state.bytes / 2) ||
+    diskBytes >= twiceSizeClamped(state, 128, 512)
 }
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
@@ -174,6 +180,7 @@ const writeAndCompact = Effect.fnUntraced(function* (
 /** Back off: a full disk stays full for a while, and followers ask for a snapshot several times a second. */
 const retryDelay = "5 seconds"
 
+/** `NotWriter` is normal: with an external engine, only the leading node writes snapshots. */
 const warnAndBackOff = ({ message, reason }: Unavailable) =>
   reason === "NotWriter" || reason === "Stopping"
     ? Effect.void
@@ -183,7 +190,7 @@ const warnAndBackOff = ({ message, reason }: Unavailable) =>
       )
 
 /** Twice the size of the database in bytes, clamped to a range given in MiB. */
-const thresholdBytes = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
+const twiceSizeClamped = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
   Math.min(Math.max(minMiB * mebibyte, 2 * bytes), maxMiB * mebibyte)
 
 /** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */

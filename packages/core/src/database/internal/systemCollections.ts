@@ -33,6 +33,7 @@ export const hideSystemCollections = (database: Database["Service"]): Database["
       explain: (query, options) =>
         failIfSystem(query.collection) ?? documents.explain(query, options)
     },
+    // On undefined, the caller falls back to `documents.get`, which fails.
     getNow: (name, id, options, request) =>
       isSystemCollection(name) ? undefined : getNow?.(name, id, options, request),
     getAll: (name, ids, options) => failIfSystem(name) ?? getAll(name, ids, options),
@@ -52,6 +53,7 @@ export const systemWriteError = (operation: Operation): Refused | undefined => {
   return "collection" in operation ? systemAccessError(operation) : undefined
 }
 
+/** The error for a single read or write, if it names a system collection. */
 export const systemAccessError = ({
   collection
 }: {

@@ -10,11 +10,8 @@ import { CursorExpired, type ReadError, type WatchError } from "../DatabaseError
 import type { ChangeEvent, Documents, Page, ResumeToken, WatchSpec } from "../Documents.ts"
 import type { WatchPoll } from "../WatchPoll.ts"
 
-/**
- * In snapshot mode, a page also has the id of the log that its version refers to. A cloud that lost its data
- * starts a new log.
- */
 export interface SnapshotPage extends Page {
+  /** The id of the log that `version` refers to. A node sets it in snapshot mode, once it knows the id. */
   readonly log?: string
 }
 
@@ -26,7 +23,7 @@ type Read<E> = (
 type StartPosition = Exclude<WatchPoll["after"], ResumeToken | undefined>
 
 /**
- * Emits the current documents, then the events of `follow` from their version on.
+ * Emits the current documents, then the changes after their version.
  *
  * All pages come from one snapshot, so no change is missed between two pages or after the last. The node
  * may expire the snapshot, so that a stalled watcher cannot keep an old version in memory.
@@ -34,7 +31,7 @@ type StartPosition = Exclude<WatchPoll["after"], ResumeToken | undefined>
 export const fromStart = <E>(
   read: Read<E>,
   { collection, filter }: WatchSpec,
-  follow: (after: StartPosition) => Stream.Stream<ChangeEvent, WatchError | E>
+  changesAfter: (position: StartPosition) => Stream.Stream<ChangeEvent, WatchError | E>
 ): Stream.Stream<ChangeEvent, WatchError | E> => {
   const query = { collection, ...(filter !== undefined && { filter }) }
   const readPage = (cursor?: string) =>
@@ -53,7 +50,7 @@ export const fromStart = <E>(
     Effect.map(readPage(), (first) =>
       Stream.fromArray(initialEvents(first)).pipe(
         Stream.concat(first.next === undefined ? Stream.empty : remainingPages(first.next)),
-        Stream.concat(follow(positionOf(first)))
+        Stream.concat(changesAfter(positionOf(first)))
       )
     )
   )

@@ -10,17 +10,18 @@ export interface Entry {
   /** The node that answered at this address, or that advertises it in its UpdateInfo. */
   node: NodeId | undefined
   connection: ClientConnection | undefined
-  /** Closes `connection` once its requests are answered, without starting a backoff. */
+  /**
+   * Closes `connection` once its requests are answered, without starting a backoff. Absent until the first
+   * connection is open.
+   */
   release?: Effect.Effect<void>
+  /** The result of the dial in progress, which concurrent callers share. */
   dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
   /** Failures since the last `resetBackoff`. Each doubles the backoff, which ends at `nextDialMs`. */
   failures: number
   nextDialMs: number
   lastError: OpenError | undefined
-  /**
-   * When the address was last reported or reached. `Infinity` for permanent addresses, such as the seeds (the
-   * initial addresses).
-   */
+  /** When the address was last advertised or reached. `Infinity` for permanent ones, such as the seeds. */
   lastUsedMs: number
 }
 
@@ -71,8 +72,8 @@ export class AddressBook {
   }
 
   /**
-   * The addresses at which to look for `node`, the advertised one first. For an unknown node, tries its name
-   * as an address, because a node's default name is its address.
+   * The addresses at which to look for `node`, the advertised one first. If `node` has advertised none and
+   * its name is an address, as it is by default, adds that address to the book and returns it first.
    */
   entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
     const advertised = this.#advertised.get(node) ?? (isAddress(node) ? node : undefined)

@@ -29,7 +29,7 @@ export type Input<Value extends Primitive> =
 export type Output<Value extends Primitive> = Value | boolean | undefined
 
 /** The equality of `Map` keys, which the checker also uses for states: NaN equals NaN, and 0 equals -0. */
-const isSameValue = (left: unknown, right: unknown): boolean =>
+const sameValueZero = (left: unknown, right: unknown): boolean =>
   left === right || (Number.isNaN(left) && Number.isNaN(right))
 
 /**
@@ -48,9 +48,9 @@ export const model = <Value extends Primitive>(
       case "write":
         return input.value
       case "read":
-        return outcome === undefined || isSameValue(outcome.value, state) ? state : impossible
+        return outcome === undefined || sameValueZero(outcome.value, state) ? state : impossible
       case "compareAndSet": {
-        const succeeds = isSameValue(state, input.expected)
+        const succeeds = sameValueZero(state, input.expected)
         if (outcome !== undefined && outcome.value !== succeeds) return impossible
         return succeeds ? input.value : state
       }
