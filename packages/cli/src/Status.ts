@@ -32,9 +32,9 @@ const commonColumns: Columns<Node> = {
 const describeHealth = (all: ReadonlyArray<Node>): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
-  const hasEngine = replied.length > 0 && replied.every(Stats.hasEngine)
-  const voter = hasEngine ? "engine server" : "voter"
-  const outage = hasEngine
+  const isLogExternal = replied.length > 0 && replied.every(Stats.hasEngine)
+  const voter = isLogExternal ? "engine server" : "voter"
+  const outage = isLogExternal
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
     : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
   // `survives` is how many more voters may fail. It is negative if writes have already stopped.

@@ -162,7 +162,8 @@ export interface WatchSpec {
 }
 
 /**
- * `E` is the errors that an implementation adds, such as a client's `CallError`.
+ * `E` is the errors that an implementation adds, such as a client's `CallError`. Nodes and clients have all
+ * members. The optional ones let an implementation that was written for an earlier release compile.
  *
  * @category models
  * @since 0.1.0

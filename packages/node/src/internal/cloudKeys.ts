@@ -1,6 +1,6 @@
 /**
  * Implements `CloudKeys` from the cloud key, the secret that all nodes share. A node uses it to verify
- * invites, issue certificates to peers, and encrypt the secrets that it stores for peers (`sealing`).
+ * invites, issue certificates to peers, and encrypt the secrets that it stores for peers.
  */
 import { CloudKeys } from "@distri/core/peer/PeerPlatform"
 import * as Arr from "effect/Array"
@@ -18,6 +18,7 @@ export const make = (key: KeyFile.CloudKey): CloudKeys => {
   // While the cloud key is rotated, there are two signing keys, each with its CA certificate (authority).
   const authorities = key.signers.map(KeyFile.authority)
   return {
+    // The encryption keys. Each secret is stored under all of them, so their order does not matter.
     sealing: Arr.map(key.signers, deriveEncryptionKey),
     readInvite: (line) => {
       const invite = Invite.read(line)

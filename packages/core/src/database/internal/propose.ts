@@ -42,10 +42,11 @@ import {
 } from "./retryPolicy.ts"
 
 /**
- * A validated command (an operation, and its sender's session or idempotency key), its encoding for the log,
- * and the id that deduplicates retries.
+ * A validated command, and its encoding for the log. The log may hold it several times after retries. It
+ * still takes effect once, because the store deduplicates by `command.sender`: a session or idempotency key.
  */
 export interface Proposal {
+  /** Names the write in errors. A log engine may also use it to drop a repeated append. */
   readonly id: string
   readonly command: Command
   readonly data: Uint8Array
@@ -95,14 +96,15 @@ export const make = Effect.fnUntraced(function* (
       encode({ language: Language.of(operation), sender, operation }, id)
     )
     const proposal = yield* Effect.fromResult(encoded)
-    const { mayHaveRun, entry } = yield* appender.one(proposal, plan)
-    if (typeof entry !== "number") return yield* Effect.fromResult(toResult(entry, id))
+    const { mayHaveRun, indexOrResult } = yield* appender.one(proposal, plan)
+    if (typeof indexOrResult !== "number")
+      return yield* Effect.fromResult(toResult(indexOrResult, id))
     // The command is in the log, so from here on any failure means that the outcome is unknown.
     const state = yield* Effect.mapError(
-      awaitApplied(replica, entry, plan),
+      awaitApplied(replica, indexOrResult, plan),
       () => new Ambiguous({ id })
     )
-    return yield* Effect.fromResult(resultOf(state, entry, proposal, mayHaveRun))
+    return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayHaveRun))
   })
 
   return {
@@ -150,26 +152,25 @@ const makeProposeAll = (
     const state = replica.current()
     return appended.map((each, at): Result.Result<Written, WriteError> => {
       if (Result.isFailure(each)) return Result.fail(each.failure)
-      const { mayHaveRun, entry } = each.success
+      const { mayHaveRun, indexOrResult } = each.success
       const proposal = proposals[at]!
-      if (typeof entry !== "number") return toResult(entry, proposal.id)
-      return entry <= state.index
-        ? resultOf(state, entry, proposal, mayHaveRun)
+      if (typeof indexOrResult !== "number") return toResult(indexOrResult, proposal.id)
+      return indexOrResult <= state.index
+        ? resultOf(state, indexOrResult, proposal, mayHaveRun)
         : Result.fail(new Ambiguous({ id: proposal.id }))
     })
   }
 
-  /** `withTimeout` applies only to the retries and the wait that follow the first attempt. */
   const proposeAll = (
     proposals: ReadonlyArray<Proposal>,
     plan: RetryPlan,
-    withTimeout: (wait: Effect.Effect<Results>) => Effect.Effect<Results>
+    limitRetries: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
   ): Effect.Effect<Results> =>
     Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
       // Fast path: the leader has already applied the entries when the append returns.
       if (attempts.every(isSettled) && lastIndexOf(attempts) <= replica.current().index)
         return Effect.succeed(resultsOf(proposals, attempts))
-      return withTimeout(
+      return limitRetries(
         Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
           Effect.map(Effect.ignore(awaitApplied(replica, lastIndexOf(appended), plan)), () =>
             resultsOf(proposals, appended)
@@ -189,6 +190,8 @@ const makeProposeAll = (
         duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
+    // The log times the first attempt itself, but only to within one tick. For a long timeout that is precise
+    // enough, and only the retries need a timer.
     const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
     return Effect.andThen(
       replica.running,
@@ -199,16 +202,12 @@ const makeProposeAll = (
   }
 }
 
-/**
- * The log enforces a timeout only to within one tick of its timer. For timeouts of at least this length that
- * is precise enough, so the first attempt needs no timer of its own.
- */
 const logTimerSufficesFromMs = 4000
 
 const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
   appended.reduce<number>((last, each) => {
-    const entry = Result.isSuccess(each) ? each.success.entry : 0
-    return typeof entry === "number" ? Math.max(last, entry) : last
+    const indexOrResult = Result.isSuccess(each) ? each.success.indexOrResult : 0
+    return typeof indexOrResult === "number" ? Math.max(last, indexOrResult) : last
   }, 0) as LogIndex
 
 /** Waits until `index` is applied. If the caller can try another node, fails when the replica stalls. */
@@ -262,16 +261,16 @@ const toResult = (
   mayHaveRun = false
 ): Result.Result<Written, WriteError> => {
   if (storeResult === undefined) return Result.fail(new Ambiguous({ id }))
-  // Transient refusals, such as `SessionExpired`, prove that this attempt did not run, but the
-  // earlier attempt still may have.
+  // Some refusals, such as `SessionExpired`, concern this attempt only. The earlier one may still have run.
   if (mayHaveRun && transientRefusals.includes(storeResult._tag))
     return Result.fail(new Ambiguous({ id }))
   return storeResult._tag === "Written" ? Result.succeed(storeResult) : reject(storeResult)
 }
 
-/** A command that is in the log. `entry` is its index, or its stored result if it was applied earlier. */
+/** A command that is in the log. */
 interface Appended {
-  readonly entry: LogIndex | StoreResult
+  /** The index of its entry, or its stored result if it was applied earlier. */
+  readonly indexOrResult: LogIndex | StoreResult
   /** An earlier attempt may be in the log as well. */
   readonly mayHaveRun: boolean
 }
@@ -311,10 +310,11 @@ const makeAppender = (
     const state = replica.current()
     // A retry of an applied command gets the stored result.
     const known = findStoredResult(state, command.sender)
-    if (known !== undefined) return Result.succeed({ entry: known, mayHaveRun: false })
+    if (known !== undefined) return Result.succeed({ indexOrResult: known, mayHaveRun: false })
     const refused = limitError(state, command, limits)
-    if (refused !== undefined && isExemptFromLimits(command.operation)) return undefined
-    return refused === undefined ? undefined : Result.fail(refused)
+    return refused === undefined || isExemptFromLimits(command.operation)
+      ? undefined
+      : Result.fail(refused)
   }
 
   const one: Appender["one"] = (proposal, plan) => {
@@ -329,11 +329,11 @@ const makeAppender = (
     if (appended === undefined) return Effect.succeed(known)
     return Effect.map(appended, (appendResults) => {
       let next = 0
-      return known.map((entry): FirstAttempt => {
-        if (entry !== undefined) return entry
+      return known.map((result): FirstAttempt => {
+        if (result !== undefined) return result
         const appendResult = appendResults[next++]
         return typeof appendResult === "number"
-          ? Result.succeed({ entry: appendResult, mayHaveRun: false })
+          ? Result.succeed({ indexOrResult: appendResult, mayHaveRun: false })
           : appendResult
       })
     })
@@ -358,17 +358,17 @@ const appendWithRetries = (
   plan: RetryPlan,
   first?: AppendError
 ): Effect.Effect<Appended, WriteError> => {
-  // Retrying is safe because the id stays the same.
+  // The option `deadline` takes a duration. The caller stops waiting a little earlier, at `plan.giveUpMs`.
   const appendOnce = log.append(data, { id, deadline: plan.timeoutMs })
   return retryRejected(
     plan,
     appendOnce,
     first === undefined ? appendOnce : Effect.fail(first)
   ).pipe(
-    Effect.map((entry): Appended => ({ entry, mayHaveRun: false })),
+    Effect.map((indexOrResult): Appended => ({ indexOrResult, mayHaveRun: false })),
     Effect.catchTag("Ambiguous", () =>
       retryUnknown(plan, appendOnce).pipe(
-        Effect.map((entry): Appended => ({ entry, mayHaveRun: true })),
+        Effect.map((indexOrResult): Appended => ({ indexOrResult, mayHaveRun: true })),
         // Even if the retry was rejected, the earlier attempt may be in the log.
         Effect.mapError(() => new Ambiguous({ id }))
       )
