@@ -81,8 +81,15 @@ export class Carrier extends Context.Service<
 
 const coverCacheMaxBytes = 64 * 1024 * 1024
 
+/** Fixed, because `find` learns the body's `bits` from the header. */
+const headerBitsPerSample = 1
+
 const bytesOf = (size: ByteSize.Input | undefined, defaultBytes: number) =>
   size === undefined ? defaultBytes : ByteSize.toNumberUnsafe(ByteSize.fromInputUnsafe(size))
+
+/** The memory that a `hide` job reserves on admission. A `find` job reserves only once it runs. */
+const inputBytesOf = ({ body }: Envelope.SealedBody, { cover }: HideOptions) =>
+  body.length + (cover?.bytes?.length ?? 0)
 
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   if (options.hardenSharp === true) yield* Vips.harden
@@ -104,6 +111,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     const policy = coverOptions.size ?? "crop"
     const cover = yield* resolveCover(coverOptions.bytes)
     const size = CoverSize.outputSize(cover, CoverSize.samplesFor(body.length, bits), policy)
+    // Without `compression`, the PNG is compressed only if it would exceed the limit.
     const isUncompressed = storedPngBytes(size) <= fileMaxBytes && compression !== "small"
     if (
       CoverSize.countPixels(size) > CoverSize.pixelsMax ||
@@ -115,7 +123,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     yield* reserve(cover.decodeBytes + 4 * CoverSize.countPixels(size) + 5 * body.length)
     const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
-    yield* Sliced.run(LowBits.embed(samples, 0, header, 1))
+    yield* Sliced.run(LowBits.embed(samples, 0, header, headerBitsPerSample))
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
     if (isUncompressed) return yield* Sliced.run(writeStoredPng(samples, size))
     const unusedSamples = samples.subarray(CoverSize.samplesFor(body.length, bits))
@@ -136,7 +144,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     hide: (sealed, hideOptions = {}) =>
       hideOptions.carrier === "none"
         ? Effect.sync(() => Envelope.toBytes(sealed))
-        : admission.run(sealed.body.length + (hideOptions.cover?.bytes?.length ?? 0), (reserve) =>
+        : admission.run(inputBytesOf(sealed, hideOptions), (reserve) =>
             hideInPicture(sealed, hideOptions, reserve)
           ),
     find: (file) =>
@@ -170,12 +178,12 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
     file: Uint8Array | undefined
   ): Effect.fn.Return<ResolvedCover, CoverError> {
     if (file === undefined) return configuredOrDefault
-    const size = yield* Cover.inspect(file)
+    const info = yield* Cover.inspect(file)
     const hash = yield* digest.digestHex(Digest.sha256, file)
     const cached = cache.get(hash)
     if (cached !== undefined) return fromPixels(cached)
     return {
-      ...size,
+      ...info,
       pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
     }
   })

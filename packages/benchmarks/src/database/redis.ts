@@ -1,4 +1,4 @@
-/** Redis in the database benchmarks, over loopback and without persistence. Needs `redis-server`. */
+/** Redis in the database benchmarks, over loopback. Only `snapshot` writes to disk. Needs `redis-server`. */
 import * as Programs from "../programs.ts"
 import { connectRedis, serveRedis } from "../redis.ts"
 import { loopPromise } from "../closedLoop.ts"

@@ -3,8 +3,8 @@
  * order, and later steps use the data of earlier ones.
  *
  * `fill(batches, size, make)` adds `batches` batches of `size` documents. `update(count, change)` changes the
- * document "0" `count` times in one batch. `largestOrFilter` builds an `$or` of 198 clauses. Multiplying by
- * the prime 7919 shuffles values deterministically.
+ * document "0" `count` times in one batch. `largestOrFilter` builds an `$or` of 198 clauses. The first two
+ * arguments of `runTimes` are the count and the concurrency.
  */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import type { ResumeToken } from "@distri/core/database/Documents"
@@ -25,6 +25,9 @@ import {
   times,
   type Scenario
 } from "./operations.ts"
+
+/** Multiplying by a prime, modulo the size of a range, shuffles the range deterministically. */
+const shufflePrime = 7919
 
 const lists: Scenario = (client) => {
   const { count, create, deleteAll, fill, read, update, watch } = makeOperations(client)
@@ -111,7 +114,7 @@ const deep: Scenario = (client) => {
   }
 }
 
-const entries: Scenario = (client) => {
+const indexEntries: Scenario = (client) => {
   const { create, deleteAll, fill, update } = makeOperations(client)
   const indexes = times(Limits.indexesMax, (n) => indexOn("list", `f${n}`))
   const list = times(Limits.indexEntriesMax - 1, Number)
@@ -123,12 +126,12 @@ const entries: Scenario = (client) => {
   }
 }
 
-const indexes: Scenario = (client) => {
+const indexBuilds: Scenario = (client) => {
   const { create, fill, index, read } = makeOperations(client)
   const add = fill(Limits.indexBuildMax / 100, 100, (n) => ({
     n,
-    tags: times(9, (tag) => `tag-${(n * 7919 + tag) % 50_000}`),
-    text: `${(n * 7919) % Limits.indexBuildMax}`.padStart(2600, "x")
+    tags: times(9, (tag) => `tag-${(n * shufflePrime + tag) % 50_000}`),
+    text: `${(n * shufflePrime) % Limits.indexBuildMax}`.padStart(2600, "x")
   }))
   return {
     "add 100,000 documents": Effect.andThen(create(), add),
@@ -157,6 +160,7 @@ const million: Scenario = (client) => {
 const gibibyte: Scenario = (client) => {
   const { count, create, deleteAll, execute, fill } = makeOperations(client)
   const add = fill(10_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
+    // If the database is full before 1 GiB, the step must fail, so `rejected` gets another error.
     Effect.mapError((error) =>
       error instanceof DatabaseFull && error.bytes < 2 ** 30
         ? `full at ${error.bytes} bytes`
@@ -180,6 +184,7 @@ const pages: Scenario = (client) => {
   return {
     "add 1,000 documents of 1 KiB": Effect.andThen(create(), add),
     "200 pages of 768 KiB at once": runTimes(200, 200, () => read({})),
+    // Ids compare as strings, so 190 of them are below "27".
     "200 pages of 200 KiB at once": runTimes(200, 200, () =>
       read({ filter: { _id: { $lt: "27" } } })
     )
@@ -189,16 +194,17 @@ const pages: Scenario = (client) => {
 const history: Scenario = (client) => {
   const { create, execute, fill, update } = makeOperations(client)
   const { documents } = client
-  let start: ResumeToken | undefined
-  const markStart = Stream.runForEach(Stream.take(documents.watch({ collection }), 1), (event) =>
-    Effect.sync(() => event.kind === "ready" && (start = event.token))
+  let oldestToken: ResumeToken | undefined
+  const saveOldestToken = Stream.runForEach(
+    Stream.take(documents.watch({ collection }), 1),
+    (event) => Effect.sync(() => event.kind === "ready" && (oldestToken = event.token))
   )
   const resume = (filter: Fields) =>
-    Effect.suspend(() => Stream.runHead(documents.watch({ collection, filter, from: start })))
+    Effect.suspend(() => Stream.runHead(documents.watch({ collection, filter, from: oldestToken })))
   const openCursor = documents.read({ collection }, { ...longTimeout, limit: 1, mode: "snapshot" })
   const add = fill(1000, 100, (n) => ({ n, text: "x".repeat(600) }))
   return {
-    "100,000 changes of 64 MiB": Effect.all([create(), markStart, add]),
+    "100,000 changes of 64 MiB": Effect.all([create(), saveOldestToken, add]),
     "100 watches resume at the oldest": runTimes(100, 100, () => resume({ n: 99_999 })),
     "a watch of 198 clauses resumes": resume(largestOrFilter((n) => ({ n: 99_999 + n }))),
     "10,000 cursors on 64 versions": runTimes(64, 1, (at) =>
@@ -286,7 +292,7 @@ const updates: Scenario = (client) => {
       limit: Limits.matchesMax,
       ...changes
     })
-  const numbers = times(90_000, (n) => (n * 7919) % 10_000)
+  const numbers = times(90_000, (n) => (n * shufflePrime) % 10_000)
   const $sort = times(8, (n) => [`f${n}`, 1])
   return {
     "add 100,000 documents": Effect.andThen(
@@ -344,8 +350,8 @@ export const scenarios: Record<string, Scenario> = {
   objects,
   wide,
   deep,
-  entries,
-  indexes,
+  entries: indexEntries,
+  indexes: indexBuilds,
   million,
   gibibyte,
   pages,

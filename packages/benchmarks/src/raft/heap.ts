@@ -23,25 +23,26 @@ const [nodes, batchSize, entries] = [values.nodes, values.batch, values.entries]
 
 const cluster = new Cluster({ nodes })
 const data = makePayload()
-const proposeAll = (count: number) => {
+const proposeEntries = (count: number) => {
   for (let proposedCount = 0; proposedCount < count; proposedCount += batchSize) {
     cluster.propose(Array.from({ length: batchSize }, () => data))
   }
 }
 // Warms up, so that the profile shows optimized code.
-proposeAll(entries / 5)
+proposeEntries(entries / 5)
 
 const session = new Session()
 session.connect()
+// The cast is needed because `@types/node` lacks the options that include collected objects.
 await session.post("HeapProfiler.startSampling", {
   samplingInterval: 4096,
   includeObjectsCollectedByMajorGC: true,
   includeObjectsCollectedByMinorGC: true
 } as never)
-proposeAll(entries)
+proposeEntries(entries)
 const { profile } = await session.post("HeapProfiler.stopSampling")
 
-const bytesByCallSite = new Map<string, number>()
+const bytesByFunction = new Map<string, number>()
 interface ProfileNode {
   readonly callFrame: {
     readonly functionName: string
@@ -53,17 +54,17 @@ interface ProfileNode {
 }
 const walk = ({ callFrame, selfSize, children }: ProfileNode) => {
   const file = callFrame.url.split("/").slice(-2).join("/")
-  const callSite = `${callFrame.functionName || "(anonymous)"} ${file}:${callFrame.lineNumber + 1}`
-  if (selfSize > 0) bytesByCallSite.set(callSite, (bytesByCallSite.get(callSite) ?? 0) + selfSize)
+  const label = `${callFrame.functionName || "(anonymous)"} ${file}:${callFrame.lineNumber + 1}`
+  if (selfSize > 0) bytesByFunction.set(label, (bytesByFunction.get(label) ?? 0) + selfSize)
   for (const child of children) walk(child)
 }
 walk(profile.head as ProfileNode)
 
-const total = [...bytesByCallSite.values()].reduce((sum, size) => sum + size, 0)
+const total = [...bytesByFunction.values()].reduce((sum, size) => sum + size, 0)
 const formatLine = (size: number, text: string) =>
   `${(size / entries).toFixed(1).padStart(9)}  ${text}\n`
 process.stdout.write(`bytes per entry, ${nodes} nodes, ${batchSize} entries per proposal\n`)
 process.stdout.write(formatLine(total, "all"))
-for (const [callSite, size] of [...bytesByCallSite].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
-  process.stdout.write(formatLine(size, callSite))
+for (const [label, size] of [...bytesByFunction].toSorted((a, b) => b[1] - a[1]).slice(0, 25)) {
+  process.stdout.write(formatLine(size, label))
 }

@@ -50,11 +50,11 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
       : Effect.succeed(true)
 
   const writeBatch = Effect.fnUntraced(function* (batch: ReadonlyArray<Fields>) {
-    const missing =
+    const shouldWrite =
       onConflict === "keep"
         ? yield* Effect.forEach(batch, isMissing, { concurrency: "unbounded" })
-        : undefined
-    const pending = batch.filter((_, at) => missing?.[at] ?? true)
+        : batch.map(() => true)
+    const pending = batch.filter((_, at) => shouldWrite[at])
     while (pending.length > 0) {
       const operations = pending.map(toOperation)
       const result = yield* Effect.result(
@@ -66,16 +66,17 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
         counts.added += pending.length - result.success.matched
         break
       }
-      const added = processed()
+      const batchStart = processed()
       const error = result.failure
-      if (!isBatchRefused(error)) return yield* new AddAllFailed<E>({ added, reason: error })
-      const { reason } = error
-      const position = added + batch.indexOf(pending[error.position]!)
+      if (!isBatchRefused(error))
+        return yield* new AddAllFailed<E>({ added: batchStart, reason: error })
+      const { position: pendingIndex, reason } = error
+      const position = batchStart + batch.indexOf(pending[pendingIndex]!)
       const isDuplicateId = reason._tag === "DuplicateKey" && reason.index === "_id"
       if (onConflict !== "keep" || !isDuplicateId)
-        return yield* new AddAllFailed<E>({ added, position, reason })
+        return yield* new AddAllFailed<E>({ added: batchStart, position, reason })
       // The id occurs twice in the batch, or another writer has just added it.
-      pending.splice(error.position, 1)
+      pending.splice(pendingIndex, 1)
     }
     counts.kept += batch.length - pending.length
     if (onProgress !== undefined) yield* onProgress(batch.length)
@@ -93,15 +94,15 @@ const timeout = "1 minute"
 
 const isBatchRefused = Schema.is(BatchRefused)
 
-/** Splits documents into batches that each fit into one log entry. */
+/** Splits documents into batches of at most `documentMaxBytes`, so that each fits into one log entry. */
 const splitBySize = (documents: ReadonlyArray<Fields>) => {
   const batches: Array<Array<Fields>> = []
-  let freeBytes = -1
+  let freeBytes = 0
   for (const document of documents) {
     const measured = Canonical.measure(document)
     // An invalid document has no size. The write of its batch will reject it.
     const bytes = measured._tag === "Issue" ? 0 : measured.bytes
-    if (bytes > freeBytes) {
+    if (batches.length === 0 || bytes > freeBytes) {
       batches.push([])
       freeBytes = documentMaxBytes
     }

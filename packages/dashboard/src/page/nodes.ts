@@ -22,13 +22,13 @@ const severity = { ok: 0, warning: 1, unknown: 2, critical: 3 }
 
 let isExpanded = false
 /** The sort column, and each node's value in it at the time of the click. The highest comes first. */
-let order = { title: "Node", ranks: new Map<string, number>() }
+let order = { title: "Node", sortKeys: new Map<string, number>() }
 
-const hasGraph = (metric: Metric) => metric === "requests" || metric === "loopMs"
-/** Decides which nodes keep a row in the collapsed table: voters first, then the others by severity. */
+const hasSparkline = (metric: Metric) => metric === "requests" || metric === "loopMs"
+/** Decides which notable nodes keep a row in the collapsed table: voters first, then others by severity. */
 const priority = ({ level, state }: NodeRow) =>
-  state === "leader" || state === "voter" ? 4 : severity[level]
-const rankOf = ({ name }: NodeRow) => order.ranks.get(name) ?? 0
+  state === "leader" || state === "voter" ? severity.critical + 1 : severity[level]
+const sortKeyOf = ({ name }: NodeRow) => order.sortKeys.get(name) ?? 0
 
 export const nodesSection = ({ intervalMs, nodes }: Status) => {
   const isLarge = nodes.length > rowsMax
@@ -36,7 +36,9 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
     .filter(({ isNotable }) => isNotable)
     .toSorted((a, b) => priority(b) - priority(a))
   const shown = new Set(isLarge && !isExpanded ? notable.slice(0, rowsMax) : nodes)
-  const rows = nodes.filter((node) => shown.has(node)).toSorted((a, b) => rankOf(b) - rankOf(a))
+  const rows = nodes
+    .filter((node) => shown.has(node))
+    .toSorted((a, b) => sortKeyOf(b) - sortKeyOf(a))
   if (shown.size < nodes.length) rows.push(summaryOf(nodes.filter((node) => !shown.has(node))))
   const scales = {
     requests: scaleOf(
@@ -67,10 +69,10 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
 }
 
 const headings = (nodes: ReadonlyArray<NodeRow>) => {
-  const heading = (column: string, title: string, rank: (node: NodeRow) => number) => {
+  const heading = (column: string, title: string, sortKey: (node: NodeRow) => number) => {
     const direction = column === "name" ? "ascending" : "descending"
     const sort = () =>
-      (order = { title, ranks: new Map(nodes.map((node) => [node.name, rank(node)])) })
+      (order = { title, sortKeys: new Map(nodes.map((node) => [node.name, sortKey(node)])) })
     return h(
       "th",
       { class: column, "aria-sort": order.title === title ? direction : undefined },
@@ -80,11 +82,12 @@ const headings = (nodes: ReadonlyArray<NodeRow>) => {
   return h(
     "tr",
     {},
+    // With equal keys, the rows keep the order of `Status.nodes`, which is by name.
     heading("name", "Node", () => 0),
     heading("state", "State", ({ level }) => severity[level]),
     ...columns.flatMap(({ metric, title }) => [
       heading(metric, title, ({ metrics }) => metrics[metric] ?? -1),
-      hasGraph(metric) && h("td", { class: "graph" })
+      hasSparkline(metric) && h("td", { class: "graph" })
     ])
   )
 }
@@ -92,6 +95,7 @@ const headings = (nodes: ReadonlyArray<NodeRow>) => {
 const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
   const { address, history, level, metrics, name, overLimit, state } = node
   const reasons = node.refusalReasons.join(", ")
+  const marks = (metric: Metric) => (metric === "requests" ? history.refused : [])
   return h(
     "tr",
     { key: name, "data-level": level },
@@ -104,18 +108,12 @@ const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
         format(metrics[metric]),
         metric === "refused" && reasons && h("small", {}, reasons)
       ),
-      hasGraph(metric) &&
-        sparkline(
-          title,
-          history[metric],
-          scales[metric],
-          metric === "requests" ? history.refused : []
-        )
+      hasSparkline(metric) && sparkline(title, history[metric], scales[metric], marks(metric))
     ])
   )
 }
 
-/** One row for the hidden nodes. Each metric uses its column's `combine`; the graphs show the maximum. */
+/** One row for the hidden nodes. Each metric uses its column's `combine`; sparklines show the maximum. */
 const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
   const unhealthy = nodes.filter(({ level }) => level !== "ok").length
   const length = max(nodes.map(({ history }) => history.requests.length))!

@@ -57,15 +57,18 @@ export const propose = (
 }
 
 /**
- * Allows one change at a time (RA10). The leader must first have applied the previous change, and all
- * entries that were in its log when it was elected.
+ * Whether the log may hold a change that is not applied yet. A new leader sets `pendingConfIndex` to its last
+ * index, because any entry from before its election may be a change.
  */
+const isChangePending = (state: State): boolean => state.pendingConfIndex > state.log.applied
+
+/** Allows one change at a time (RA10), unless a mutation test has injected the bug that breaks this rule. */
 const changeRefusalReason = (state: State, change: ConfChange): RefusalReason | undefined => {
   // While a change is pending, the next change cannot be validated: its starting configuration is unknown.
-  const isPending = state.pendingConfIndex > state.log.applied
-  if (isPending)
+  if (isChangePending(state))
     return state.injectedBugs.changeWhilePending === true ? undefined : "ConfChangePending"
-  return typeof applyChange(state.configuration, change) === "string" ? "InvalidChange" : undefined
+  const configurationOrError = applyChange(state.configuration, change)
+  return typeof configurationOrError === "string" ? "InvalidChange" : undefined
 }
 
 export const proposeChange = (
@@ -87,7 +90,7 @@ export const proposeChange = (
  * transfer.
  */
 export const proposeLeaveJoint = (state: State): void => {
-  if (!state.configuration.autoLeave || state.pendingConfIndex > state.log.applied) return
+  if (!state.configuration.autoLeave || isChangePending(state)) return
   if (refusalReason(state, 0) !== undefined) return
   appendChange(
     state,

@@ -14,6 +14,9 @@ import type { AddressPool } from "./AddressPool.ts"
 
 type TemporaryFault = Extract<Fault, { readonly forMs: number }>
 
+/** The machine name under which the journal records an event of the whole run. */
+const noMachine = ""
+
 export class FaultInjector {
   private readonly net: SimNet
   private readonly journal: Journal
@@ -21,9 +24,9 @@ export class FaultInjector {
   private readonly addressPool: AddressPool
   private readonly canLose: AnyOptions["canLose"]
   private readonly activeFaults = new Set<TemporaryFault>()
-  private isStopped = false
+  private isHealed = false
   /** How many node crashes, restarts and moves were injected so far. */
-  private terminations = 0
+  private terminationCount = 0
 
   constructor(
     net: SimNet,
@@ -50,16 +53,16 @@ export class FaultInjector {
   /** Ends all faults and restarts the machines that are down. */
   heal(): void {
     for (const fault of this.activeFaults) this.end(fault)
-    this.isStopped = true
-    this.journal.add("", "all faults are over")
+    this.isHealed = true
+    this.journal.add(noMachine, "all faults are over")
     this.kernel.enter(() => {
       for (const machine of this.machines.values()) machine.heal()
     })
   }
 
   private begin(fault: Fault): void {
-    if (this.isStopped || this.isVetoed(fault)) return
-    this.journal.add("", `fault ${describeFault(fault)}`)
+    if (this.isHealed || this.isVetoed(fault)) return
+    this.journal.add(noMachine, `fault ${describeFault(fault)}`)
     if ("forMs" in fault) {
       this.activeFaults.add(fault)
       this.kernel.setTimer(this.net.process, fault.forMs, () => this.end(fault))
@@ -70,12 +73,12 @@ export class FaultInjector {
       case "storm":
         return this.applyToLinks(fault, 1)
       case "reset":
-        return this.reset(fault.from, fault.to, fault.isHalf)
+        return this.resetConnections(fault.from, fault.to, fault.isHalf)
       case "crash":
-        this.terminations += 1
+        this.terminationCount += 1
         return this.machine(fault.node).crash(fault)
       case "restart":
-        this.terminations += 1
+        this.terminationCount += 1
         return this.machine(fault.node).stop(fault.downMs)
       case "move":
         return this.move(fault)
@@ -95,7 +98,7 @@ export class FaultInjector {
       if (services !== undefined && !isTerminating) servicesByNode.set(name, services)
     }
     const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
-    return !nodes.every((node) => this.canLose!(node, servicesByNode, this.terminations))
+    return !nodes.every((node) => this.canLose!(node, servicesByNode, this.terminationCount))
   }
 
   private end(fault: TemporaryFault): void {
@@ -105,13 +108,14 @@ export class FaultInjector {
   }
 
   /** Restarts nodes at other addresses. Does nothing if one is down or stopping, or an address is in use. */
-  private move({ by, downMs, isKilled, nodes }: Move): void {
+  private move({ by: offset, downMs, isKilled, nodes }: Move): void {
     const machines = nodes.map((node) => this.machine(node))
     if (machines.some(({ isTerminating, process }) => isTerminating || process === undefined))
       return
     const hosts = new Map(machines.map(({ host, name }) => [name, host]))
-    if (!this.addressPool.move(hosts, by, isKilled)) return
-    this.terminations += nodes.length
+    const hasMoved = this.addressPool.move(hosts, offset, isKilled)
+    if (!hasMoved) return
+    this.terminationCount += nodes.length
     for (const machine of machines) {
       if (isKilled) machine.crash({ afterTasks: 0, downMs, isSilent: true, losesDisk: false })
       else machine.stop(downMs)
@@ -129,7 +133,8 @@ export class FaultInjector {
     if (fault.kind === "slowLink") {
       const link = this.net.link(fault.from, fault.to)
       link.extraMs += sign * fault.extraMs
-      if (fault.bytesPerSecond !== undefined) link.limitBandwidth(this.bytesPerMs(fault), nowMs)
+      if (fault.bytesPerSecond !== undefined)
+        link.limitBandwidth(this.lowestBytesPerMs(fault), nowMs)
       return
     }
     for (const from of names) {
@@ -142,8 +147,8 @@ export class FaultInjector {
     }
   }
 
-  /** The lowest bandwidth that the active faults allow on a link. */
-  private bytesPerMs({ from, to }: SlowLink): number {
+  /** The bandwidth that the active faults allow on a link. */
+  private lowestBytesPerMs({ from, to }: SlowLink): number {
     let lowest = Infinity
     for (const fault of this.activeFaults)
       if (fault.kind === "slowLink" && fault.from === from && fault.to === to)
@@ -151,7 +156,8 @@ export class FaultInjector {
     return lowest / 1_000
   }
 
-  private reset(from: string, to: string, isHalf: boolean): void {
+  /** With `isHalf`, only `from` sees the reset, which leaves the connections half-open. */
+  private resetConnections(from: string, to: string, isHalf: boolean): void {
     for (const connection of this.net.connectionsBetween(from, to)) {
       const { client, server } = connection
       if (isHalf) connection.dropSilently(client.host.name === from ? client : server)

@@ -35,7 +35,7 @@ const runWorld = (options: AnyOptions): RunResult => {
   const { check: checks = [noStalls] } = options
   const world = new World(options)
   const { kernel, journal, recorder, nodes, clients, violations } = world
-  const faultList = faultsOf(options)
+  const faults = faultsOf(options)
   const view: WorldView<any, any> = {
     get nowMs() {
       return kernel.nowMs
@@ -45,11 +45,11 @@ const runWorld = (options: AnyOptions): RunResult => {
     digests: new Map(),
     errors: journal.errors
   }
-  runPhases(world, options, faultList, checks, view)
+  runPhases(world, options, faults, checks, view)
   if (!world.hasFailed) {
-    const { isVerified, ...finalState } = collectFinalState(world, options)
+    const { isVerifyBlocked, ...finalState } = collectFinalState(world, options)
     if (!world.hasFailed) runChecks(world, checks, { ...view, ...finalState })
-    if (!world.hasFailed && !isVerified)
+    if (!world.hasFailed && isVerifyBlocked)
       world.recordViolation("Verify", "verify did not run, because a client has not ended")
   }
   if (kernel.stopReason !== undefined)
@@ -60,6 +60,7 @@ const runWorld = (options: AnyOptions): RunResult => {
     nodes: nodes.length,
     clients: clients.length,
     violations,
+    // The deprecated name of `violations`.
     broken: violations,
     hash: kernel.hash.value,
     events: kernel.eventCount,
@@ -67,7 +68,7 @@ const runWorld = (options: AnyOptions): RunResult => {
     rounds: recorder.roundsStarted,
     lastEvents: journal.recentEvents,
     history: recorder.history.operations,
-    faults: faultList
+    faults
   }
   return { report, externalWakeups: () => kernel.externalWakeups }
 }
@@ -76,7 +77,7 @@ const runWorld = (options: AnyOptions): RunResult => {
 const runPhases = (
   world: World,
   options: AnyOptions,
-  faultList: Report["faults"],
+  faults: Report["faults"],
   checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
 ): void => {
@@ -84,7 +85,7 @@ const runPhases = (
   // Without clients, the nodes run for the full duration.
   const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const faults = new FaultInjector(net, journal, machines, addressPool, faultList, options.canLose)
+  const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
   checkPeriodically(
     world,
     checks.filter(({ when }) => when === "always"),
@@ -92,8 +93,9 @@ const runPhases = (
   )
   scheduleBoots(world, options)
   world.advance(durationMs(options), areClientsDone)
-  faults.heal()
+  injector.heal()
   world.advance(livenessPhaseMs(options))
+  // The clients finish their current round of `SimClient.untilEnd`, and start no other.
   recorder.isStopping = true
   // Also waits for all nodes to be up: the cloud may be slow to readmit one that crashed repeatedly.
   world.advance(
@@ -128,19 +130,19 @@ const checkPeriodically = (
 const collectFinalState = (
   world: World,
   options: AnyOptions
-): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerified: boolean } => {
+): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerifyBlocked: boolean } => {
   const stalls = findStalls(world)
-  const isVerified = verify(world, options)
+  const isVerifyBlocked = !tryVerify(world, options)
   const { digest } = options
   const digests =
     digest === undefined || world.hasFailed ? new Map() : collectDigests(world, digest)
-  return { stalled: stalls, digests, isVerified }
+  return { stalled: stalls, digests, isVerifyBlocked }
 }
 
 /**
  * Runs the `verify` client, if any. Returns false if it cannot run because other clients are still running.
  */
-const verify = (world: World, options: AnyOptions): boolean => {
+const tryVerify = (world: World, options: AnyOptions): boolean => {
   const { clients, recorder } = world
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false

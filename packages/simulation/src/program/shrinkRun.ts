@@ -21,8 +21,8 @@ export interface SmallestRun {
 }
 
 /** Lowers the number of nodes or clients, and drops the faults that name a removed machine. */
-const withFewerMachines = (failing: FailingRun, machines: Partial<FailingRun>): FailingRun => {
-  const smaller = { ...failing, ...machines }
+const withFewerMachines = (failing: FailingRun, counts: Partial<FailingRun>): FailingRun => {
+  const smaller = { ...failing, ...counts }
   const { all } = machineNames(smaller)
   const faults = smaller.faults.filter((fault) =>
     machinesOf(fault).every((name) => all.includes(name))
@@ -31,9 +31,9 @@ const withFewerMachines = (failing: FailingRun, machines: Partial<FailingRun>): 
 }
 
 const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
-  for (const size of [1, 3, 5]) {
-    const smaller = withFewerMachines(failing, { nodes: size })
-    if (size < failing.nodes && stillFails(smaller)) return smaller
+  for (const nodeCount of [1, 3, 5]) {
+    const smaller = withFewerMachines(failing, { nodes: nodeCount })
+    if (nodeCount < failing.nodes && stillFails(smaller)) return smaller
   }
   return failing
 }
@@ -57,6 +57,8 @@ const shrinkRounds: Shrinker<FailingRun> = (failing, stillFails) => {
   return failing
 }
 
+const clientsMin = 1
+
 const shrinkers: ReadonlyArray<Shrinker<FailingRun>> = [
   listShrinker<FailingRun, Fault>(
     ({ faults }) => faults,
@@ -65,15 +67,15 @@ const shrinkers: ReadonlyArray<Shrinker<FailingRun>> = [
   numberShrinker<FailingRun>(
     ({ clients }) => clients,
     (run, clients) => withFewerMachines(run, { clients }),
-    1
+    clientsMin
   ),
   shrinkNodeCount,
   shrinkRounds
 ]
 
 /**
- * Shrinks the run that produced `report`, in at most `runsMax` runs. Undefined if the failure does not
- * reproduce.
+ * Shrinks the run that produced `report`, in at most `runsMax` runs. Undefined if the run passed, its first
+ * violation is of one of the `unshrinkableRules`, or the failure does not reproduce.
  */
 export const shrinkRun = (
   options: AnyOptions,

@@ -1,8 +1,8 @@
 /**
  * Applies the operations that create, alter and delete collections and indexes.
  *
- * A `Draft` is the state while a log entry is applied. The numbers passed to `writtenResult` count the
- * matched and the modified documents. `Work` lets a long operation, such as an index build, pause.
+ * A `Draft` is the state while a log entry is applied. `Work` lets a long operation, such as an index build,
+ * pause.
  */
 import type {
   AlterCollection,
@@ -30,10 +30,10 @@ export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Dr
     return { _tag: "LimitReached", what: "collections", max: collectionsMax }
   const definition = { uid, name, options: optionsOf(op), indexes: indexes.map(toIndexDefinition) }
   Draft.putCollection(draft, undefined, Collections.make(definition))
-  return Draft.writtenResult(draft, 0, 0)
+  return writtenWithoutDocuments(draft)
 }
 
-/** @category combinators */
+/** Replaces the definition: indexes and options that `op` omits are removed. @category combinators */
 export const alter = Work.fn(function* (
   draft: Draft.Draft,
   op: typeof AlterCollection.Type
@@ -42,17 +42,16 @@ export const alter = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = (op.indexes ?? []).map(toIndexDefinition)
   // Expired documents must not reappear when the expiry field changes.
-  let remaining = yield* Work.wait(removeAllExpired(draft, before))
+  let pruned = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
-    if (!requested.some(isSameAs(index)))
-      remaining = Collections.withoutIndex(remaining, index.name)
-  let altered = yield* Work.wait(Collections.withOptions(remaining, optionsOf(op)))
+    if (!requested.some(isSameAs(index))) pruned = Collections.withoutIndex(pruned, index.name)
+  let altered = yield* Work.wait(Collections.withOptions(pruned, optionsOf(op)))
   for (const index of requested)
-    if (altered._tag === "Put" && !remaining.indexes.some(isSameAs(index)))
+    if (altered._tag === "Put" && !pruned.indexes.some(isSameAs(index)))
       altered = yield* Work.wait(Collections.withIndex(altered.collection, index))
   if (altered._tag !== "Put") return altered
   Draft.putCollection(draft, before, altered.collection)
-  return Draft.writtenResult(draft, 0, 0)
+  return writtenWithoutDocuments(draft)
 })
 
 /** @category combinators */
@@ -76,7 +75,7 @@ export const createIndex = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (before.indexes.some(isSameAs(requested))) return Draft.writtenResult(draft, 0, 0)
+  if (before.indexes.some(isSameAs(requested))) return writtenWithoutDocuments(draft)
   const refused =
     Collections.checkNewIndex(before, requested) ??
     Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
@@ -86,7 +85,7 @@ export const createIndex = Work.fn(function* (
   const built = yield* Work.wait(Collections.withIndex(unexpired, requested))
   if (built._tag !== "Put") return built
   Draft.putCollection(draft, before, built.collection)
-  return Draft.writtenResult(draft, 0, 0)
+  return writtenWithoutDocuments(draft)
 })
 
 /** @category combinators */
@@ -97,11 +96,15 @@ export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Dr
   if (!Collections.userIndexes(before).some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
   Draft.putCollection(draft, before, Collections.withoutIndex(before, index))
-  return Draft.writtenResult(draft, 0, 0)
+  return writtenWithoutDocuments(draft)
 }
 
+const writtenWithoutDocuments = (draft: Draft.Draft) => Draft.writtenResult(draft, 0, 0)
+
+const neverStop = () => false
+
 const removeAllExpired = (draft: Draft.Draft, collection: Collection) =>
-  expireUntil(draft, collection, () => false)
+  expireUntil(draft, collection, neverStop)
 
 const isSameAs = (one: IndexDefinition) => (other: IndexDefinition) =>
   one.name === other.name && one.unique === other.unique && equals(one.keys, other.keys)

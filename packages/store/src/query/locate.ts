@@ -15,6 +15,7 @@ import type { Sort } from "./Sort.ts"
 /** A compiled filter, bound to a collection in one state. @category models */
 export interface Search {
   readonly collection: Collection
+  /** The conditions of the filter that an index can serve. `matcher` tests the whole filter. */
   readonly clauses: Clauses.Clauses
   readonly matcher: Matcher
   /** Documents that have expired by this time are skipped. */
@@ -52,7 +53,7 @@ export const openMatches = (
   after?: Position
 ): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
-    matcher: isCovered(search.matcher, access) ? always : search.matcher,
+    matcher: isDecidedByIndex(search.matcher, access) ? always : search.matcher,
     time: search.collection.options.expires === undefined ? undefined : search.time,
     multi: access.index?.multi === true
   })
@@ -61,7 +62,7 @@ export const openMatches = (
  * Whether all documents in the scanned key ranges match, so that the filter need not read them. They do if
  * the filter has only equality conditions, the index looks up all of them (`points`), and it is not multikey.
  */
-const isCovered = ({ equalityPaths }: Matcher, { index, points }: AccessPath): boolean =>
+const isDecidedByIndex = ({ equalityPaths }: Matcher, { index, points }: AccessPath): boolean =>
   index?.multi === false &&
   equalityPaths?.length === points.length &&
   points.every((_, at) => equalityPaths.includes(index.keys[at]!))
@@ -73,12 +74,12 @@ const isCovered = ({ equalityPaths }: Matcher, { index, points }: AccessPath): b
  */
 export const get = (
   state: State,
-  collection: string,
+  collectionName: string,
   id: string
 ): { readonly _tag: "Got"; readonly stored: Stored | undefined } | ReadRefused => {
-  const found = Tree.get(state.collections, collection)
-  if (found === undefined) return { _tag: "CollectionNotFound", collection }
-  const stored = Tree.get(found.documents, id)
+  const collection = Tree.get(state.collections, collectionName)
+  if (collection === undefined) return { _tag: "CollectionNotFound", collection: collectionName }
+  const stored = Tree.get(collection.documents, id)
   return {
     _tag: "Got",
     stored: stored === undefined || stored.expiresMs <= state.time ? undefined : stored

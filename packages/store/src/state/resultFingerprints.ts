@@ -59,24 +59,26 @@ const sumOf = <A>(parts: ReadonlyArray<A>, hashOf: (part: A, at: number) => Work
 export const ofSession = (id: string, session: Session): number => {
   const cached = cache.get(session)
   if (cached !== undefined) return cached
-  const { lowest, owner, resultBytes, results, seen } = session
+  const { lowest: lowestSeq, owner, resultBytes, results, seen: lastCommandTime } = session
   Work.spend(Work.entryCost + resultBytes)
-  let sum = Fingerprint.of(JSON.stringify([id, owner, lowest, seen]))
+  let sum = Fingerprint.of(JSON.stringify([id, owner, lowestSeq, lastCommandTime]))
   for (const [seq, storedResult] of Tree.entries(results))
     sum = Fingerprint.add(sum, ofStoredResult(`${seq} ${id}`, storedResult))
   cache.set(session, sum)
   return sum
 }
 
-const ofStoredResult = (name: string, { fingerprint, index, result, time }: StoredResult) =>
-  Fingerprint.of(`${index} ${time} ${fingerprint} ${textOf(result)} ${name}`)
+const ofStoredResult = (
+  name: string,
+  { fingerprint: operationFingerprint, index, result, time }: StoredResult
+) => Fingerprint.of(`${index} ${time} ${operationFingerprint} ${serializeResult(result)} ${name}`)
 
-const textOf = (result: Result): string =>
+const serializeResult = (result: Result): string =>
   result._tag === "Written"
-    ? `${result.version} ${result.matched} ${result.modified} ${result.id ?? ""}${returnedText(result)}`
+    ? `${result.version} ${result.matched} ${result.modified} ${result.id ?? ""}${serializeReturned(result)}`
     : serializeRefusal(result)
 
-const returnedText = ({ found = [], next = "" }: Written): string =>
+const serializeReturned = ({ found = [], next = "" }: Written): string =>
   found.map(({ document, rev }) => ` ${rev} ${document["_id"]}`).join("") + next
 
 /**

@@ -19,9 +19,9 @@ export const fold = (text: string): string => {
   let folded = ""
   let copiedTo = 0
   for (let at = 0, next = 0; at < text.length; at = next) {
-    const point = text.codePointAt(at)!
-    next = at + (point > 0xffff ? 2 : 1)
-    const replacement = replacements.get(point)
+    const codePoint = text.codePointAt(at)!
+    next = at + (codePoint > 0xffff ? 2 : 1)
+    const replacement = replacements.get(codePoint)
     if (replacement === undefined) continue
     folded += text.slice(copiedTo, at) + replacement
     copiedTo = next
@@ -37,9 +37,9 @@ const loadReplacements = () => {
   for (const entry of foldTable.trim().replaceAll("\n", " ").split(" ")) {
     const [range = "", target = ""] = entry.split(":")
     const [first = 0, last = first] = range.split("-").map(parseHex)
-    const points = target === "" ? [] : target.split(",").map(parseHex)
+    const codePoints = target === "" ? [] : target.split(",").map(parseHex)
     for (let offset = 0; first + offset <= last; offset += 1)
-      loaded.set(first + offset, String.fromCodePoint(...points.map((point) => point + offset)))
+      loaded.set(first + offset, String.fromCodePoint(...codePoints.map((base) => base + offset)))
   }
   // A Hangul syllable is an initial consonant, a vowel and an optional final consonant (Unicode §3.12).
   let syllable = 0xac00
