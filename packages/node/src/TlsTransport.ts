@@ -1,5 +1,5 @@
 /**
- * Implements `Transport` over TLS 1.3. Each end authenticates as a node or a client, or stays anonymous.
+ * Implements `Transport` over TLS 1.3. This process authenticates with its key, as a node or a client.
  *
  * ```
  *   dialer     accepts only the certificate of a node of this cloud
@@ -25,7 +25,7 @@ const make = Effect.fnUntraced(function* (key: Key) {
   const credentials = Credentials.make(key)
   const transport = yield* TlsSockets.makeTransport(
     () => credentials,
-    "node",
+    /* remoteKind */ "node",
     keyMismatchMessage(key)
   )
   return key._tag === "Cloud"
@@ -36,7 +36,10 @@ const make = Effect.fnUntraced(function* (key: Key) {
       })
 })
 
-/** The advice depends on the kind of key, because a client should never be given the cloud key. */
+/**
+ * The reason in the dial error if the remote node belongs to another cloud. The advice depends on the kind of
+ * key, because a client should never be given the cloud key.
+ */
 const keyMismatchMessage = (key: Key) =>
   key._tag === "Client"
     ? `it has another cloud key than the one that signed the key of this client; make a new one, with "distri client ${key.name}"`

@@ -29,10 +29,10 @@ export const connect: Contender["connect"] = async (port) => {
   const setStock = (stock: number) =>
     Effect.runPromise(products.replace({ _id: "lamp", stock }, { upsert: true }))
   await Effect.runPromise(Effect.all([products.create, jobs.create]))
-  const decrement = products.update("lamp", minusOne, { if: inStock })
+  const decrement = () => products.update("lamp", minusOne, { if: inStock })
 
   /** In each run, `inFlight` buyers compete for 10 lamps. `buy` returns how many one buyer got: 0 or 1. */
-  const sale =
+  const makeSale =
     <E>(buy: Effect.Effect<number, E>) =>
     async ({ inFlight }: Load): Promise<Run> => {
       await setStock(10)
@@ -50,7 +50,7 @@ export const connect: Contender["connect"] = async (port) => {
   switch (new URL(import.meta.url).searchParams.get("task")) {
     case "decrement":
       await setStock(initialStock)
-      return loopEffect(Effect.suspend(() => products.update("lamp", minusOne, { if: inStock })))
+      return loopEffect(Effect.suspend(decrement))
     case "take": {
       await Effect.runPromise(
         jobs.addAll(Array.from({ length: jobCount }, () => ({ due: new Date(0) })))
@@ -60,13 +60,13 @@ export const connect: Contender["connect"] = async (port) => {
       return loopEffect(Effect.flatMap(Effect.suspend(dequeue), (job) => Effect.fromOption(job)))
     }
     case "guard":
-      return sale(
-        Effect.catchTag(Effect.as(decrement, 1), "ConditionFailed", () => Effect.succeed(0))
+      return makeSale(
+        Effect.catchTag(Effect.as(decrement(), 1), "ConditionFailed", () => Effect.succeed(0))
       )
     case "filter":
-      return sale(Effect.map(products.updateOne(inStock, minusOne), ({ modified }) => modified))
+      return makeSale(Effect.map(products.updateOne(inStock, minusOne), ({ modified }) => modified))
     default:
-      return sale(
+      return makeSale(
         transaction(function* (tx) {
           const { stock } = Option.getOrThrow(yield* tx.collection(Products).get("lamp"))
           if (stock === 0) return 0

@@ -41,7 +41,12 @@ import * as Shape from "./codec/Shape.ts"
 /** A handler that forwards requests fails with `RpcFailure` to pass on an `RpcError`. @category errors */
 export { RpcFailure }
 
-/** How a request ended. For a `failure`, `error` is the typed error that `body` encodes. @category models */
+/**
+ * How a request ended. For a `failure`, `error` is the typed error that `body` encodes. A refusal has a
+ * `body` only if it carries the endpoint's `shape`.
+ *
+ * @category models
+ */
 export type Response =
   | { readonly outcome: "success" | "failure"; readonly body: Uint8Array; readonly error?: unknown }
   | { readonly outcome: "refused"; readonly refusal: RpcError; readonly body?: Uint8Array }
@@ -62,6 +67,7 @@ export interface Endpoint {
   /**
    * Runs the handler and calls `onEnd` with the response, or with `undefined` if the handler was interrupted.
    * `onEnd` may be called before `start` returns. Returns the handler's fiber, if it needed one.
+   * `stream` is given only if the service has a `streamKind`.
    */
   readonly start: (
     target: Target,
@@ -75,7 +81,8 @@ export interface Endpoint {
 }
 
 /**
- * Binds a service to the handler that `context` holds for it.
+ * Binds a service to the handler that `context` holds for it. `node` names this node in errors, and `random`
+ * generates the `reference` of a `ServiceFailed`.
  *
  * @category constructors
  * @since 0.1.0
@@ -136,12 +143,12 @@ export const make = (
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
     )
-    const response = result.pipe(
+    const respond = result.pipe(
       Effect.onExit((exit) => Scope.closeUnsafe(scope, exit) ?? Effect.void),
       Effect.exit,
       Effect.flatMap((exit) => toResponse(codec, exit))
     )
-    return forkHandler(requestContext, response, (uncaught) => toResponse(codec, uncaught), onEnd)
+    return forkHandler(requestContext, respond, (uncaught) => toResponse(codec, uncaught), onEnd)
   }
 
   return {
@@ -196,19 +203,19 @@ const notAnEffectMessage = ({ _tag }: Service.Any, result: unknown): string => {
 
 /**
  * Runs a handler in a new fiber. If the handler causes an uncaught error, such as an unhandled promise
- * rejection, the fiber is interrupted and `defectResponse` turns that error into the response.
+ * rejection, the fiber is interrupted and `respondToUncaught` turns that error into the response.
  */
 const forkHandler = (
   context: Context.Context<never>,
-  response: Effect.Effect<Response>,
-  defectResponse: (uncaught: Exit.Exit<never>) => Effect.Effect<Response>,
+  respond: Effect.Effect<Response>,
+  respondToUncaught: (uncaught: Exit.Exit<never>) => Effect.Effect<Response>,
   onEnd: (response: Response | undefined) => void
 ): Fiber.Fiber<Response> => {
   const fork = Effect.runForkWith(context)
   const runWithErrorHook = Context.get(context, UncaughtErrorHook)
   let uncaught: Exit.Exit<never> | undefined
   const fiber = runWithErrorHook(
-    () => fork(response),
+    () => fork(respond),
     (error) => {
       uncaught ??= Exit.die(error)
       fiber.interruptUnsafe()
@@ -217,7 +224,7 @@ const forkHandler = (
   const end = (exit: Exit.Exit<Response>) => onEnd(Exit.isSuccess(exit) ? exit.value : undefined)
   fiber.addObserver((exit) => {
     if (uncaught === undefined || Exit.isSuccess(exit)) end(exit)
-    else fork(defectResponse(uncaught)).addObserver(end)
+    else fork(respondToUncaught(uncaught)).addObserver(end)
   })
   return fiber
 }
@@ -242,7 +249,7 @@ const makeEncoders = (
     return error === undefined ? defectResponse(cause) : Effect.succeed(refusalResponse(error))
   }
 
-  const schemaViolation = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
+  const toViolationError = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
     const detail =
       schema === "error"
         ? // The caller never receives this error, so include it in the log.
@@ -262,7 +269,7 @@ const makeEncoders = (
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
-        Effect.catchEager((cause) => Effect.die(schemaViolation("success", items[0])(cause)))
+        Effect.catchEager((cause) => Effect.die(toViolationError("success", items[0])(cause)))
       )
   })
 
@@ -273,11 +280,11 @@ const makeEncoders = (
     if (Exit.isSuccess(exit)) {
       const { value } = exit
       const body = codec.success(value)
-      const warning = warnOfLoss(value)
-      if (isSuccessExit(body) && isSuccessExit(warning))
+      const lossCheck = warnOfLoss(value)
+      if (isSuccessExit(body) && isSuccessExit(lossCheck))
         return Exit.succeed({ outcome: "success", body: body.value })
-      const violation = schemaViolation("success", value)
-      const bytes = Effect.mapError(Effect.andThen(warning, body), violation)
+      const toError = toViolationError("success", value)
+      const bytes = Effect.mapError(Effect.andThen(lossCheck, body), toError)
       return Effect.matchCauseEffect(bytes, {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "success", body }),
         onFailure: onDefect
@@ -288,7 +295,7 @@ const makeEncoders = (
     const { error } = typedFailure
     if (error instanceof RpcFailure) return Exit.succeed(refusalResponse(error.error))
     return Effect.matchCauseEffect(
-      Effect.mapError(codec.failure(error), schemaViolation("error", error)),
+      Effect.mapError(codec.failure(error), toViolationError("error", error)),
       {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body, error }),
         onFailure: onDefect

@@ -30,8 +30,8 @@ const ConnectionLimits = Schema.Struct({
 /** @category models */
 export type ConnectionLimits = typeof ConnectionLimits.Type
 
-/** The limits of the first release, whose hello does not include them. */
-const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
+/** Assumed if a hello has no `limits`. The first release has these limits, but does not send them. */
+const firstReleaseLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024 }
 
 /**
  * The first frame that each side sends.
@@ -41,8 +41,9 @@ const defaultLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 * 1024
  * - `node`: the sender's id, if the sender is a node.
  * - `limits`: the node's per-connection limits. The client queues requests beyond them.
  * - `tellsPart`: if true, the node filters its UpdateInfo reports to the services that this caller may call.
- * - `seen`: the sending node's log id and database version. It is sent only by a node that is not on its own
- *   copy of the deny list, so the receiver ignores older entries that deny the sender. See `DenyList`.
+ * - `seen`: the sending node's log id and database version, sent only if its own copy of the deny list does
+ *   not name it. If the receiver's copy denied the sender at or before that version, the entry is stale, and
+ *   the receiver ignores it. See `DenyList`.
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
  *
@@ -107,8 +108,8 @@ export class HelloRefused extends Schema.TaggedError<HelloRefused>()("HelloRefus
 }
 
 /**
- * Sent instead of a hello. `refused` alone reports incompatible versions or clouds. `why` reports any other
- * rejection; the first release ignores it, so `refused` then repeats the reason.
+ * Sent instead of a hello. If the versions or clouds are incompatible, the frame has only `refused`. For any
+ * other rejection it has `why`, and `refused` repeats the reason, because the first release ignores `why`.
  */
 const RejectionFrame = Schema.Struct({
   refused: VersionMismatch,
@@ -160,9 +161,9 @@ export const exchange = Effect.fnUntraced(
   function* (connection: Connection, ours: OwnHelloFields) {
     const hello = helloOf(ours)
     yield* send(connection, hello)
-    return yield* receive(connection, hello)
+    return yield* negotiate(connection, hello)
   },
-  (effect, connection) => withTimeout(effect, connection)
+  (effect, connection) => withHelloTimeout(effect, connection)
 )
 
 /**
@@ -177,7 +178,7 @@ export const accept = Effect.fnUntraced(
     rejectionFor: (theirs: Hello) => Rejection | undefined
   ) {
     const hello = helloOf(ours)
-    const negotiated = yield* receive(connection, hello)
+    const negotiated = yield* negotiate(connection, hello)
     const why = rejectionFor(negotiated.remoteHello)
     if (why !== undefined) {
       yield* reject(connection, why)
@@ -187,13 +188,13 @@ export const accept = Effect.fnUntraced(
     return negotiated
   },
   (effect, connection) =>
-    Effect.tapErrorTag(withTimeout(effect, connection), "HandshakeFailed", ({ issue }) =>
+    Effect.tapErrorTag(withHelloTimeout(effect, connection), "HandshakeFailed", ({ issue }) =>
       reject(connection, { reason: issue })
     )
 )
 
 /** Reads the other side's hello. If the two sides are incompatible, sends the reason and fails. */
-const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
+const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
   connection.limitNext?.(helloMaxBytes)
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
@@ -203,7 +204,7 @@ const receive = Effect.fnUntraced(function* (connection: Connection, ours: Hello
     yield* Effect.ignore(send(connection, { refused: mismatch }))
     return yield* mismatch
   }
-  const { limits = defaultLimits } = theirs
+  const { limits = firstReleaseLimits } = theirs
   const negotiated: Negotiated = {
     remoteHello: theirs,
     limits,
@@ -224,7 +225,7 @@ const failWithRejection = (
       : new HelloRefused({ remote, ...why })
   )
 
-const withTimeout = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) =>
+const withHelloTimeout = <A, E>(effect: Effect.Effect<A, E>, { remote }: Connection) =>
   Effect.timeoutOrElse(effect, {
     duration: "5 seconds",
     orElse: () =>

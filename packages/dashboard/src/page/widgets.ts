@@ -26,8 +26,7 @@ export const errorMessage = (text: string | undefined) =>
 
 export const preformatted = (text: string) => h("pre", { tabindex: 0 }, text)
 
-/** Redraws the page when `action` has started, and when it has ended. */
-const run = async (action: () => unknown) => {
+const runAndRedraw = async (action: () => unknown) => {
   const result = action()
   redraw()
   await result
@@ -42,7 +41,7 @@ export const button = (
 ) =>
   h(
     "button",
-    { type: "button", onclick: () => props["aria-disabled"] || run(action), ...props },
+    { type: "button", onclick: () => props["aria-disabled"] || runAndRedraw(action), ...props },
     label
   )
 
@@ -50,7 +49,9 @@ export const button = (
 export const form = (submit: (data: FormData) => unknown, ...children: ReadonlyArray<View>) => {
   const onsubmit = (event: SubmitEvent) => {
     event.preventDefault()
-    return run(() => submit(new FormData(event.target as HTMLFormElement, event.submitter)))
+    return runAndRedraw(() =>
+      submit(new FormData(event.target as HTMLFormElement, event.submitter))
+    )
   }
   return h("form", { onsubmit, spellcheck: false, autocapitalize: "off" }, ...children)
 }
@@ -70,6 +71,7 @@ export const section = (
 
 export const cell = (...children: ReadonlyArray<View>) => h("td", {}, ...children)
 
+/** A column without a heading gets a `td`, so that the table has no empty header cell. */
 export const table = (headings: ReadonlyArray<string>, rows: ReadonlyArray<View>) =>
   h(
     "table",
@@ -88,8 +90,8 @@ export interface Panel {
 }
 
 /**
- * Makes a table in which one row at a time can be open. The returned function renders the row `name`, and
- * below it the row's panel if it is open. `closed` aborts when the panel closes.
+ * Makes a renderer of table rows, of which one at a time can be open. It renders the row `name`, and below it
+ * the row's panel if it is open. The signal `closed` aborts when the panel closes.
  */
 export const accordion = (createPanel: (name: string, closed: AbortSignal) => Panel) => {
   let open: { name: string; panel: Panel; controller: AbortController } | undefined
@@ -121,8 +123,8 @@ export const accordion = (createPanel: (name: string, closed: AbortSignal) => Pa
 }
 
 /** The top of a chart's y axis: the highest sample, rounded up so that the scale seldom changes. */
-export const scaleOf = (all: ReadonlyArray<Series>, minimum: number) => {
-  const highest = max([minimum, ...all.flat()])!
+export const scaleOf = (seriesList: ReadonlyArray<Series>, minimum: number) => {
+  const highest = max([minimum, ...seriesList.flat()])!
   const unit = 10 ** Math.floor(Math.log10(highest))
   return unit * [1, 1.5, 2, 3, 5, 7.5, 10].find((factor) => factor * unit >= highest)!
 }
@@ -149,14 +151,14 @@ export const sparkline = (label: string, values: Series, scale: number, marks: S
   const paths = { area: "", line: "", gap: "", marks: "" }
   values.forEach((value, index) => {
     const x = historyLength - values.length + index + 1
-    const isFirst = typeof values[index - 1] !== "number"
+    const startsSegment = typeof values[index - 1] !== "number"
     if (value === null) {
       paths.gap += values[index - 1] === null ? "h1" : `M${x - 1} 19h1`
       return
     }
     const y = (19 - (17 * value) / scale).toFixed(1)
-    paths.line += `${isFirst ? "M" : "L"}${x} ${y}`
-    paths.area += isFirst ? `M${x} 20V${y}` : `L${x} ${y}`
+    paths.line += `${startsSegment ? "M" : "L"}${x} ${y}`
+    paths.area += startsSegment ? `M${x} 20V${y}` : `L${x} ${y}`
     if (typeof values[index + 1] !== "number") paths.area += "V20z"
     if (marks[index]) paths.marks += `M${x} 20V14`
   })

@@ -118,16 +118,19 @@ const readHardState = (reader: Reader): HardState => ({
   commit: reader.varint()
 })
 
+/** A record delta-encodes the terms of its entries from this base. */
+const baseTerm = 0
+
 /** Writes the first index and then the entries. An empty list has the first index 0. */
 const writeIndexedEntries = (writer: Writer, entries: ReadonlyArray<Entry>): void => {
   const firstIndex = entries[0]?.index ?? 0
   writer.varint(firstIndex)
-  writeEntries(writer, entries, firstIndex, 0)
+  writeEntries(writer, entries, firstIndex, baseTerm)
 }
 
 const readIndexedEntries = (reader: Reader, limit?: EntryLimit): ReadonlyArray<Entry> => {
   const firstIndex = reader.varint()
-  const entries = readEntries(reader, firstIndex, 0, limit)
+  const entries = readEntries(reader, firstIndex, baseTerm, limit)
   if (entries.length === 0 && firstIndex !== 0) reader.fail("a first index without entries")
   return entries
 }

@@ -73,7 +73,7 @@ export interface Collection {
   readonly bytes: number
   /** Invariant: the sum of its documents' footprints. */
   readonly footprint: number
-  /** Invariant: the sum of its documents' fingerprints, each hashed with its `rev`. */
+  /** Invariant: a checksum, the sum of its documents' fingerprints, each hashed with its `rev`. */
   readonly sum: number
 }
 
@@ -88,6 +88,7 @@ export interface StoredResult {
 
 /** @category models */
 export interface Session {
+  /** Identifies the caller that opened the session. */
   readonly owner: string
   /** Results below this sequence number have been acknowledged and deleted. */
   readonly lowest: number
@@ -106,17 +107,17 @@ export interface State {
   /** The highest language version that commands may use. */
   readonly language: number
   readonly collections: Tree.Tree<string, Collection>
-  /** The number of documents in all collections. */
+  /** Invariant: the number of documents in all collections. */
   readonly documents: number
-  /** The sum of the `bytes` of all collections. */
+  /** Invariant: the sum of the `bytes` of all collections. */
   readonly bytes: number
-  /** The estimated heap bytes of all collections, with their indexes. */
+  /** Invariant: the estimated heap bytes of all collections, with their indexes. */
   readonly footprint: number
   readonly sessions: Tree.Tree<string, Session>
   /** Invariant: the total size of all session results (see `apply/deduplication.ts`). */
   readonly resultBytes: number
   /**
-   * Results of commands sent without a session, by owner and idempotency key (`keyName` in
+   * Results of commands sent without a session, by caller and idempotency key (`keyName` in
    * `resultFingerprints.ts`).
    */
   readonly keys: Tree.Tree<string, StoredResult>

@@ -30,8 +30,8 @@ type CallArguments = [
 ]
 
 /**
- * The built-in services that, like streams, do not count towards a node's load. An untyped call has no
- * service definition, so the client assumes that all other services count.
+ * The built-in services that, like streams, do not count towards a node's per-connection limits. An untyped
+ * call has no service definition, so the client assumes that all other services count.
  */
 const exemptFromLimits: ReadonlySet<string> = new Set(
   [Watch, WatchText, LiveQuery, StatsService].map(({ _tag }) => _tag)
@@ -50,7 +50,7 @@ export const make = (runCall: RunCall): Calls => {
           `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
       if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
-      const { codecs, target: defaultTarget } = cachedTarget(service)
+      const { codecs, target: defaultTarget } = targetAndCodecsOf(service)
       // An untyped call has no schema to fingerprint, so `fingerprint` carries its stream kind instead.
       const target: EncodedRequest["target"] =
         params.length === 0 && streamKind === undefined
@@ -94,12 +94,12 @@ export const make = (runCall: RunCall): Calls => {
 }
 
 /**
- * Decodes a reply. `unknownOutcome` is set if an earlier attempt may have run. The call then fails with it,
- * if the reply's error says nothing about that attempt.
+ * Decodes a reply. `unknownOutcome` is set if an earlier attempt may have run. If the reply's error applies
+ * only to the latest attempt, such as "no leader" for a write, the call fails with `unknownOutcome` instead.
  */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)
-  const error = parseJson(reply.body)
+  const error = parseJsonOrNull(reply.body)
   const errorToReport = resolveUnknownOutcome(target.service, unknownOutcome, error)
   return errorToReport === error ? codecs.decode(reply) : Effect.fail(errorToReport)
 }
@@ -107,8 +107,8 @@ const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, 
 const targetCache = new Map<string, Omit<EncodedRequest, "body">>()
 const targetCacheMax = 1000
 
-/** The cached target and codecs for calls of `service` without parameters. */
-const cachedTarget = (service: string) => {
+/** The target is for calls of `service` without parameters or streams. The codecs fit every call. */
+const targetAndCodecsOf = (service: string) => {
   if (!targetCache.has(service)) {
     if (targetCache.size >= targetCacheMax) targetCache.clear()
     targetCache.set(service, {
@@ -129,7 +129,7 @@ const codecsOf = (service: string): Codecs => {
     decode: ({ body, head }) =>
       head.outcome === "success"
         ? Effect.succeed(body)
-        : Effect.fail(new ServiceError({ service, error: parseJson(body) })),
+        : Effect.fail(new ServiceError({ service, error: parseJsonOrNull(body) })),
     input: items,
     output: items
   }
@@ -157,7 +157,7 @@ const notBytesError = (service: string, data: unknown) => {
   return new InvalidPayload({ service, issue: `the data has to be a Uint8Array; ${advice}` })
 }
 
-const parseJson = (body: Uint8Array): Schema.Json =>
+const parseJsonOrNull = (body: Uint8Array): Schema.Json =>
   Result.getOrElse(
     Schema.decodeUnknownResult(Schema.fromJsonString(Schema.Json))(new TextDecoder().decode(body)),
     () => null

@@ -22,11 +22,11 @@ import type { Call } from "./remoteDocuments.ts"
 type Failure = WatchError | CallError
 
 /**
- * - `after`: where the next poll starts: a resume token, a database version, or undefined for now.
+ * - `after`: where the next poll starts: a resume token or a database version. If undefined, it starts now.
  * - `pinnedNode`: the node to long-poll. It is cleared after a failure or an empty long poll. Placement then
  *   chooses again, so that watches spread to new nodes over time. A poll without a pinned node returns
  *   immediately, and pins the node that replied.
- * - `failures`: the number of consecutive failed polls, on any node.
+ * - `failures`: the number of failed polls, on any node, since the last successful long poll or change.
  */
 interface PollState {
   readonly after: WatchPoll["after"]
@@ -43,6 +43,7 @@ export const watch = (
   const nextReply = makePoller(call, table)
 
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
+    // A watch that resumes from a token emits no `ready` event.
     const initialToken = typeof after === "string" ? after : undefined
     const initial: PollState = { after, pinnedNode: undefined, failures: 0 }
     return Stream.paginate(
@@ -75,6 +76,7 @@ export const openChanges = (
   return (query, version) => {
     let state: PollState = { after: { version }, pinnedNode: undefined, failures: 0 }
     return Effect.fnUntraced(function* (wait) {
+      // A poll without a pinned node does not wait.
       const pinnedNode = wait ? state.pinnedNode : undefined
       const [reply, nextState] = yield* nextReply(query, { ...state, pinnedNode }, undefined)
       state = nextState
@@ -85,7 +87,7 @@ export const openChanges = (
 
 /**
  * Builds the function that polls until a node replies, and returns the reply with the state for the next
- * poll.
+ * poll. `initialToken` is the token from which the consumer resumed the watch, if any.
  */
 const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
   /** After one node could not serve a poll, tries each ready node in turn. */
@@ -94,22 +96,24 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
     failure: ResumeExpired | Unavailable,
     initialToken: string | undefined
   ): Effect.fn.Return<WatchReply, Failure> {
-    let bestFailure = failure
+    let failureToReport = failure
     for (const { info, status } of SubscriptionRef.getUnsafe(table.nodes).values()) {
-      const node = Address.parse(info.address)
-      if (status === "down" || info.state !== "ready" || node._tag === "Failure") continue
-      const options = { node: node.success, timeout: fallbackTimeout } as const
+      const node = addressOf(info.address)
+      if (status === "down" || info.state !== "ready" || node === undefined) continue
+      const options = { node, timeout: fallbackTimeout } as const
       const result = yield* Effect.result(call(serviceFor(poll), poll, options))
       if (result._tag === "Success") return result.success
       if (result.failure._tag === "ResumeExpired")
-        bestFailure = withLongerHistory(bestFailure, result.failure)
+        failureToReport = withLongerHistory(failureToReport, result.failure)
       else if (permanentErrors.has(result.failure._tag)) return yield* Effect.fail(result.failure)
     }
     const { after } = poll
     // If the watch has advanced past its initial token, the token expired because the consumer fell behind.
     const fellBehind =
-      bestFailure._tag === "ResumeExpired" && typeof after === "string" && after !== initialToken
-    return yield* fellBehind ? new SlowConsumer({ resume: after }) : bestFailure
+      failureToReport._tag === "ResumeExpired" &&
+      typeof after === "string" &&
+      after !== initialToken
+    return yield* fellBehind ? new SlowConsumer({ resume: after }) : failureToReport
   })
 
   return Effect.fnUntraced(function* (
@@ -140,6 +144,7 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
       if (result._tag === "Success") {
         const { events, node, token } = result.success
         const isIdle = pinnedNode !== undefined && events.length === 0
+        // An empty immediate reply does not reset the backoff, since the long polls may still be failing.
         if (pinnedNode !== undefined || events.length > 0) failures = 0
         return [
           result.success,
@@ -169,7 +174,7 @@ const backoffMs = (failures: number) => (failures === 0 ? 0 : Math.min(25 * 2 **
 /** The backoffs add up to about 30 s, the default timeout of a call. */
 const failuresMax = 20
 
-/** Errors that end the watch, because retrying cannot help. */
+/** Errors that end the watch, because retrying cannot help. `ResumeExpired` does so after `tryOtherNodes`. */
 const permanentErrors: ReadonlySet<string> = new Set<WatchError["_tag"]>([
   "CollectionNotFound",
   "FilterError",

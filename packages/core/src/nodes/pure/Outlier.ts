@@ -9,8 +9,9 @@
  * ```
  */
 const failuresMax = 5
-const ejectionMs = 1_000
+const baseEjectionMs = 1_000
 const ejectionMaxMs = 30_000
+const trialTimeoutMs = ejectionMaxMs
 
 /** @category models */
 export interface Outlier {
@@ -37,10 +38,11 @@ export const isEjected = (outlier: Outlier, nowMs: number): boolean =>
 export const isDueForTrial = (outlier: Outlier, nowMs: number): boolean =>
   outlier.ejections > 0 && nowMs >= outlier.ejectedUntilMs
 
+/** If a trial is due, this request becomes the trial, and the node stays ejected for other requests. */
 export const recordStart = (outlier: Outlier, nowMs: number): void => {
   if (!isDueForTrial(outlier, nowMs)) return
   outlier.isHalfOpen = true
-  outlier.ejectedUntilMs = nowMs + ejectionMaxMs
+  outlier.ejectedUntilMs = nowMs + trialTimeoutMs
 }
 
 export const recordSuccess = (outlier: Outlier): void => {
@@ -53,9 +55,9 @@ export const recordSuccess = (outlier: Outlier): void => {
 export const recordFailure = (outlier: Outlier, nowMs: number): void => {
   outlier.consecutiveFailures++
   if (outlier.consecutiveFailures < failuresMax) return
-  if (outlier.ejections > 0 && !outlier.isHalfOpen && isEjected(outlier, nowMs)) return
+  if (!outlier.isHalfOpen && isEjected(outlier, nowMs)) return
   outlier.ejectedUntilMs =
-    nowMs + Math.min(ejectionMaxMs, ejectionMs * 2 ** Math.min(outlier.ejections, 10))
+    nowMs + Math.min(ejectionMaxMs, baseEjectionMs * 2 ** Math.min(outlier.ejections, 10))
   outlier.ejections++
   outlier.isHalfOpen = false
 }

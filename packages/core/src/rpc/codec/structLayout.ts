@@ -53,7 +53,7 @@ export const interpreted: StructLayoutFactory = (properties) => ({
 
 /** Safe from injection: only indexes and JSON-quoted property names are inserted into the source. */
 export const generated: StructLayoutFactory = (properties) => {
-  const writes = properties.map(({ canBeUndefined, isOptional, name }, i) => {
+  const writeSources = properties.map(({ canBeUndefined, isOptional, name }, i) => {
     const key = JSON.stringify(name)
     const write = `writes[${i}](writer, value[${key}])`
     if (isOptional) {
@@ -63,21 +63,21 @@ export const generated: StructLayoutFactory = (properties) => {
   })
   // One object literal creates all properties up to the first optional one, which is faster than assignments.
   const firstOptional = properties.findIndex(({ isOptional }) => isOptional)
-  const leadingRequired = firstOptional < 0 ? properties.length : firstOptional
-  const reads = properties.map(({ isOptional, name }, i) => {
+  const leadingRequiredCount = firstOptional < 0 ? properties.length : firstOptional
+  const readSources = properties.map(({ isOptional, name }, i) => {
     const read = `reads[${i}](reader)`
-    if (i < leadingRequired) return `${JSON.stringify(name)}: ${read}`
+    if (i < leadingRequiredCount) return `${JSON.stringify(name)}: ${read}`
     return `${isOptional ? "if (reader.boolean()) " : ""}value[${JSON.stringify(name)}] = ${read}`
   })
   return {
     write: compile<Layout["write"]>(
-      `(writer, value) => { requireObject(value); ${writes.join("; ")} }`,
+      `(writer, value) => { requireObject(value); ${writeSources.join("; ")} }`,
       { writes: properties.map(({ layout }) => layout.write), requireObject, fail }
     ),
     read: compile<Layout["read"]>(
       `(reader) => {
-        const value = { ${reads.slice(0, leadingRequired).join(", ")} }
-        ${reads.slice(leadingRequired).join("; ")}
+        const value = { ${readSources.slice(0, leadingRequiredCount).join(", ")} }
+        ${readSources.slice(leadingRequiredCount).join("; ")}
         return value
       }`,
       { reads: properties.map(({ layout }) => layout.read) }

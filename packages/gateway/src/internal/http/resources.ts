@@ -22,7 +22,7 @@ export const makeResources = (limits: GatewayLimits): Resources => ({
   draining: Latch.makeUnsafe(false)
 })
 
-interface Unsent {
+interface UnsentResponse {
   readonly bytes: number
   readonly disconnect: () => void
 }
@@ -33,24 +33,25 @@ interface Unsent {
  */
 export class UnsentResponses {
   readonly #bytesMax: number
-  readonly #oldestFirst = new Set<Unsent>()
+  readonly #oldestFirst = new Set<UnsentResponse>()
   #bytes = 0
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
 
-  add(unsent: Unsent): void {
-    this.#bytes += unsent.bytes
+  /** Evicts only older responses to make room, so `response` is kept even if it alone exceeds the limit. */
+  add(response: UnsentResponse): void {
+    this.#bytes += response.bytes
     for (const oldest of this.#oldestFirst) {
       if (this.#bytes <= this.#bytesMax) break
       this.delete(oldest)
       oldest.disconnect()
     }
-    this.#oldestFirst.add(unsent)
+    this.#oldestFirst.add(response)
   }
 
-  delete(unsent: Unsent): void {
-    if (this.#oldestFirst.delete(unsent)) this.#bytes -= unsent.bytes
+  delete(response: UnsentResponse): void {
+    if (this.#oldestFirst.delete(response)) this.#bytes -= response.bytes
   }
 }

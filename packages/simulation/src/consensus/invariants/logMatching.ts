@@ -17,7 +17,7 @@ interface RecordedEntry {
   readonly prevTerm: Term | undefined
 }
 
-/** A copy of a node's log at the previous event. Entries below the log's first index are stale. */
+/** A node's log as of its last check. Entries that the log has since dropped stay, but are not read. */
 interface LogCopy {
   lastIndex: LogIndex
   readonly entries: Map<LogIndex, Entry>
@@ -52,7 +52,7 @@ export const logMatching: Invariant = {
   }
 }
 
-/** The first index that changed since the previous event. Logs change only at the end, so scan backwards. */
+/** The first index that changed since the last check. Logs change only at the end, so scan backwards. */
 const firstChangedIndex = (copy: LogCopy, log: LogView): LogIndex => {
   if (log.lastIndex < log.firstIndex) return log.lastIndex + 1
   let index = Math.min(copy.lastIndex, log.lastIndex)
