@@ -44,8 +44,8 @@ const isResponse = (message: Message): boolean => {
 export const receive = (state: State, message: Message): void => {
   // Drops messages for an id that this node had before it lost its storage, and responses from non-members.
   // Requests from non-members are processed, because the local configuration may lag behind.
-  const isFromNonMember = isResponse(message) && state.tracker.get(message.from) === undefined
-  if (message.to !== state.id || isFromNonMember) {
+  const isNonMemberResponse = isResponse(message) && state.tracker.get(message.from) === undefined
+  if (message.to !== state.id || isNonMemberResponse) {
     state.dropped++
     return
   }
@@ -90,6 +90,7 @@ const acceptTerm = (state: State, message: Message): boolean => {
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state
   if (message._tag === "App" && state.injectedBugs.acceptStaleAppend === true) {
+    // A deliberate bug, which only tests enable.
     if (state.role === "follower") onAppend(state, message)
   } else if (message._tag === "App" || message._tag === "Heartbeat") {
     if (!config.checkQuorum && !config.preVote) return

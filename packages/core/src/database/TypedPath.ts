@@ -15,6 +15,8 @@ type Leaf = null | undefined | boolean | number | string | Date | Uint8Array
 type Decrement = [never, 0, 1, 2, 3]
 
 /**
+ * The union of all paths in `E` that have up to `Depth` segments.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -63,7 +65,7 @@ export type OptionalPath<E> = {
 }[FieldPath<E>]
 
 /**
- * Values to set, by path. Every path is optional.
+ * The argument of the update operator `set`: new values, by path. Every path is optional.
  *
  * @category models
  * @since 0.1.0
@@ -73,7 +75,7 @@ export type SetOf<E> = ByPath<{
 }>
 
 /**
- * Numbers to add, by path.
+ * The argument of the update operators `inc` and `mul`: numbers, by path.
  *
  * @category models
  * @since 0.1.0

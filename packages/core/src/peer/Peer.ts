@@ -56,7 +56,7 @@ import {
   parseResourceName,
   type ResourceRequest
 } from "./Records.ts"
-import { signerOf } from "./Signed.ts"
+import { type Signed, signerOf } from "./Signed.ts"
 
 type List<A> = Effect.Effect<ReadonlyArray<A>, Protocol.CloudError>
 /** Emits the whole list, and then every change. While the cloud is unreachable, the stream waits. */
@@ -215,17 +215,20 @@ const make = Effect.fnUntraced(function* (
   options: Operations.PeerOptions,
   services: RpcGroup.RpcGroup<never>
 ) {
+  // Catches an untyped caller that passes something other than a group, such as a single service.
   if (services.requests === undefined)
     return yield* Effect.die(
       new TypeError("a peer offers a group of services: services: RpcGroup.make(Greet)")
     )
   const { folder } = options
-  const { name } = yield* PeerKeys
+  const keys = yield* PeerKeys
   const { call } = yield* Client
   const disk = yield* Disk
   yield* disk.makeDirectory(folder)
   yield* disk.lock(folder)
-  const id = yield* keepCredentialFresh
+  const card = yield* cardOf(keys)
+  yield* keepCredentialFresh(card)
+  const id = signerOf(card)
   const ownerContext = { id, files: yield* OwnFiles.open(`${folder}/own`) }
 
   const rendezvous = yield* Rendezvous.make(options)
@@ -233,7 +236,7 @@ const make = Effect.fnUntraced(function* (
   const accessResource = yield* Viewer.make(id, folder, connections)
   const publishLock = yield* Semaphore.make(1)
 
-  const withServices = Effect.provideContext(
+  const provideDeps = Effect.provideContext(
     Context.pick(
       Client,
       PeerKeys,
@@ -246,16 +249,16 @@ const make = Effect.fnUntraced(function* (
   )
   const callMethods = Connections.makeCallMethods({
     ...connections,
-    get: (other) => withServices(connections.get(other))
+    get: (other) => provideDeps(connections.get(other))
   })
   const peer: Peer["Service"] = Peer.of({
     id,
-    name,
+    name: keys.name,
     ...directoryOf({ call }),
     ...makeListOperations(call),
-    findPeer: (nameOrId) => withServices(findPeer(String(nameOrId).trim())),
+    findPeer: (nameOrId) => provideDeps(findPeer(String(nameOrId).trim())),
     publishInfo: (...args) =>
-      withServices(publishLock.withPermit(Owner.publish(ownerContext, ...args))),
+      provideDeps(publishLock.withPermit(Owner.publish(ownerContext, ...args))),
     requestResource: (owner, rawName, views, note) =>
       Effect.flatMap(parseResourceName(rawName), (name) =>
         call(Protocol.RequestViews, {
@@ -266,9 +269,9 @@ const make = Effect.fnUntraced(function* (
         })
       ),
     grantResource: (...args) =>
-      withServices(Effect.map(Owner.grant(ownerContext, ...args), (grant) => grant as GrantId)),
-    updatePermissions: (...args) => withServices(Owner.updateGrant(...args)),
-    accessResource: (...args) => withServices(accessResource(...args)),
+      provideDeps(Effect.map(Owner.grant(ownerContext, ...args), (grant) => grant as GrantId)),
+    updatePermissions: (...args) => provideDeps(Owner.updateGrant(...args)),
+    accessResource: (...args) => provideDeps(accessResource(...args)),
     ...(callMethods as Pick<Peer["Service"], "call" | "stream" | "upload">)
   })
   yield* Effect.provideService(Server.start(services, ownerContext, rendezvous), Peer, peer)
@@ -311,26 +314,26 @@ const makeListOperations = (call: Client["Service"]["call"]) => {
 
 /**
  * Renews this peer's credential (its certificate) now and every 5 minutes, because the key with which the
- * cloud signs credentials may be rotated. Returns the peer's id.
+ * cloud signs credentials may be rotated.
  */
-const keepCredentialFresh = Effect.gen(function* () {
+const keepCredentialFresh = Effect.fnUntraced(function* (card: Signed) {
   const { call } = yield* Client
   const keys = yield* PeerKeys
-  const card = yield* cardOf(keys)
   const renew = Effect.flatMap(call(Protocol.Renew, card), keys.renewed)
   yield* renew
   yield* renew.pipe(Effect.ignore, Effect.delay("5 minutes"), Effect.forever, Effect.forkScoped)
-  return signerOf(card)
 })
 
 const findPeer = Effect.fnUntraced(function* (nameOrId: string) {
   const { call } = yield* Client
   const { cloud } = yield* PeerKeys
   // Names have up to 32 characters, in lower case. Ids are longer.
-  const peer = nameOrId.length > 32 ? nameOrId : nameOrId.toLowerCase()
-  const { card } = yield* call(Protocol.FindPeer, peer)
+  const normalized = nameOrId.length > 32 ? nameOrId : nameOrId.toLowerCase()
+  const { card } = yield* call(Protocol.FindPeer, normalized)
   // A peer's id is the hash of the key that signed its card.
   const id = signerOf(card)
   const { name } = yield* Card.verify(card, id, cloud)
-  return id === peer || name === peer ? { id, name } : yield* new BadSignature({ kind: "card" })
+  return id === normalized || name === normalized
+    ? { id, name }
+    : yield* new BadSignature({ kind: "card" })
 })

@@ -121,7 +121,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   const { cluster, node, server } = context
   const { proof = local } = connection
   const denyList = yield* CurrentDenyList
-  const ownVersion = denyList.versionForHello(node)
+  // In a hello, `seen` is the database version that the sender has applied.
+  const ownAppliedVersion = denyList.versionForHello(node)
   const negotiated = yield* Handshake.accept(
     connection,
     {
@@ -130,13 +131,13 @@ const handshakeAndServe = Effect.fnUntraced(function* (
       limits: server.connectionLimits,
       // Tells an anonymous caller (`Nothing`) that the reports list only the services that it may call.
       ...(proof._tag === "Nothing" && { tellsPart: true }),
-      ...(ownVersion !== undefined && { seen: ownVersion })
+      ...(ownAppliedVersion !== undefined && { seen: ownAppliedVersion })
     },
     ({ node, seen }) => {
-      const identity = identify(proof, node)
-      if (typeof identity === "string") return { reason: identity }
-      const name = denyListName(identity)
-      return name !== undefined && denyList.has(name, appliedVersionOf(identity, seen))
+      const identityOrReason = identify(proof, node)
+      if (typeof identityOrReason === "string") return { reason: identityOrReason }
+      const name = denyListName(identityOrReason)
+      return name !== undefined && denyList.has(name, appliedVersionOf(identityOrReason, seen))
         ? { reason: denialMessage(name), name }
         : undefined
     }
@@ -145,12 +146,13 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   // Only narrows the type: a string is a reason for rejection, and the handshake has failed with it.
   if (typeof identity === "string") return
   const name = denyListName(identity)
+  // Aborts the connection if the transport can, and otherwise closes it gracefully.
   const disconnect = connection.cut ?? connection.close
   const caller = { connection: connectionId, disconnect, identity, isLocal: proof._tag === "Local" }
-  const { relay } = negotiated.remoteHello
+  const { relay: relaySession } = negotiated.remoteHello
   const serving =
-    relay !== undefined && identity._tag === "Client"
-      ? (yield* Relay)(connection, identity.id, relay)
+    relaySession !== undefined && identity._tag === "Client"
+      ? (yield* Relay)(connection, identity.id, relaySession)
       : readFrames(context, connection, negotiated, caller)
   if (name === undefined) return yield* serving
   const untilDenied = denyList.awaitDenied(
@@ -160,10 +162,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   yield* Effect.raceFirst(serving, Effect.andThen(untilDenied, disconnect))
 })
 
-/**
- * The database version that the caller has applied, from its hello. Ignored for clients, which have no
- * database.
- */
+/** Ignores the `seen` of a client, which has no database. */
 const appliedVersionOf = ({ _tag }: Identity, seen: LogVersion | undefined) =>
   _tag === "Node" ? seen : undefined
 
@@ -182,8 +181,8 @@ const readFrames = Effect.fnUntraced(function* (
   })
 
   // Lets the transport read a large chunk straight into the request's body, which saves a copy.
-  connection.placeLarge?.((first, bytes) =>
-    requests.bufferForChunk(Wire.chunkRequestId(first), bytes)
+  connection.placeLarge?.((prefix, byteLength) =>
+    requests.bufferForChunk(Wire.chunkRequestId(prefix), byteLength)
   )
 
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
@@ -242,8 +241,8 @@ const reservedForNodes = 64
  */
 export class ConnectionQuota {
   readonly #connectionsMax: number
-  #anonymous = 0
-  #clients = 0
+  #anonymousClients = 0
+  #allClients = 0
 
   constructor(connectionsMax: number) {
     this.#connectionsMax = connectionsMax
@@ -252,18 +251,18 @@ export class ConnectionQuota {
   /** Takes a slot until `release` is called. If no slot is free, returns the reason. */
   acquire({ _tag }: Proof): string | undefined {
     if (_tag === "Local" || _tag === "Node") return undefined
-    if (_tag === "Nothing" && this.#anonymous >= anonymousMax)
+    if (_tag === "Nothing" && this.#anonymousClients >= anonymousMax)
       return `${anonymousMax} clients without a key are connected, which is the limit; use a client key`
-    if (this.#clients >= this.#connectionsMax - reservedForNodes)
+    if (this.#allClients >= this.#connectionsMax - reservedForNodes)
       return "this node has reached its limit of clients; the remaining connections are reserved for nodes"
-    this.#clients++
-    if (_tag === "Nothing") this.#anonymous++
+    this.#allClients++
+    if (_tag === "Nothing") this.#anonymousClients++
     return undefined
   }
 
   release({ _tag }: Proof): void {
     if (_tag === "Local" || _tag === "Node") return
-    this.#clients--
-    if (_tag === "Nothing") this.#anonymous--
+    this.#allClients--
+    if (_tag === "Nothing") this.#anonymousClients--
   }
 }

@@ -9,8 +9,8 @@ import type { PeerId } from "./PeerId.ts"
  * - `Local`: there is no authentication, and only this machine can connect. The identity that the other
  *   end claims is trusted.
  * - `Nothing`: the other end has no certificate of this cloud, so it is anonymous and cannot be a node.
- * - `Node`: the other end has the cloud key, the secret that all nodes share. If it is a node, its hello
- *   states its name.
+ * - `Node`: the other end has the cloud key, the secret that all nodes share. It is a node if its hello
+ *   states a node name, and otherwise a client that holds that key.
  * - `Client`: the other end has a client key, issued for `name`. `id` is the hash of its public key.
  *
  * @category models

@@ -14,8 +14,8 @@ export interface Minority {
 }
 
 /**
- * Picks the minority, which includes the leader half of the time. Undefined if the quorum may need every
- * voter.
+ * Picks the minority, which includes the leader half of the time. Returns undefined if no voter can be cut
+ * off without the risk of losing the quorum.
  */
 export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined => {
   const configuration = latestConfiguration(cloud)
@@ -24,6 +24,7 @@ export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined
   const leader = leaderOf(cloud)
   const includesLeader = random.chance(0.5)
   const sizeMax = 1 + random.below(3)
+  // The voters in random order. If the leader is included, it comes first.
   const candidates = cloud.nodes
     .filter((node) => configuration.voters.includes(node.id) && (includesLeader || node !== leader))
     .map((node) => ({ node, rank: includesLeader && node === leader ? -1 : random.next() }))
@@ -50,10 +51,11 @@ const drawPartition = (
   random: Random,
   minority: ReadonlyArray<Process>
 ): Partition => {
-  const kind = random.pick(["split", "dropOutgoing", "dropIncoming"] as const)
-  const isOneWay = kind !== "split" && cloud.config.checkQuorum && cloud.config.preVote
+  const cut = random.pick(["split", "dropOutgoing", "dropIncoming"] as const)
+  const isOneWay = cut !== "split" && cloud.config.checkQuorum && cloud.config.preVote
+  // A one-way partition drops what these nodes send. A split separates them from the rest.
   const senders =
-    isOneWay && kind === "dropIncoming"
+    isOneWay && cut === "dropIncoming"
       ? cloud.nodes.filter((node) => !minority.includes(node))
       : minority
   return {

@@ -40,7 +40,7 @@ export const expireUntil = Work.fn(function* (
   shouldStop: (remaining: Collection) => boolean
 ): Work.Steps<Collection> {
   const { time } = draft.state
-  // Removals must not mutate the tree that is being scanned.
+  // After a savepoint, removals copy tree nodes, so the index that is being scanned stays intact.
   Draft.savepoint(draft)
   const scan = scanExpired(collection, time)
   let remaining = collection
@@ -70,20 +70,21 @@ export const countUnexpired = Work.fn(function* (
  * @category combinators
  */
 export const expireDocuments = Work.fn(function* (draft: Draft.Draft): Work.Steps<Written> {
-  let count = 0
-  // Removals must not mutate the tree that is being scanned.
+  let removed = 0
+  // Keeps the tree of collections intact while the loop iterates over it.
   Draft.savepoint(draft)
   for (const [, before] of Tree.entries(draft.state.collections)) {
     // The collection's size at which this command has removed `expireMax` documents in total.
-    const sizeMin = before.documents.size - (expireMax - count)
+    const sizeMin = before.documents.size - (expireMax - removed)
     const after = yield* Work.wait(
       expireUntil(draft, before, (remaining) => remaining.documents.size <= sizeMin)
     )
     if (after === before) continue
-    count += before.documents.size - after.documents.size
+    removed += before.documents.size - after.documents.size
     Draft.putCollection(draft, before, after)
   }
-  return Draft.writtenResult(draft, count, count)
+  // Each removed document counts as both matched and modified.
+  return Draft.writtenResult(draft, removed, removed)
 })
 
 /** When the next document expires; `Infinity` if none does. @category getters */
@@ -103,9 +104,10 @@ const scanExpired = (
 ): Tree.Scan<IndexKey, Stored> | undefined => {
   const index = indexes.find(({ name }) => name === Collections.expiresIndex)
   if (index === undefined) return undefined
-  const within = (key: IndexKey) => {
+  const compareToRange = (key: IndexKey) => {
     const date = KeyText.shallowValueAt(key, 0)
-    return !isDate(date) ? -1 : date.getTime() > time ? 1 : 0
+    if (!isDate(date)) return -1
+    return date.getTime() > time ? 1 : 0
   }
-  return Tree.scan(index.entries, { within })
+  return Tree.scan(index.entries, { within: compareToRange })
 }

@@ -21,7 +21,7 @@ import * as Pacer from "./pacer.ts"
 
 type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 
-/** A watch's filter, and its position in the buffer. */
+/** The part of a watch that this file needs: its filter (`watcher`), and its position in the buffer. */
 export interface Subscription {
   /** The filter, and the `uid` of the watched collection: the log index at which it was created. */
   readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
@@ -31,6 +31,7 @@ export interface Subscription {
   position: WatchPosition.WatchPosition
 }
 
+/** One pending call of `awaitChange`. */
 interface Waiter {
   readonly watch: Subscription
   readonly wake: (result: Effect.Effect<void, Unavailable>) => void
@@ -106,6 +107,7 @@ export const make = Effect.fnUntraced(function* ({
     },
     reset: (index: LogIndex) => {
       const dirty = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
+      // After the reset, the old end counts as evicted, which wakes the watches behind the snapshot.
       for (const group of dirty) group.unchecked = ring.end
       ring.reset(index)
       forkMatching(dirty)
@@ -137,14 +139,15 @@ const wakeMatching = Work.fn(function* (ring: ChangeRing, group: WatchGroup): Wo
   const { uid, waiting } = group
   while (group.unchecked !== undefined && waiting.size > 0) {
     const { oldest } = ring
-    const at = ring.find(group.unchecked)
+    const offset = ring.find(group.unchecked)
     if (WatchPosition.isBefore(group.unchecked, oldest)) {
-      yield* wakeBefore(oldest, waiting.all())
+      // Unchecked changes were evicted, and they may have matched any watch.
+      yield* wakeWatchesBehind(oldest, waiting.all())
       group.unchecked = oldest
-    } else if (at < ring.length) {
-      const change = ring.at(at)
+    } else if (offset < ring.length) {
+      const change = ring.at(offset)
       const next = { index: change.index, op: change.op + 1 }
-      if (change.uid === uid) yield* wakeFor(change, next, waiting)
+      if (change.uid === uid) yield* wakeForChange(change, next, waiting)
       group.unchecked = next
       Work.spend(Work.entryCost)
       if (Work.shouldYield()) yield
@@ -154,19 +157,19 @@ const wakeMatching = Work.fn(function* (ring: ChangeRing, group: WatchGroup): Wo
 })
 
 /** Wakes the watches that `change` may match. Dropping the collection concerns all of them. */
-function* wakeFor(
+function* wakeForChange(
   change: Change | Dropped,
   next: WatchPosition.WatchPosition,
   waiting: WatcherIndex<Waiter>
 ) {
-  if (change.kind === "dropped") return yield* wakeBefore(next, waiting.all())
+  if (change.kind === "dropped") return yield* wakeWatchesBehind(next, waiting.all())
   for (const stored of [change.before, change.after])
     if (stored !== undefined)
-      yield* wakeBefore(next, yield* Work.wait(waiting.candidates(stored)), stored)
+      yield* wakeWatchesBehind(next, yield* Work.wait(waiting.candidates(stored)), stored)
 }
 
 /** Wakes the watches that are before `position` and, if the document `stored` is given, may match it. */
-function* wakeBefore(
+function* wakeWatchesBehind(
   position: WatchPosition.WatchPosition,
   waiters: ReadonlyArray<Waiter>,
   stored?: Stored

@@ -29,29 +29,30 @@ interface Options {
  * last. Fails with `NoQuorum` if none does. Does nothing if this node is not the leader.
  */
 export const transferLeadership = ({
-  raftNode,
+  raftNode: getRaftNode,
   nowMs,
   autopilot
 }: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
-    const current = raftNode()
-    if (current === undefined || !current.isLeader) return Effect.void
-    const { configuration, progress } = current.view
+    const raftNode = getRaftNode()
+    if (raftNode === undefined || !raftNode.isLeader) return Effect.void
+    const { configuration, progress } = raftNode.view
     const now = nowMs()
     // `match` is the highest index that the voter is known to have.
     const successors = progress
-      .filter(({ id }) => id !== current.id && configuration.voters.includes(id))
-      .filter(({ id }) => now - (current.lastContactMs.get(id) ?? -Infinity) < unresponsiveAfterMs)
+      .filter(({ id }) => id !== raftNode.id && configuration.voters.includes(id))
+      .filter(({ id }) => now - (raftNode.lastContactMs.get(id) ?? -Infinity) < unresponsiveAfterMs)
       .toSorted(
         (a, b) =>
           Number(autopilot.isLeaving(a.id)) - Number(autopilot.isLeaving(b.id)) || b.match - a.match
       )
     return Effect.andThen(
-      Effect.forEach(successors, ({ id }) => transferTo(current, id), { discard: true }),
-      () => (current.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
+      Effect.forEach(successors, ({ id }) => transferTo(raftNode, id), { discard: true }),
+      () => (raftNode.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
     )
   })
 
+/** Does nothing once this node has stepped down, so the voters after a successful one are skipped. */
 const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (!raftNode.isLeader) return Effect.void

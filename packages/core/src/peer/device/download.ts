@@ -39,12 +39,13 @@ interface Download {
   readonly connections: Connections
 }
 
+/** Returns the encrypted `file`, and as `path` the network route over which it arrived. */
 export const download = Effect.fnUntraced(function* (
   { cache, connections, signed, terms }: Download,
   { onProgress }: AccessOptions
 ) {
   const { bytes: total, name, owner } = terms
-  /** The network route to the owner. It stays `local` if the partial file is already complete. */
+  /** Stays `local` if the partial file is already complete. */
   let route: Viewed["path"] = "local"
 
   /** Fails with `TransferFailed` if a retry on a new connection may help. */
@@ -92,7 +93,7 @@ export const download = Effect.fnUntraced(function* (
   const tryDownload = cache.fill(terms, (partialFile) =>
     Effect.catchTag(downloadRemainder(partialFile), "ContentDamaged", () => Effect.void)
   )
-  // `cache.fill` discards a file with a wrong hash, so the second try starts from the first byte.
+  // On a wrong hash, `cache.fill` discards the file and returns undefined. The second try starts at byte 0.
   const file = (yield* tryDownload) ?? (yield* tryDownload)
   return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path: route }
 })

@@ -50,7 +50,7 @@ export type Type = typeof Type.Type
 
 /**
  * `result` is the service's success value, or an item of its output stream. `input` is an item of its input
- * stream. `flow` states which of these streams exist.
+ * stream. `flow` states which of these streams exist, in words such as "no stream" or "a stream in".
  *
  * @category schemas
  */
@@ -119,7 +119,8 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
     type: indexOf(type),
     isOptional: SchemaAST.isOptional(SchemaAST.toEncoded(type))
   })
-  const anyOf = (key: "keys" | "rest", types: ReadonlyArray<SchemaAST.AST>) =>
+  /** `{ [key]: <the union of types> }` to spread into a `Type`, or false if `types` is empty. */
+  const unionAt = (key: "keys" | "rest", types: ReadonlyArray<SchemaAST.AST>) =>
     types.length > 0 && { [key]: indexOf(Schema.Union(types.map((ast) => Schema.make(ast))).ast) }
   switch (ast._tag) {
     case "Suspend":
@@ -133,12 +134,12 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
     case "Never":
       return { kind: "union", members: [] }
     case "Arrays":
-      return { kind: "array", fields: ast.elements.map(field), ...anyOf("rest", ast.rest) }
+      return { kind: "array", fields: ast.elements.map(field), ...unionAt("rest", ast.rest) }
     case "Objects": {
       const fields = ast.propertySignatures.map(({ name, type }) => field(type, name))
       const keys = ast.indexSignatures.map(({ parameter }) => parameter)
       const values = ast.indexSignatures.map(({ type }) => type)
-      return { kind: "object", fields, ...anyOf("keys", keys), ...anyOf("rest", values) }
+      return { kind: "object", fields, ...unionAt("keys", keys), ...unionAt("rest", values) }
     }
     case "Declaration": {
       const name = declarationName(ast)
@@ -175,8 +176,8 @@ export const declarationName = (ast: SchemaAST.Declaration): string =>
 const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {
   if (check._tag !== "Filter") return check.checks.flatMap(checksOf)
   const text = check.annotations?.expected ?? "checked"
-  const { id = text, payload } = representationOf(check)
-  const settings = Object.entries(payload ?? {})
+  const { id = text, payload: settingsByName } = representationOf(check)
+  const settings = Object.entries(settingsByName ?? {})
   const bounds = settings.filter(([key, arg]) => /min|max/i.test(key) && typeof arg === "number")
   const others = settings.filter((setting) => !bounds.includes(setting))
   return [{ id: [id, ...others].join(), text, bounds: Object.fromEntries(bounds) }]

@@ -40,6 +40,7 @@ export const membershipSafety: Invariant = {
       previous.configuration = configuration
       previous.lastIndex = log.lastIndex
       previous.applied = log.applied
+      // If one event applies several changes, the configurations between them are not visible here.
       const problem =
         (raft.role === "leader" ? checkOnePendingChange(raft, lastIndex) : undefined) ??
         (oldConfig !== configuration && countAppliedChanges(log, applied) === 1
@@ -76,11 +77,12 @@ const checkQuorumOverlap = (
   oldConfig: Configuration,
   newConfig: Configuration
 ): string | undefined => {
+  // A configuration without voters has no majority to overlap with.
   if (oldConfig.voters.length === 0) return undefined
   if (newConfig.voters.length === 0) return "the last voter is gone"
+  // A joint quorum needs a majority of both halves, so one pair of halves that overlap is enough.
   const oldHalves = [oldConfig.voters, oldConfig.votersOutgoing]
   const newHalves = [newConfig.voters, newConfig.votersOutgoing]
-  // A joint quorum needs a majority of both the outgoing and the new voters, so one overlap is enough.
   const overlaps = oldHalves.some((left) => newHalves.some((right) => alwaysOverlap(left, right)))
   return overlaps
     ? undefined

@@ -48,8 +48,8 @@ export const encodeIdentity = (identity: Identity): Uint8Array => {
 }
 
 /**
- * Returns `{ newer }` with the format version if a newer release wrote the file, or undefined if it is
- * damaged.
+ * If the file is damaged, returns undefined. If a newer release wrote it, returns its format version as
+ * `newer`.
  */
 export const decodeIdentity = (
   bytes: Uint8Array
@@ -61,11 +61,11 @@ export const decodeIdentity = (
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   if (view.getUint32(markerBytes, true) !== Crc32c.of(body)) return undefined
   const reader = new Reader(body)
-  const identity = reader.finish({
+  const decoded = reader.finish({
     cluster: reader.string(),
     node: reader.string(),
     incarnation: reader.string(),
     quarantineNumber: reader.varint()
   })
-  return "problem" in identity ? undefined : identity
+  return "problem" in decoded ? undefined : decoded
 }
