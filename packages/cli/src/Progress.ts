@@ -7,7 +7,10 @@ import { StandardStreams } from "./Program.ts"
 
 const clearLine = "\r\u001B[K"
 
-/** Returns a throttled function that shows a line. Closing the scope removes the line from the terminal. */
+/**
+ * Returns a function that shows a line, or drops it if the next update is not due yet. Closing the scope
+ * removes the line from the terminal.
+ */
 export const line = Effect.gen(function* () {
   const { stderr } = yield* StandardStreams
   const json = yield* JsonFlag
@@ -25,7 +28,7 @@ export const line = Effect.gen(function* () {
   }
 })
 
-/** Returns a function that adds to the amount done. */
+/** Returns a function that adds to the amount done and shows the sum, as in "action: 5 of 20 (25 %)". */
 export const counter = (action: string, total: number | undefined, format = formatNumber) =>
   Effect.map(line, (show) => {
     let done = 0

@@ -12,18 +12,18 @@ const writers = 64
 
 export const connect: Contender["connect"] = async () => {
   let cached:
-    | { readonly nodes: number; readonly run: ReturnType<typeof startCloudAndClient> }
+    | { readonly nodeCount: number; readonly writeLoop: ReturnType<typeof startCloudAndClient> }
     | undefined
-  return async ({ inFlight: nodes, durationMs }) => {
-    if (cached?.nodes !== nodes) {
+  return async ({ inFlight: nodeCount, durationMs }) => {
+    if (cached?.nodeCount !== nodeCount) {
       await Programs.stopAll()
-      cached = { nodes, run: startCloudAndClient(nodes) }
+      cached = { nodeCount, writeLoop: startCloudAndClient(nodeCount) }
     }
-    return (await cached.run)({ inFlight: writers, durationMs })
+    return (await cached.writeLoop)({ inFlight: writers, durationMs })
   }
 }
 
-const startCloudAndClient = async (count: number) => {
-  const nodes = await Cloud.start(count, storageOf(import.meta.url))
+const startCloudAndClient = async (nodeCount: number) => {
+  const nodes = await Cloud.start(nodeCount, storageOf(import.meta.url))
   return makeWriteLoop(await Cloud.connect(nodes.map(({ address }) => address)))
 }

@@ -2,9 +2,9 @@
 import type { Outcome } from "./Model.ts"
 
 /**
- * One call of a client, as seen from outside. It took effect at one instant in [`called`, `returned`].
+ * One call of a client, as seen from outside. Any effect occurs at one instant in [`called`, `returned`].
  *
- * An operation with the same session and sequence number that was sent several times is *one* operation,
+ * If the system deduplicates a request's retries (by session and sequence number), they are *one* operation,
  * from the first call to the last reply.
  *
  * **Gotchas**: if one operation returns at the instant at which another is called, they count as concurrent,

@@ -24,7 +24,7 @@ export class Client {
   private lastKind: Operation["kind"] = "read"
   private seq = 0
   /** Increases across operations, so that a reply to an older attempt does not trigger a retry. */
-  private attempt = 0
+  private attemptId = 0
   private attemptsLeft = 0
   private leaderHint: Process | undefined = undefined
   private isStopped = false
@@ -33,7 +33,7 @@ export class Client {
     this.cloud = cloud
     this.clientIndex = clientIndex
     this.random = new Random(cloud.seed, `client/${clientIndex}`)
-    this.scheduleNextCall()
+    this.scheduleNextOperation()
   }
 
   stop(): void {
@@ -44,12 +44,14 @@ export class Client {
     this.cloud.timers.schedule(this.cloud.nowMs + ms, task)
   }
 
-  private scheduleNextCall(): void {
+  private scheduleNextOperation(): void {
     this.operation = undefined
-    this.schedule(this.random.next() * this.cloud.profile.thinkTimeMaxMs, () => this.call())
+    this.schedule(this.random.next() * this.cloud.profile.thinkTimeMaxMs, () =>
+      this.startOperation()
+    )
   }
 
-  private call(): void {
+  private startOperation(): void {
     if (this.isStopped) return
     const { random, cloud, clientIndex } = this
     // Once the faults have ended, a write follows each read, because the liveness check waits for a write.
@@ -63,7 +65,7 @@ export class Client {
       seq: isRead ? 0 : ++this.seq,
       kind: isRead ? "read" : isCompareAndSet ? "compareAndSet" : "write",
       key: random.below(registerCount),
-      // Values are unique within a run, so that a read identifies the write that it saw.
+      // With up to 1,000 clients, each value is unique, so a read identifies the write that it saw.
       value: isRead ? 0 : 1_000 * this.seq + clientIndex + 1,
       expected: this.guessValue()
     })
@@ -71,7 +73,7 @@ export class Client {
     this.lastKind = operation.kind
     this.attemptsLeft = attemptsMax
     cloud.emit({ _tag: "Called", operation })
-    this.send(operation)
+    this.sendAttempt(operation)
   }
 
   /** Guesses a register's value for a compare-and-set: 0, or the value of a recent operation. */
@@ -80,10 +82,10 @@ export class Client {
     return this.random.chance(0.3) ? 0 : (operations.at(-1 - this.random.below(8))?.value ?? 0)
   }
 
-  private send(operation: Operation): void {
-    if (this.attemptsLeft-- === 0) return this.scheduleNextCall()
+  private sendAttempt(operation: Operation): void {
+    if (this.attemptsLeft-- === 0) return this.scheduleNextOperation()
     const { random, cloud } = this
-    const attempt = ++this.attempt
+    const attemptId = ++this.attemptId
     const prefersLeader = random.chance(operation.kind === "read" ? 0.4 : 0.9)
     const randomNode = random.pick(cloud.nodes)
     // Once the faults have ended, the client is told the true leader: leader discovery is not under test.
@@ -93,7 +95,7 @@ export class Client {
       operation.kind === "read" && random.chance(0.2) ? oldestLeader(cloud) : undefined
     const target = staleLeader ?? (prefersLeader ? leader : undefined) ?? randomNode
     const paddingBytes = random.below(cloud.profile.paddingMaxBytes + 1)
-    const sendReply = (reply: Reply) => this.onReply(operation, attempt, target, reply)
+    const sendReply = (reply: Reply) => this.deliverReply(operation, attemptId, target, reply)
     const isLost = random.chance(lossRatio) && cloud.isFaultPhase
     const delayMs = random.between(0.2, 5)
     if (!isLost) {
@@ -102,13 +104,14 @@ export class Client {
       )
     }
     this.schedule(cloud.profile.clientTimeoutMs, () => {
-      if (this.attempt !== attempt || this.operation !== operation) return
+      if (this.attemptId !== attemptId || this.operation !== operation) return
       this.leaderHint = undefined
-      this.send(operation)
+      this.sendAttempt(operation)
     })
   }
 
-  private onReply(operation: Operation, attempt: number, from: Process, reply: Reply): void {
+  /** Loses or delays the reply, as a network would, and then handles it. */
+  private deliverReply(operation: Operation, attemptId: number, from: Process, reply: Reply): void {
     const { random, cloud } = this
     if (random.chance(lossRatio) && cloud.isFaultPhase) return
     this.schedule(random.between(0.2, 5), () => {
@@ -117,14 +120,14 @@ export class Client {
         cloud.history.recordReply(operation, reply.result, reply.index)
         cloud.emit({ _tag: "Answered", operation })
         if (operation.kind !== "read") this.leaderHint = from
-        this.scheduleNextCall()
-      } else if (this.attempt === attempt) {
+        this.scheduleNextOperation()
+      } else if (this.attemptId === attemptId) {
         const { leader } = reply
         this.leaderHint = leader === undefined ? undefined : cloud.nodeByName(leader)
         // Cancels the timeout of this attempt, which would retry a second time.
-        this.attempt++
+        this.attemptId++
         this.schedule(random.between(20, 200), () => {
-          if (this.operation === operation) this.send(operation)
+          if (this.operation === operation) this.sendAttempt(operation)
         })
       }
     })

@@ -12,11 +12,18 @@ const formatEntries = (entries: Batch["entries"]): string => {
   const first = entries[0]
   const last = entries.at(-1)
   if (first === undefined || last === undefined) return "nothing"
-  const changes = entries.filter(({ kind }) => kind === "confChange").map(({ index }) => index)
+  const changeIndices = entries
+    .filter(({ kind }) => kind === "confChange")
+    .map(({ index }) => index)
   const range = first === last ? `${first.index}` : `${first.index}-${last.index}`
   const terms = first.term === last.term ? `${first.term}` : `${first.term}-${last.term}`
-  return `${range} of term ${terms}${changes.length > 0 ? ` (changes: ${changes.join(", ")})` : ""}`
+  return `${range} of term ${terms}${changeIndices.length > 0 ? ` (changes: ${changeIndices.join(", ")})` : ""}`
 }
+
+const formatBatch = ({ batch, snapshot, truncateFrom, entries, hardState }: Batch): string =>
+  `batch ${batch}: ${snapshot === undefined ? "" : `snapshot ${snapshot.index}, `}` +
+  `${truncateFrom === undefined ? "" : `truncate from ${truncateFrom}, `}${formatEntries(entries)}, ` +
+  `term ${hardState.term} vote ${hardState.vote ?? "-"} commit ${hardState.commit}`
 
 const formatMessage = (message: Message): string => {
   const head = `${message._tag} ${message.from} -> ${message.to} term ${message.term}`
@@ -91,11 +98,11 @@ const formatOperation = (operation: Operation): string => {
       : kind === "write"
         ? `writes ${value} to ${key}`
         : `sets ${key} from ${expected} to ${value}`
-  const name = seq > 0 ? ` (${session}, ${seq})` : ""
-  return `client ${client}${name} ${description}${result === undefined ? "" : ` = ${result} at ${index}`}`
+  const commandId = seq > 0 ? ` (${session}, ${seq})` : ""
+  return `client ${client}${commandId} ${description}${result === undefined ? "" : ` = ${result} at ${index}`}`
 }
 
-const describeFault = ({ at, kind, ...rest }: Fault): string =>
+const formatFault = ({ at, kind, ...rest }: Fault): string =>
   `${String(at).padStart(7)} ms  ${kind} ${JSON.stringify(rest)}`
 
 /** Formats an event as one line: time, node, description. */
@@ -108,12 +115,7 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
     }
     case "OutputTaken": {
       const { persist, commits, messages, status } = event.output
-      const batch =
-        persist === undefined
-          ? ""
-          : `batch ${persist.batch}: ${persist.snapshot === undefined ? "" : `snapshot ${persist.snapshot.index}, `}` +
-            `${persist.truncateFrom === undefined ? "" : `truncate from ${persist.truncateFrom}, `}${formatEntries(persist.entries)}, ` +
-            `term ${persist.hardState.term} vote ${persist.hardState.vote ?? "-"} commit ${persist.hardState.commit}`
+      const batch = persist === undefined ? "" : formatBatch(persist)
       const commitsText = commits.length > 0 ? ` commits ${formatEntries(commits)}` : ""
       const role =
         status === undefined
@@ -205,6 +207,6 @@ export const describeFailure = (
     `the last ${lastEvents.length} events:`,
     ...lastEvents,
     `${faults.length} faults:`,
-    ...faults.map(describeFault)
+    ...faults.map(formatFault)
   ].join("\n")
 }

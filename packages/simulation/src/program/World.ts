@@ -73,16 +73,16 @@ export class World {
     kernel.runUntil(kernel.nowMs + ms, () => this.hasFailed || isDone())
   }
 
-  /** `rule`: the name under which a failure of this client is reported. */
+  /** Creates a client's machine. If `program` fails, the world records a violation of `rule`. */
   makeClient(
     name: string,
-    index: number,
+    clientIndex: number,
     program: AnyOptions["client"],
     rule = "ClientFailed"
   ): Machine {
-    return this.makeMachine(name, this.options.nodes + index, {
+    return this.makeMachine(name, this.options.nodes + clientIndex, {
       program: () =>
-        Effect.suspend(() => program(this.recorder.client(name, index, this.nodeAddresses))),
+        Effect.suspend(() => program(this.recorder.client(name, clientIndex, this.nodeAddresses))),
       onExit: (_, exit) => {
         if (Exit.isFailure(exit))
           this.recordViolation(rule, `${name} failed: ${describeExit(exit)}`)
@@ -116,7 +116,7 @@ export class World {
 
   private makeMachine(
     name: string,
-    index: number,
+    machineIndex: number,
     parts: Pick<ConstructorParameters<typeof Machine>[0], "program" | "onExit">
   ): Machine {
     const { net, journal } = this
@@ -126,7 +126,7 @@ export class World {
       net,
       journal,
       host: net.addHost(name, ipOf(name)),
-      id: index + 1,
+      id: machineIndex + 1,
       // The first random stream is this machine's own. The second yields the same numbers on every machine.
       hardware: hardware?.(
         name,

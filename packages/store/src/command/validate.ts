@@ -34,6 +34,8 @@ export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | 
  * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and
  * values (`update`) and filters (`Filter.parse`).
  *
+ * `language` selects the rules for index definitions. Default: the latest version.
+ *
  * @category predicates
  */
 export const checkMetadata = (
@@ -77,6 +79,7 @@ export const checkSender = (sender: Command.Sender): OperationRefused | undefine
     case "Session":
       return (
         checkId("session", sender.session) ??
+        // Sessions number their commands from 1. Deduplication refuses number 0 as `Stale`.
         (sender.seq > 0 && sender.ack >= sender.seq
           ? invalid("ack", "a command acknowledges those before it")
           : undefined)
@@ -117,10 +120,10 @@ const checkBatch = (
     if (refused !== undefined) return refused
     const { _tag } = operation
     const checked =
-      isOnceInBatch(operation) && seen.has(_tag)
+      isLimitedToOnePerBatch(operation) && seen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
         : checkSingle(operation, scope, language)
-    if (isOnceInBatch(operation)) seen.add(_tag)
+    if (isLimitedToOnePerBatch(operation)) seen.add(_tag)
     return Work.andThen(
       checked,
       (reason): Refused | undefined => reason && { _tag: "BatchRefused", position, reason }
@@ -129,11 +132,11 @@ const checkBatch = (
 }
 
 /**
- * Whether a batch may hold only one operation of this kind, because it may scan a whole collection while all
- * other commands wait. A delete with limit 1 is exempt, but only if it has a field that language version 1
- * lacks (`newFieldOf`): the rules for the commands of that version must not change.
+ * These operations may scan a whole collection while all other commands wait, so a batch may hold only one of
+ * each kind. A delete with limit 1 is exempt, unless language version 1 can express it: the rules for the
+ * commands of that version must not change.
  */
-const isOnceInBatch = (operation: Command.SingleOperation): boolean =>
+const isLimitedToOnePerBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||
   operation._tag === "AlterCollection" ||
   (operation._tag === "DeleteDocuments" &&
@@ -188,7 +191,10 @@ const fieldsByTag = new Map<string, object>(
   Command.SingleOperation.members.map(({ fields }) => [fields._tag.schema.literal, fields])
 )
 
-/** Rejects unknown or mistyped fields from untyped callers, before encoding or other checks read them. */
+/**
+ * Refuses an operation from an untyped caller if it has an unknown field, or a sort or update operator of the
+ * wrong type. Call it before anything reads those fields. An operation with an unknown `_tag` passes.
+ */
 export const checkFields = (operation: Command.SingleOperation): OperationRefused | undefined => {
   const known = fieldsByTag.get(operation._tag)
   if (known === undefined) return undefined
@@ -290,8 +296,8 @@ const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefus
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
     if (scope === "metadata") return undefined
-    return Work.andThen(Changes.of(op), (changesOrRefusal) =>
-      changesOrRefusal._tag === "Branch" ? undefined : changesOrRefusal
+    return Work.andThen(Changes.of(op), (treeOrRefusal) =>
+      treeOrRefusal._tag === "Branch" ? undefined : treeOrRefusal
     )
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
@@ -313,6 +319,7 @@ const checkDocument = (document: Fields, scope: Scope): OperationRefused | undef
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
   if (scope === "metadata") return undefined
+  // Fast path for a small, valid document. The bound is `Infinity` if the document may be invalid.
   const bytesUpperBound = Canonical.bytesAtMost(document)
   if (bytesUpperBound <= documentMaxBytes) return void Work.spend(bytesUpperBound)
   const measured = Canonical.measure(document)
@@ -351,6 +358,7 @@ const operationText = (operation: Command.Operation): string => {
       text += `${name}:[${operation.operations.map(operationText).join(",")}] `
       continue
     }
+    // `ofFilter` allows dots and `$` in field names, which filters and updates contain.
     const canonical = Canonical.ofFilter(member)
     text += `${name}:${canonical._tag === "Canonical" ? canonical.text : ""} `
   }

@@ -1,6 +1,6 @@
 /**
- * Extracts the conditions of a filter that an index can serve. For each path these are points (the field
- * must equal one of these values) and intervals (the field must be in this range).
+ * Extracts a filter's clauses: the conditions that an index can serve. For each path these are points (the
+ * field must equal one of these values) and intervals (the field must be in this range).
  *
  * Only conditions that every match must meet are used, and only those that an index key can decide; a
  * missing field is indexed as null. Negations (`$ne`, `$nin`, `$not`, `$nor`), shape tests (`$exists`,
@@ -16,10 +16,10 @@ import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 
-/** A range of values that have the same type as the operand. @category models */
+/** The values that pass `test`. All have the type of its operand. @category models */
 export interface Interval {
   readonly test: Extract<Test, { readonly _tag: "Range" | "Prefix" }>
-  /** Below 0 for values before the range, 0 inside, above 0 after it. */
+  /** Locates a value: negative if it sorts before the interval, 0 if inside, positive if after. */
   readonly order: (value: Value) => number
 }
 
@@ -44,7 +44,7 @@ export const none: Clauses = new Map()
 export const of = (node: Expression): Clauses => {
   const clauses = new Map<string, PathConditions>()
   const add = (path: string, test: Test) => {
-    const conditions = addTest(clauses.get(path) ?? unbounded, test)
+    const conditions = addTest(clauses.get(path) ?? noConditions, test)
     if (conditions !== undefined) clauses.set(path, conditions)
   }
   for (const each of node._tag === "And" ? node.nodes : [node]) {
@@ -82,7 +82,7 @@ export const show = (value: Value): string => {
   return canonical._tag === "Canonical" ? canonical.text : "?"
 }
 
-const unbounded: PathConditions = { points: undefined, bounds: [] }
+const noConditions: PathConditions = { points: undefined, bounds: [] }
 
 /** Returns undefined if an index cannot serve `test`. */
 const addTest = (conditions: PathConditions, test: Test): PathConditions | undefined => {
@@ -114,16 +114,16 @@ const sortDistinct = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
 
 // Values of another type are outside the range, on the side where that type sorts.
 const orderOf = (op: RangeOperator, operand: RangeValue): Interval["order"] => {
-  const type = rank(operand)
+  const operandRank = rank(operand)
   switch (op) {
     case "$gt":
-      return (value) => (compare(value, operand) <= 0 ? -1 : rank(value) > type ? 1 : 0)
+      return (value) => (compare(value, operand) <= 0 ? -1 : rank(value) > operandRank ? 1 : 0)
     case "$gte":
-      return (value) => (compare(value, operand) < 0 ? -1 : rank(value) > type ? 1 : 0)
+      return (value) => (compare(value, operand) < 0 ? -1 : rank(value) > operandRank ? 1 : 0)
     case "$lt":
-      return (value) => (compare(value, operand) >= 0 ? 1 : rank(value) < type ? -1 : 0)
+      return (value) => (compare(value, operand) >= 0 ? 1 : rank(value) < operandRank ? -1 : 0)
     case "$lte":
-      return (value) => (compare(value, operand) > 0 ? 1 : rank(value) < type ? -1 : 0)
+      return (value) => (compare(value, operand) > 0 ? 1 : rank(value) < operandRank ? -1 : 0)
   }
 }
 

@@ -18,11 +18,16 @@ import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.t
 import { resolveUnknownOutcome } from "./call.ts"
 import { type OperationTrace, traceBatch, traceOf } from "./clientTelemetry.ts"
 import type { DetailedReply, CallDetailed } from "./remoteDocuments.ts"
-import { BatchScheduler, cancel, isAwaited, type Operation } from "./batchScheduler.ts"
+import {
+  BatchScheduler,
+  cancel as cancellationOf,
+  isAwaited,
+  type Operation
+} from "./batchScheduler.ts"
 
 /**
- * The most writes per request, by service. A larger burst is split into several requests. The second service
- * is `ExecuteAllV2`, which takes fewer writes because its results may contain documents.
+ * The most writes per request, by service. A larger burst is split into several requests. `ExecuteAllV2`
+ * (tag "distri/ExecuteAll") takes fewer writes, because its results may contain documents.
  */
 const batchMaxByService = { ExecuteAll: 128, "distri/ExecuteAll": 32 }
 /**
@@ -44,7 +49,7 @@ export type WriteExit = Exit.Exit<Written, Failure>
 
 export interface WriteBatcher {
   /** Sends one write, encoded as the log stores it (`command`), and waits for its result. */
-  (key: string, command: Uint8Array, timeoutMs: number): Effect.Effect<Written, Failure>
+  (idempotencyKey: string, command: Uint8Array, timeoutMs: number): Effect.Effect<Written, Failure>
   /** The callback form, for the hot path. Returns an effect that cancels the write. */
   readonly enqueue: WriteQueue["enqueue"]
 }
@@ -61,7 +66,7 @@ export const make = Effect.fnUntraced(function* (
   callDetailed: CallDetailed,
   target: BatchService = ExecuteAll
 ) {
-  const call: Send = (commands, timeout) => callDetailed(target, { commands }, { timeout })
+  const call: CallService = (commands, timeout) => callDetailed(target, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new WriteQueue(
     call,
@@ -82,14 +87,14 @@ export const make = Effect.fnUntraced(function* (
   ) satisfies WriteBatcher
 })
 
-type Send = (
+type CallService = (
   commands: ReadonlyArray<Uint8Array>,
   timeoutMs: number
 ) => Effect.Effect<DetailedReply<BatchService>, Failure>
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class WriteQueue {
-  readonly #call: Send
+  readonly #call: CallService
   readonly #batchMax: number
   readonly #fork: Fork
   readonly #defer: (task: () => void) => void
@@ -100,7 +105,7 @@ class WriteQueue {
   )
   #isClosed = false
 
-  constructor(call: Send, batchMax: number, fork: Fork, defer: (task: () => void) => void) {
+  constructor(call: CallService, batchMax: number, fork: Fork, defer: (task: () => void) => void) {
     this.#call = call
     this.#batchMax = batchMax
     this.#fork = fork
@@ -121,7 +126,7 @@ class WriteQueue {
     const write: Write = { key, command, timeoutMs, trace, onResult, cancelRequest: undefined }
     this.#pending.push(write)
     if (this.#pending.length === 1) this.#scheduler.scheduleFlush(this.#defer)
-    return cancel(write)
+    return cancellationOf(write)
   }
 
   /** Fails pending writes and interrupts requests in flight. Completes once every write has a result. */
@@ -197,9 +202,9 @@ const resultOfWrite = (
   return Exit.failCause(Cause.map(cause, (error) => withKey(error, key)))
 }
 
-/** `node` completes the message "... was lost after the request was sent". */
-const failUnknownOutcome = (idempotencyKey: string, node: string) =>
-  Exit.fail(new UnknownOutcome({ service, node, idempotencyKey }))
+/** `whatWasLost` completes the message "... was lost after the request was sent". */
+const failUnknownOutcome = (idempotencyKey: string, whatWasLost: string) =>
+  Exit.fail(new UnknownOutcome({ service, node: whatWasLost, idempotencyKey }))
 
 /** The result of a write that was not sent because the client has closed. */
 const clientClosedExit = Exit.fail(new CloudUnreachable({ service, tried: [] }))

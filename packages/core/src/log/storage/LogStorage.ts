@@ -72,10 +72,13 @@ export class LogStorage extends Context.Service<
     /** The random id that the storage got when it was created: 16 hexadecimal digits. */
     readonly incarnation: string
 
-    /** The log that was recovered on opening. Undefined if `begin` has never been called on this storage. */
+    /** The log that was recovered on opening. Undefined if there was none; `begin` does not update it. */
     readonly begun: StoredLog | undefined
 
-    /** Empties the entries of `begun`, once Raft has taken them over. Otherwise compaction cannot free them. */
+    /**
+     * Empties `begun.restored.entries`, which would keep compacted entries in memory. Call it once Raft holds
+     * the entries. A storage that never recovers a log omits it.
+     */
     readonly releaseEntries?: (() => void) | undefined
 
     /** The path of the backup that `distri restore --data` has put into the data folder, if any. */
@@ -83,7 +86,8 @@ export class LogStorage extends Context.Service<
 
     /**
      * Initializes the storage: assigns it to `log`, and durably stores `restored` as the initial state. Call
-     * it once. `MemoryStorage` allows another call if it has stored nothing of the previous log.
+     * it once, and only if `begun` is undefined. `MemoryStorage` allows another call if it has stored nothing
+     * of the previous log.
      */
     readonly begin: (log: LogId, restored: Restored) => Effect.Effect<void, StorageFailed>
 
@@ -109,8 +113,8 @@ export class LogStorage extends Context.Service<
     readonly snapshots: {
       /**
        * Stores `data` atomically under `reference` (letters, digits and `-`): the snapshot becomes
-       * visible only when it is complete and durable. If the log already refers to `reference`, returns
-       * the existing snapshot unchanged. Fails with:
+       * visible only when it is complete and durable. If the log already uses a snapshot of that name,
+       * returns that snapshot unchanged. Fails with:
        *
        * - `Corrupt`: the size or digest differs from `expected`.
        * - `Unavailable` (`StorageFull`): space ran out. The partial snapshot is removed.

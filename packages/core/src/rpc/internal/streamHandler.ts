@@ -19,13 +19,16 @@ export interface ServerStream {
 
 /** How long a stream may continue after a drain begins, so that short streams can finish. */
 const drainGracePeriod = "1 second"
+/** The handler pulls one item at a time, so that the caller learns exactly which items were processed. */
+const inputChunkSize = 1
 
+/** Returns the handler's result. If the result is a stream, sends all its items instead. */
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
   { draining, open }: ServerStream,
   {
-    input,
-    output
+    input: decoder,
+    output: encoder
   }: { readonly input: BodyCodec["input"]; readonly output: Encoder<never> | undefined },
   payloadWithoutStream: unknown,
   handle: (payload: unknown) => Effect.Effect<unknown, unknown>
@@ -33,10 +36,13 @@ export const run = Effect.fnUntraced(function* (
   const duplex = yield* open
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
   const inputFailure = yield* Deferred.make<never, RpcFailure>()
-  const abort = (failure: RpcFailure) =>
+  const interruptHandler = (failure: RpcFailure) =>
     Effect.andThen(Deferred.fail(inputFailure, failure), Effect.never)
   const incoming =
-    input && duplex.read(input, 1).pipe(Stream.catch((error) => Stream.fromEffect(abort(error))))
+    decoder &&
+    duplex
+      .read(decoder, inputChunkSize)
+      .pipe(Stream.catch((error) => Stream.fromEffect(interruptHandler(error))))
   const { inputField } = Parts.of(service)
   // The input stream is either the whole payload or the payload's field `inputField`.
   const payload =
@@ -46,16 +52,16 @@ export const run = Effect.fnUntraced(function* (
 
   const runHandler = Effect.gen(function* () {
     const result = yield* handle(payload)
-    if (output === undefined) return result
-    return yield* duplex.write(streamOf(service, result), output, (error) => new RpcFailure(error))
+    if (encoder === undefined) return result
+    return yield* duplex.write(streamOf(service, result), encoder, (error) => new RpcFailure(error))
   })
   const failAfterDrain = Effect.gen(function* () {
     const failure = new RpcFailure(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
-    if (input !== undefined) {
+    if (decoder !== undefined) {
       // Fail when the handler next reads its input, so that the caller learns how many items were processed.
       duplex.abort(Effect.fail(failure))
       // A handler that also streams output might not read again, so it gets only one more grace period.
-      yield* output === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
+      yield* encoder === undefined ? Effect.never : Effect.sleep(drainGracePeriod)
     }
     return yield* Effect.fail(failure)
   })

@@ -18,7 +18,7 @@ export const exactlyOnce: Invariant = {
   on: ["Applied", "Answered", "Ended"],
   make: () => {
     const appliedByIndex = new Map<LogIndex, AppliedCommand>()
-    const indexByCommand = new Map<string, LogIndex>()
+    const executionIndexByCommand = new Map<string, LogIndex>()
     const acknowledgedWrites: Array<Operation> = []
     return (world, event) => {
       switch (event._tag) {
@@ -33,7 +33,9 @@ export const exactlyOnce: Invariant = {
           }
           const command = decodeCommand(entry.data)
           appliedByIndex.set(entry.index, { command, tookEffect })
-          return tookEffect ? checkFirstExecution(indexByCommand, command, entry.index) : undefined
+          return tookEffect
+            ? recordExecution(executionIndexByCommand, command, entry.index)
+            : undefined
         }
         case "Answered":
           if (event.operation.kind === "read") return undefined
@@ -41,8 +43,8 @@ export const exactlyOnce: Invariant = {
           return checkApplied(appliedByIndex, event.operation)
         case "Ended":
           for (const node of world.nodes) {
-            const problem =
-              node.raft === undefined ? undefined : checkHasAcknowledged(acknowledgedWrites, node)
+            const isDown = node.raft === undefined
+            const problem = isDown ? undefined : checkSessions(acknowledgedWrites, node)
             if (problem !== undefined) return problem
           }
           return undefined
@@ -53,14 +55,15 @@ export const exactlyOnce: Invariant = {
   }
 }
 
-const checkFirstExecution = (
-  indexByCommand: Map<string, LogIndex>,
+/** Records where a command took effect. Returns a violation if it has taken effect before. */
+const recordExecution = (
+  executionIndexByCommand: Map<string, LogIndex>,
   { session, seq }: Command,
   index: LogIndex
 ): string | undefined => {
   const name = `${session}/${seq}`
-  const previous = indexByCommand.get(name)
-  if (previous === undefined) indexByCommand.set(name, index)
+  const previous = executionIndexByCommand.get(name)
+  if (previous === undefined) executionIndexByCommand.set(name, index)
   return previous === undefined
     ? undefined
     : `command ${seq} of session ${session} took effect at ${previous} and at ${index}`
@@ -75,7 +78,7 @@ const checkApplied = (
   return `command ${seq} of session ${session} was acknowledged at ${index}, where no node applied it`
 }
 
-const checkHasAcknowledged = (
+const checkSessions = (
   acknowledgedWrites: ReadonlyArray<Operation>,
   { name, stateMachine }: SimNode
 ): string | undefined => {

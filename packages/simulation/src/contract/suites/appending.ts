@@ -1,7 +1,7 @@
 /**
  * Contract tests for appends and read barriers: order, visibility and duplicates.
  *
- * `leader` and `other` are one log as seen from two nodes. The helper `append` gives every entry the same id.
+ * `leader` and `other` are one log as seen from two nodes.
  */
 import * as Effect from "effect/Effect"
 import { append, barrier, encodeText, deduplicate, read, withRetry, textsOf } from "../log.ts"
@@ -16,7 +16,7 @@ import {
 export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<R>> => [
   contractTest("[RL1] indices grow by one, and two readers see the same entries", function* () {
     const { leader, other } = yield* open()
-    for (const word of ["a", "b", "c"]) yield* append(other, word)
+    for (const text of ["a", "b", "c"]) yield* append(other, text)
     const last = yield* barrier(leader)
     const entries = yield* read(leader, 1, last)
     assertEqual(entries, yield* read(other, 1, last), "two readers see the same entries")
@@ -53,7 +53,7 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
       const texts = textsOf(yield* read(log, previous + 1, yield* barrier(log)))
       assert(texts.length >= 1 && texts.length <= attempts, "at most one copy per attempt")
       assert(
-        texts.every((word) => word === "first"),
+        texts.every((text) => text === "first"),
         "the log holds only the original bytes"
       )
     }
@@ -79,6 +79,7 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
   }),
   contractTest("[RL8] the same id may be appended again", function* () {
     const { leader, other } = yield* open()
+    // The helper `append` gives every entry the same id.
     const first = yield* append(leader, "same")
     assert((yield* append(other, "same")) > first, "the second append gets a new index")
   })

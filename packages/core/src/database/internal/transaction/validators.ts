@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Preview } from "@distri/store/apply/preview"
 import {
   Read,
+  type SingleOperation,
   type Update,
   type UpdateDocument,
   type UserOperation
@@ -19,7 +20,7 @@ import { pickDefined } from "../pickDefined.ts"
 
 type Validator = DocumentCodec<unknown>
 
-/** A symbol, so that it survives a copy of the operation, and is not encoded. */
+/** A spread of the operation copies a symbol key, but the encoding of the command ignores it. */
 const validatorKey = Symbol("validator")
 
 export const withValidator = (update: Update, validator: Validator): Update =>
@@ -47,9 +48,15 @@ export const validate = (operation: UserOperation, { written }: Preview) => {
   )
 }
 
+/** The read that selects the same documents as `update`. */
+const selectionOf = (update: SingleOperation): Read => {
+  const read = pickDefined(update, Object.keys(Read.fields)) as Read
+  return "id" in update ? { ...read, filter: { _id: update.id } } : read
+}
+
 /**
  * Finds the documents that `operation` would update and that are stored under an earlier schema. Returns the
- * writes that migrate them, which must run first because an update assumes the current schema.
+ * writes that upgrade them, which must run first because an update assumes the current schema.
  */
 export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   operation: UserOperation,
@@ -59,11 +66,7 @@ export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   for (const update of operationsOf(operation)) {
     const validator = validatorOf(update)
     if (validator?.hasUpgrades !== true) continue
-    const byId = "id" in update && { filter: { _id: update.id } }
-    for (const found of yield* find({
-      ...(pickDefined(update, Object.keys(Read.fields)) as Read),
-      ...byId
-    })) {
+    for (const found of yield* find(selectionOf(update))) {
       // Skip a document that fits no schema: the update may repair it.
       const replacement = yield* Effect.orElseSucceed(
         replacementOf(validator, found),

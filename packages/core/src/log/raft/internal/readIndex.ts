@@ -14,21 +14,21 @@ export type Outcome = LogIndex | Unavailable
 interface PendingRead {
   readonly addedMs: number
   /** The first round that starts after the read arrived. That round or any later one can serve the read. */
-  readonly token: number
+  readonly minToken: number
   readonly reply: (result: Outcome) => void
 }
 
 /** If a round gets no reply within this time, another one starts. */
-const roundMaxMs = 300
+const roundTimeoutMs = 300
 /** After this time, a read fails with `Unavailable`. */
-const waitMaxMs = 5000
+const readTimeoutMs = 5000
 
 export class ReadIndex {
   // Sets make cancellation cheap: thousands of reads may be cancelled in a row.
-  readonly #running = new Set<PendingRead>()
-  readonly #next = new Set<PendingRead>()
-  #startedMs = 0
-  #token: number
+  readonly #runningReads = new Set<PendingRead>()
+  readonly #queuedReads = new Set<PendingRead>()
+  #roundStartedMs = 0
+  #lastToken: number
   readonly #injectedBugs: InjectedBugs
 
   /**
@@ -36,46 +36,46 @@ export class ReadIndex {
    * or a late reply could complete a new round.
    */
   constructor(baseToken: number, injectedBugs: InjectedBugs) {
-    this.#token = baseToken
+    this.#lastToken = baseToken
     this.#injectedBugs = injectedBugs
   }
 
   /** Adds a read to the next round. Returns a cancel function. */
   add(nowMs: number, reply: (result: Outcome) => void): () => void {
     // A deliberate bug, which only tests enable.
-    const joins = this.#injectedBugs.joinRunningRound === true && this.#running.size > 0
-    const read: PendingRead = { addedMs: nowMs, token: this.#token + (joins ? 0 : 1), reply }
-    ;(joins ? this.#running : this.#next).add(read)
+    const joins = this.#injectedBugs.joinRunningRound === true && this.#runningReads.size > 0
+    const read: PendingRead = { addedMs: nowMs, minToken: this.#lastToken + (joins ? 0 : 1), reply }
+    ;(joins ? this.#runningReads : this.#queuedReads).add(read)
     return () => {
-      this.#running.delete(read)
-      this.#next.delete(read)
+      this.#runningReads.delete(read)
+      this.#queuedReads.delete(read)
     }
   }
 
   /** Starts a round if one is due, and returns its token. */
   startRoundIfDue(nowMs: number): number | undefined {
-    const isIdle = this.#running.size === 0
-    if (!isIdle && nowMs - this.#startedMs < roundMaxMs) return undefined
-    if (isIdle && this.#next.size === 0) return undefined
+    const isIdle = this.#runningReads.size === 0
+    if (!isIdle && nowMs - this.#roundStartedMs < roundTimeoutMs) return undefined
+    if (isIdle && this.#queuedReads.size === 0) return undefined
     // The new round also serves the reads whose round is lost or slow.
-    for (const read of this.#next) this.#running.add(read)
-    this.#next.clear()
-    this.#startedMs = nowMs
-    this.#token += 1
-    return this.#token
+    for (const read of this.#queuedReads) this.#runningReads.add(read)
+    this.#queuedReads.clear()
+    this.#roundStartedMs = nowMs
+    this.#lastToken += 1
+    return this.#lastToken
   }
 
   /** Completes a round. Late replies count too, or reads would starve when every round is slow. */
   completeRound(token: number, index: LogIndex): void {
     // A token that this process has not issued yet is from before a restart.
-    if (token > this.#token) return
-    this.#resolve(({ token: first }) => first <= token, index)
+    if (token > this.#lastToken) return
+    this.#resolve(({ minToken }) => minToken <= token, index)
   }
 
   /** Fails the reads that have timed out. */
   expire(nowMs: number, reason: Unavailable["reason"]): void {
-    if (this.#running.size + this.#next.size === 0) return
-    this.#resolve(({ addedMs }) => nowMs - addedMs >= waitMaxMs, new Unavailable({ reason }))
+    if (this.#runningReads.size + this.#queuedReads.size === 0) return
+    this.#resolve(({ addedMs }) => nowMs - addedMs >= readTimeoutMs, new Unavailable({ reason }))
   }
 
   close(reason: Unavailable["reason"]): void {
@@ -83,10 +83,10 @@ export class ReadIndex {
   }
 
   #resolve(matches: (read: PendingRead) => boolean, result: Outcome): void {
-    const resolved = [...this.#running, ...this.#next].filter(matches)
+    const resolved = [...this.#runningReads, ...this.#queuedReads].filter(matches)
     for (const read of resolved) {
-      this.#running.delete(read)
-      this.#next.delete(read)
+      this.#runningReads.delete(read)
+      this.#queuedReads.delete(read)
     }
     for (const { reply } of resolved) reply(result)
   }
