@@ -18,8 +18,8 @@ export type Reply =
   | { readonly run: Run }
   | { readonly error: string }
 
-let closing: Promise<void> | undefined
-const shutDown = () => (closing ??= Programs.close().finally(() => process.exit()))
+let pendingShutdown: Promise<void> | undefined
+const shutDown = () => (pendingShutdown ??= Programs.close().finally(() => process.exit()))
 for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, shutDown)
 
 /** Drops the reply if the harness has just exited. The `disconnect` event then stops this process. */
@@ -39,20 +39,20 @@ const readUsage = (): Usage => {
   }
 }
 
-const [moduleUrl, role, port] = process.argv.slice(2)
+const [moduleUrl, role, portToDial] = process.argv.slice(2)
 // A cloud key in the module's URL turns TLS on.
 const key = new URL(moduleUrl!).searchParams.get("key")
 if (key !== null) process.env["DISTRI_KEY"] = key
 try {
   const { connect, serve }: Contender = await import(moduleUrl!)
   const isServer = role === "serve"
-  const serverPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
-  const runLoad = isServer ? undefined : await connect(Number(port))
+  const listeningPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
+  const runLoad = isServer ? undefined : await connect(Number(portToDial))
   process.on("message", (request: HarnessRequest) => {
     if (request === "usage") send({ usage: readUsage() })
     else runLoad!(request).then((run) => send({ run }), sendError)
   })
-  send({ port: serverPort })
+  send({ port: listeningPort })
 } catch (error) {
   sendError(error)
 }

@@ -18,6 +18,7 @@ const fileError = (action: string, file: string) => (error: unknown) => {
   })
 }
 
+/** The name of an input file in messages. */
 export const nameOf = (file: string) => (file === "-" ? "standard input" : file)
 
 const statOf = (file: string) => Effect.promise(() => stat(file).catch(() => undefined))
@@ -70,18 +71,18 @@ export const toStdout: Write = (data) =>
     Effect.callback<void>((resume) => {
       const safe =
         stdout.isTTY && typeof data === "string" ? data.split("\n").map(sanitize).join("\n") : data
-      // `Program.run` reports an error of standard output, and stops the command.
+      // After an error, waits for `Program.run`, which handles the error and interrupts the command.
       stdout.write(safe, (error) => resume(error ? Effect.never : Effect.void))
     })
   )
 
 /**
- * Runs `use` with a function that writes to `file`. The file appears only after `use` has succeeded and the
- * data is on disk (CM3), and only its owner can read it.
+ * Runs `use` with a function that writes to `file`. Unless it is `-`, the file appears only after `use` has
+ * succeeded and the data is on disk (CM3), and only its owner can read it.
  */
 export const writeTo = Effect.fnUntraced(function* <A, E, R>(
   file: string,
-  force: boolean,
+  mayOverwrite: boolean,
   use: (write: Write) => Effect.Effect<A, E, R>
 ) {
   if (file === "-") return yield* use(toStdout)
@@ -97,7 +98,7 @@ export const writeTo = Effect.fnUntraced(function* <A, E, R>(
     return yield* failCommand(
       `${file} is not a regular file; name a file, or - for standard output`
     )
-  if (existing && !force)
+  if (existing && !mayOverwrite)
     return yield* failCommand(`${file} exists; choose another name, or overwrite it with --force`)
 
   // If `file` is a symbolic link, replaces its target and keeps the link.

@@ -41,7 +41,7 @@ export interface GatewayLimits {
    * unsent responses and WebSocket requests.
    */
   readonly bufferBytesMax: number
-  /** Open event streams and WebSockets. Default 4,000, which one connection to a node can serve. */
+  /** Open event streams and WebSockets. Default 4,000, below a node's default `connectionWaitsMax`. */
   readonly streamsMax: number
   /** Requests in progress, including streams. Default 10,000. Twice as many connections may be open. */
   readonly requestsMax: number
@@ -57,15 +57,18 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   readonly collections?: ReadonlyArray<Collection.Any>
   /**
    * Returns the user of a request, or `undefined` for status 401. Runs for each request, and again every
-   * minute for an open stream. `"anyone"` admits all requests as the user `anonymous`; that is the default
-   * only on a loopback address.
+   * minute for an open stream. `"anyone"`, the default, admits all requests as the user `anonymous`.
+   * To expose services or collections on an address other than loopback, you must set this option.
    */
   readonly authenticate?:
     | "anyone"
     | ((credentials: Credentials) => Effect.Effect<U | undefined, unknown, R>)
   /** Returns `true` to allow a request. Default: every user may use all that is exposed. */
   readonly authorize?: (user: U, permission: Permission) => boolean
-  /** The gateway's host names, such as `api.example.com`. IP addresses and `localhost` are always accepted. */
+  /**
+   * The names that a request's `Host` header may have, such as `api.example.com`. Other names get status 421.
+   * IP addresses and `localhost` are always accepted.
+   */
   readonly hosts?: ReadonlyArray<string>
   /** Other origins whose pages may use the gateway, such as `https://app.example.com`. Default: none. */
   readonly origins?: ReadonlyArray<string>

@@ -31,8 +31,8 @@ export interface App extends Header {
 
 /**
  * Without `hint`, the App was accepted and the follower's log matches up to `index`. With `hint`, the App
- * was rejected: `index` is its `prevIndex`, and `hint` is the last entry that can still match, with a term
- * of at most `prevTerm`. The hint is (0, 0) if no such entry is known.
+ * was rejected: `index` is its `prevIndex`, and `hint` is the follower's last entry that can still match,
+ * with a term of at most `prevTerm`. The hint is (0, 0) if no such entry is known.
  */
 export interface AppResp extends Header {
   readonly _tag: "AppResp"
@@ -41,7 +41,7 @@ export interface AppResp extends Header {
 }
 
 /**
- * Shows that the leader is alive. `read` is the sequence number of the last read that waits for a quorum
+ * Shows that the leader is alive. `read` is the sequence number of the newest read that waits for a quorum
  * (see `reading/ReadQueue.ts`), or 0 if there is none. The response repeats it.
  */
 export interface Heartbeat extends Header {
@@ -81,7 +81,10 @@ export interface VoteResp extends Header, CommitPosition {
   readonly granted: boolean
 }
 
-/** Offers a snapshot to a follower whose next entry is compacted. The calling code transfers the bytes. */
+/**
+ * Offers a snapshot to a follower whose next entry is compacted. The calling code transfers the bytes. The
+ * follower responds with an `AppResp`.
+ */
 export interface Snap extends Header {
   readonly _tag: "Snap"
   readonly snapshot: SnapshotMeta

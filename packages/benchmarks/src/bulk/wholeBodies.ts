@@ -1,6 +1,6 @@
 /**
- * A baseline for the bulk benchmark: length-prefixed bodies over TCP. Like Distri, it assembles each body
- * in memory before passing it on.
+ * A baseline for the bulk benchmark: the server echoes length-prefixed bodies over TCP. Like Distri, each
+ * side assembles a whole body in memory before passing it on.
  */
 import type { Socket } from "node:net"
 import type { Contender } from "../Benchmark.ts"

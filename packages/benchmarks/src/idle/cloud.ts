@@ -15,20 +15,21 @@ import { storageOf } from "../log/storage.ts"
 export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {
-  const leader = await leaderOf(port)
-  return async ({ inFlight, durationMs }) => {
+  const leader = await fetchLeader(port)
+  return async ({ inFlight: nodeCount, durationMs }) => {
     const startMs = performance.now()
     await sleep(durationMs)
     const seconds = (performance.now() - startMs) / 1000
-    // `inFlight` is the number of nodes here. There are no requests, and so no latencies.
-    return { operations: inFlight, seconds, p50Us: 0, p99Us: 0, leader }
+    // This benchmark's load is its number of nodes. There are no requests, and so no latencies.
+    return { operations: nodeCount, seconds, p50Us: 0, p99Us: 0, leader }
   }
 }
 
 /** Disconnects right after asking: a connected client would make the nodes send an update every 2 s. */
-const leaderOf = (port: number): Promise<string> => {
-  const client = Client.layer({ seeds: [Cloud.addressOf(port)] })
-  return Effect.flatMap(Client, (connectedClient) =>
-    Effect.promise(() => Cloud.leaderOf(connectedClient))
-  ).pipe(Effect.provide(Layer.provide(client, DistriNode.layer)), Effect.runPromise)
+const fetchLeader = (port: number): Promise<string> => {
+  const clientLayer = Client.layer({ seeds: [Cloud.addressOf(port)] })
+  return Effect.flatMap(Client, (client) => Effect.promise(() => Cloud.leaderOf(client))).pipe(
+    Effect.provide(Layer.provide(clientLayer, DistriNode.layer)),
+    Effect.runPromise
+  )
 }

@@ -1,7 +1,7 @@
 /**
- * The baseline of the peer benchmark: the server sends the bytes over TLS, and the client counts them. With
- * `?work` in this module's URL, the client also stores, hashes and decrypts them, as a Distri peer does.
- * `listen` and `dial` use TLS if `DISTRI_KEY` is set.
+ * The baseline of the peer benchmark: the server answers each request with `resourceBytes` bytes, and the
+ * client counts them. With `?work` in this module's URL, the client also stores, hashes and decrypts them,
+ * as a Distri peer does. `listen` and `dial` use TLS if `DISTRI_KEY` is set.
  */
 import * as crypto from "node:crypto"
 import { rm, writeFile } from "node:fs/promises"

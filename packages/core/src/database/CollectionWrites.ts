@@ -41,12 +41,12 @@ export interface UpdateOptions extends IfRevision, Upsert {}
 
 /** @category models @since 0.1.0 */
 export interface DeleteAllOptions {
-  /** Deletes at most this many matches (up to 10,000). If `matched` reaches it, more may remain. */
+  /** Deletes at most this many matches (up to 10,000). If the result counts that many, more may remain. */
   readonly limit?: number | undefined
 }
 
 /**
- * Each of these is one atomic step, so concurrent writes do not lose each other's changes. An update fails
+ * Each write takes effect atomically, so concurrent writes do not lose each other's changes. An update fails
  * with `InvalidDocument` if it would make a document violate the schema.
  *
  * @category models
@@ -59,14 +59,14 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
     options?: UpdateOptions & Guard<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
-  /** Changes the first match. If there is none, `matched` is 0. */
+  /** Changes the first match, in the order of `sort` (default: `_id`). If there is none, `matched` is 0. */
   readonly updateOne: <When extends ReturnDocument | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]> & Upsert & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
-  /** Changes all matches. Fails with `TooManyMatches` if there are more than 10,000; see `limit`. */
+  /** Changes all matches. Without `limit`, fails with `TooManyMatches` if there are more than 10,000. */
   readonly updateAll: <When extends ReturnDocument | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
@@ -85,10 +85,13 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
    * `document` lacks it. Undeclared fields are kept, so an older release does not erase what a newer one
    * added. Arrays and unions are replaced as a whole.
    *
-   * If a nested object becomes empty, the stored document is read first to preserve that object's
-   * undeclared fields. If the schema has an object where another type is stored, the first update is
-   * rejected and a second one replaces the whole value, under the idempotency key `<idempotencyKey>/whole` if
-   * a key was given.
+   * This usually takes one request. There are two exceptions:
+   *
+   * - If a nested object becomes empty, `replace` first reads the stored document, to keep that object's
+   *   undeclared fields.
+   * - If the schema has an object where another type is stored, the database rejects the update. `replace`
+   *   then sends a second update, which replaces the whole value. If you give an `idempotencyKey`, the second
+   *   update uses `<idempotencyKey>/whole`.
    *
    * For read-modify-write, use `ifRev`, or a concurrent change may be lost.
    */
@@ -103,13 +106,13 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
     options?: IfRevision & Guard<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
-  /** Deletes the first match. If there is none, `matched` is 0. */
+  /** Deletes the first match, in the order of `sort` (default: `_id`). If there is none, `matched` is 0. */
   readonly deleteOne: <When extends "before" | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]> & Returning<When> & WriteOptions
   ) => Write<S["Type"], When, E>
 
-  /** Deletes all matches. Fails with `TooManyMatches` if there are more than 10,000; see `limit`. */
+  /** Deletes all matches. Without `limit`, fails with `TooManyMatches` if there are more than 10,000. */
   readonly deleteAll: <When extends "before" | undefined = undefined>(
     filter: FilterOf<S["Encoded"]>,
     options?: DeleteAllOptions & SelectOptions<S["Encoded"]> & Returning<When> & WriteOptions

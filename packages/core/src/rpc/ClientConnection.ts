@@ -57,7 +57,7 @@ export interface Reply {
 
 /**
  * A request with its callbacks. Unless the request is cancelled first, the connection calls either `onReply`
- * or `onLost`, once.
+ * or `onLost`, once. A streaming call differs: see `onOpen`.
  *
  * @category models
  */
@@ -76,7 +76,7 @@ export interface Request {
   readonly onLost: (lost: RequestLost) => void
   /**
    * Streaming calls only: called when the node opens the stream. `onReply` is then called twice, for the
-   * opening reply and for the final reply.
+   * opening reply and for the final reply. Once the stream is open, `onLost` is not called: see `finalReply`.
    */
   readonly onOpen?: ((stream: OpenStream) => void) | undefined
 }
@@ -151,24 +151,28 @@ export const open = Effect.fnUntraced(function* (
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
   const denyList = yield* CurrentDenyList
-  const localVersion = hello.node === undefined ? undefined : denyList.versionForHello(hello.node)
+  const localDatabaseVersion =
+    hello.node === undefined ? undefined : denyList.versionForHello(hello.node)
   const negotiated = yield* Handshake.exchange(connection, {
     ...hello,
-    ...(localVersion !== undefined && { seen: localVersion })
+    ...(localDatabaseVersion !== undefined && { seen: localDatabaseVersion })
   })
   const { remote } = connection
-  const { node, seen: remoteVersion } = negotiated.remoteHello
+  const { node, seen: remoteDatabaseVersion } = negotiated.remoteHello
   if (node === undefined) {
     const issue = "expected a node, but reached a client"
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeName(node)
-  if (denyList.has(name, remoteVersion))
+  if (denyList.has(name, remoteDatabaseVersion))
     return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
   // Only nodes have a deny list (`DenyList.ts`). Disconnect if the remote node is added to it.
   if (hello.node !== undefined)
     yield* Effect.forkScoped(
-      Effect.andThen(denyList.awaitDenied(name, remoteVersion), connection.cut ?? connection.close)
+      Effect.andThen(
+        denyList.awaitDenied(name, remoteDatabaseVersion),
+        connection.cut ?? connection.close
+      )
     )
   return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat })
 })
@@ -182,6 +186,7 @@ export const open = Effect.fnUntraced(function* (
 export const openToPeer = (connection: Connection, name: string, replyMaxBytes: number) =>
   Effect.flatMap(Handshake.exchange(connection, {}), (negotiated) =>
     startConnection(connection, name as NodeId, negotiated, {
+      // Only nodes may send reports.
       onReport: () => connection.close,
       onHeartbeat: () => undefined,
       replyMaxBytes
@@ -193,13 +198,14 @@ interface Options {
   readonly onHeartbeat: OnHeartbeat
   readonly replyMaxBytes?: number
 }
+/** `ageMs` is the time since the sender, `from`, last heard from the node that `info` describes. */
 type OnReport = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
 type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
 /**
- * Sends a frame, the first `length` bytes of `head` and then `body`, without blocking. If the send buffer is
- * full, a forked fiber sends the frame later.
+ * Sends a frame without blocking. The frame consists of the first `headBytes` of `head`, followed by `body`.
+ * If the send buffer is full, a forked fiber sends the frame later.
  */
-type Push = (head: Uint8Array, body?: Uint8Array, length?: number) => void
+type Push = (head: Uint8Array, body?: Uint8Array, headBytes?: number) => void
 
 /** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
 const startConnection = Effect.fnUntraced(function* (
@@ -212,9 +218,9 @@ const startConnection = Effect.fnUntraced(function* (
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const headCodec = Wire.headCodecOf(protocol)
-  const push: Push = (head, body = noBytes, length = head.length) => {
-    if (connection.offer?.(head, length, body) === true) return
-    fork(Effect.ignore(connection.send(head.slice(0, length), body)))
+  const push: Push = (head, body = noBytes, headBytes = head.length) => {
+    if (connection.offer?.(head, headBytes, body) === true) return
+    fork(Effect.ignore(connection.send(head.slice(0, headBytes), body)))
   }
   const pending: PendingRequests = new PendingRequests({
     headCodec,
@@ -226,8 +232,9 @@ const startConnection = Effect.fnUntraced(function* (
     defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
       const { body } = request
-      const length = Wire.writeRequest(headCodec, id, request.head())
-      push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, length)
+      const headBytes = Wire.writeRequest(headCodec, id, request.head())
+      // A larger body follows in chunks: `pending` calls `upload` for it.
+      push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, headBytes)
     },
     open: (id) => ({
       node,
@@ -378,6 +385,7 @@ export const sendRequest = (
         }),
         onReply: (reply) => resume(Effect.succeed(reply)),
         onLost: (lost) => {
+          // A request that is abandoned for a retry (`canRetryElsewhere`) stays pending until cancelled.
           connection.cancel(id!)
           resume(Effect.fail(lost))
         }

@@ -23,10 +23,10 @@ interface CrashOutcome {
   readonly isTorn: boolean
 }
 
-/** A batch as found after a crash. It is complete if it has `length` entries and an end marker. */
+/** A batch as found after a crash. It is complete if it has all declared entries and an end marker. */
 interface SurvivingBatch {
   readonly batch: Batch
-  readonly length: number
+  readonly declaredEntryCount: number
   readonly hasEndMarker: boolean
 }
 
@@ -42,12 +42,13 @@ export class Disk implements DiskView {
   private readonly snapshotContents = new Map<string, SnapshotData>()
   private readonly injectedBugs: IoBugs
 
-  constructor(restored: Restored, contents: SnapshotData, injectedBugs: IoBugs) {
-    this.hardState = restored.hardState
-    this.snapshot = restored.snapshot
-    this.indexBeforeFirst = restored.snapshot.index
+  /** The log starts empty: `initial.entries` is ignored. */
+  constructor(initial: Restored, snapshotData: SnapshotData, injectedBugs: IoBugs) {
+    this.hardState = initial.hardState
+    this.snapshot = initial.snapshot
+    this.indexBeforeFirst = initial.snapshot.index
     this.injectedBugs = injectedBugs
-    this.storeSnapshot(restored.snapshot, contents)
+    this.storeSnapshot(initial.snapshot, snapshotData)
   }
 
   get firstIndex(): LogIndex {
@@ -110,14 +111,16 @@ export class Disk implements DiskView {
   }
 
   crash({ keepRatio, isTorn }: CrashOutcome): void {
+    // Of n batches, 0 to n can survive. Each of these n + 1 counts gets an equal range of `keepRatio`.
     const survivorCount = Math.floor(keepRatio * (this.unsyncedBatches.length + 1))
     const survivors: Array<SurvivingBatch> = []
     for (const [position, batch] of this.unsyncedBatches.entries()) {
-      const { length } = batch.entries
-      if (position < survivorCount) survivors.push({ batch, length, hasEndMarker: true })
+      const declaredEntryCount = batch.entries.length
+      if (position < survivorCount)
+        survivors.push({ batch, declaredEntryCount, hasEndMarker: true })
       else if (position === survivorCount && isTorn) {
-        const entries = batch.entries.slice(0, length >> 1)
-        survivors.push({ batch: { ...batch, entries }, length, hasEndMarker: false })
+        const entries = batch.entries.slice(0, declaredEntryCount >> 1)
+        survivors.push({ batch: { ...batch, entries }, declaredEntryCount, hasEndMarker: false })
       }
     }
     this.unsyncedBatches = []
@@ -137,8 +140,8 @@ export class Disk implements DiskView {
 
   /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
   private recover(survivors: ReadonlyArray<SurvivingBatch>): void {
-    for (const { batch, length, hasEndMarker } of survivors) {
-      const isComplete = hasEndMarker && batch.entries.length === length
+    for (const { batch, declaredEntryCount, hasEndMarker } of survivors) {
+      const isComplete = hasEndMarker && batch.entries.length === declaredEntryCount
       if (!isComplete && this.injectedBugs.acceptTornBatch !== true) return
       this.persist(batch)
     }

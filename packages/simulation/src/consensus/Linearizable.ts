@@ -11,10 +11,8 @@ import type { Invariant } from "./Invariant.ts"
 type Input = Register.Input<number> & { readonly key: number }
 type Output = Register.Output<number>
 
-const register = Register.model<number>(0)
-
-const registers: Model<number, Input, Output> = {
-  ...register,
+const model: Model<number, Input, Output> = {
+  ...Register.model<number>(0),
   partition: ({ key }) => `register ${key}`
 }
 
@@ -24,10 +22,10 @@ export const linearizable: Invariant = {
   on: ["Ended"],
   make: () => (world) => {
     const report = Linearizability.check(
-      registers,
+      model,
       world.history.operations.flatMap(toCheckerOperations)
     )
-    return report._tag === "Linearizable" ? undefined : Linearizability.describe(registers, report)
+    return report._tag === "Linearizable" ? undefined : Linearizability.describe(model, report)
   }
 }
 

@@ -34,10 +34,10 @@ export class HistoryRecorder<Input, Output> {
     this.roundsMax = roundsMax
   }
 
-  client(name: string, number: number, nodes: ReadonlyArray<string>): SimClient<Input, Output> {
+  client(name: string, index: number, nodes: ReadonlyArray<string>): SimClient<Input, Output> {
     return {
       name,
-      number,
+      number: index,
       nodes,
       history: () => this.history.operations,
       call: (input, operation, isRefused = isNeverRefused) =>
@@ -49,7 +49,7 @@ export class HistoryRecorder<Input, Output> {
             Effect.onExit((exit) =>
               Effect.sync(() => {
                 if (Exit.isSuccess(exit)) call.returned(exit.value)
-                else if (failedWith(exit, isRefused)) call.refused()
+                else if (failedOnlyWith(exit, isRefused)) call.refused()
                 else call.lost()
                 this.journal.add(name, `${description} -> ${describeExit(exit)}`)
               })
@@ -87,7 +87,7 @@ export class HistoryRecorder<Input, Output> {
 
 const isNeverRefused = () => false
 
-const failedWith = <E>(
+const failedOnlyWith = <E>(
   exit: Exit.Failure<unknown, E>,
   predicate: (error: E) => boolean
 ): boolean => {

@@ -6,6 +6,16 @@
  */
 import { extraBytes, isEscaped, isWellFormed } from "./Text.ts"
 
+const initialUnits = 2 ** 14
+const retainedUnitsMax = 2 ** 20
+const pieceUnits = 4096
+const quote = 0x22
+
+const longLengthMin = 64
+const utf8 = new TextEncoder()
+const scratch = new Uint8Array(16 * 1024)
+const scratchWords = new Int32Array(scratch.buffer)
+
 /** @category models */
 export interface TextBuffer {
   units: Uint16Array
@@ -54,7 +64,11 @@ export const putQuoted = (buffer: TextBuffer, text: string): boolean => {
   units[length] = quote
   const isLong = text.length >= longLengthMin && text.length <= scratch.length
   const isPlain = isLong ? putPlainLong(buffer, text) : putPlain(buffer, text)
-  if (!isPlain) return isWellFormed(text) && putEscaped(buffer, JSON.stringify(text))
+  if (!isPlain) {
+    if (!isWellFormed(text)) return false
+    putEscaped(buffer, JSON.stringify(text))
+    return true
+  }
   units[length + 1 + text.length] = quote
   buffer.length = length + text.length + 2
   return true
@@ -91,11 +105,6 @@ const putPlainLong = ({ length, units }: TextBuffer, text: string): boolean => {
   return true
 }
 
-const longLengthMin = 64
-const utf8 = new TextEncoder()
-const scratch = new Uint8Array(16 * 1024)
-const scratchWords = new Int32Array(scratch.buffer)
-
 /** @category getters */
 export const textOf = ({ length, units }: TextBuffer): string => {
   let text = ""
@@ -107,13 +116,8 @@ export const textOf = ({ length, units }: TextBuffer): string => {
 
 const textOfPiece = (units: Uint16Array) => String.fromCharCode.apply(null, units as never)
 
-const initialUnits = 2 ** 14
-const retainedUnitsMax = 2 ** 20
-const pieceUnits = 4096
-const quote = 0x22
-
-/** Appends `text`, which is already a JSON string literal. Always returns true. */
-const putEscaped = (buffer: TextBuffer, text: string): boolean => {
+/** Appends `text`, which is already a JSON string literal. */
+const putEscaped = (buffer: TextBuffer, text: string): void => {
   if (buffer.length + text.length > buffer.units.length) grow(buffer, text.length)
   for (let at = 0; at < text.length; at += 1) {
     const unit = text.charCodeAt(at)
@@ -121,11 +125,10 @@ const putEscaped = (buffer: TextBuffer, text: string): boolean => {
     buffer.extraUtf8Bytes += extraBytes(unit)
   }
   buffer.length += text.length
-  return true
 }
 
-const grow = (buffer: TextBuffer, by: number) => {
-  const units = new Uint16Array(2 * (buffer.length + by))
+const grow = (buffer: TextBuffer, addedUnits: number) => {
+  const units = new Uint16Array(2 * (buffer.length + addedUnits))
   units.set(buffer.units.subarray(0, buffer.length))
   buffer.units = units
 }

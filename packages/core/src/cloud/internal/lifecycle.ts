@@ -67,7 +67,8 @@ export const startNode = Effect.fnUntraced(function* (
     ServerConnection.serve(connectionContext, connection, ++lastConnectionId)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
-  const announceState = yield* Reporting.startReporting(report, yield* NodeList.start(node))
+  const recipients = yield* NodeList.start(node)
+  const announceState = yield* Reporting.startReporting(report, recipients)
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
   // name and another node's release does not support names.
@@ -79,10 +80,10 @@ export const startNode = Effect.fnUntraced(function* (
   ])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
-  const unreachableAddresses = member.unreachableSeeds()
-  if (unreachableAddresses.length > 0)
+  const unreachableSeeds = member.unreachableSeeds()
+  if (unreachableSeeds.length > 0)
     yield* Effect.logWarning(
-      `this node is serving, but the database is unavailable: ${noCloudMessage(unreachableAddresses)}`
+      `this node is serving, but the database is unavailable: ${noCloudMessage(unreachableSeeds)}`
     )
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
@@ -137,17 +138,18 @@ const isInvariantViolation = (defect: unknown): boolean =>
   defect instanceof Error && defect.name === "InvariantViolation"
 
 /**
- * Removes a stopping node from the voters if `leaveOnStop` is true, which is the default without a `data`
- * folder. With a folder and without the option, the node's role decides.
+ * Removes a stopping node from the members if `leaveOnStop` says so. Without that option, a node that has no
+ * `data` folder always leaves; for a node that has one, its role decides.
  */
 const leaveIfNeeded = (
   { leaveForShutdown, status }: LogMember["Service"],
   node: string,
-  { data, leaveOnStop = data === undefined ? true : undefined }: Options
+  { data, leaveOnStop }: Options
 ): Effect.Effect<void, Unavailable> => {
   if (leaveOnStop !== undefined) return leaveOnStop ? leaveForShutdown : Effect.void
+  if (data === undefined) return leaveForShutdown
   // A voter stays a voter, unless it is the only one: then all writes would wait for its return. A replica
-  // announces that it is leaving, so that the leader does not promote it now.
+  // is not a member, but its leaving tells the leader not to promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
     role === "replica" || (voters.length === 1 && voters[0] === node)
       ? leaveForShutdown
@@ -199,11 +201,12 @@ const makeConnectionContext = Effect.fnUntraced(function* (
     quota: new ServerConnection.ConnectionQuota(yield* ConnectionsMax),
     announce: yield* Announcer.make(self.node, server.mayCall),
     onRaftFrame: (yield* LogMember).receive,
-    onReport: (from, report, inbound) =>
-      from === report.node
-        ? Effect.andThen(claimName(inbound, report), acceptReport(from, report))
-        : acceptReport(from, report),
+    // A report that describes another node than its sender claims no name, and `acceptReport` drops it.
+    onReport: (sender, info, inbound) =>
+      sender === info.node
+        ? Effect.andThen(claimName(inbound, info), acceptReport(sender, info))
+        : acceptReport(sender, info),
     onClose: releaseName,
-    onHeartbeat: (from) => table.heard?.(from)
+    onHeartbeat: (sender) => table.heard?.(sender)
   }
 })
