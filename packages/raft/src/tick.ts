@@ -15,7 +15,7 @@ const tickFollower = (state: State): void => {
   state.electionElapsed++
   if (isPromotable(state) && state.electionElapsed >= state.randomizedElectionTicks) {
     state.electionElapsed = 0
-    campaign(state, false)
+    campaign(state, /* transfer */ false)
   }
 }
 
@@ -27,6 +27,7 @@ const tickLeader = (state: State): void => {
     if (state.config.checkQuorum) checkQuorum(state)
     if (state.transferee !== undefined) abortTransfer(state)
   }
+  // `checkQuorum` may have made this node a follower.
   if (state.role === "leader" && state.heartbeatElapsed >= state.config.heartbeatTicks) {
     state.heartbeatElapsed = 0
     broadcastHeartbeat(state)
@@ -44,7 +45,7 @@ const abortTransfer = (state: State): void => {
 
 /**
  * A leader without an active quorum steps down, so that clients look for another leader (Ongaro's
- * dissertation, §6.2).
+ * dissertation, §6.2). Each check clears `recentActive`, so the next one counts only later activity.
  */
 const checkQuorum = (state: State): void => {
   if (!state.tracker.isQuorumActive()) becomeFollower(state, state.term, undefined)

@@ -4,15 +4,15 @@ import { fileURLToPath } from "node:url"
 import { contenderUrl } from "../Benchmark.ts"
 import * as Programs from "../programs.ts"
 
-/** Whether the benchmark runs the service in its own process, instead of inside the gateway. */
+/** Whether the service runs in a child process, instead of in the gateway's process. */
 export const isRemote = (moduleUrl: string) =>
   new URL(moduleUrl).searchParams.get("service") === "remote"
 
 /** Resolves with the port on which the server listens. */
 export const startRemote = async (contender: "distri" | "moleculer"): Promise<number> => {
-  const main = fileURLToPath(contenderUrl(import.meta.url, "../contenderProcess"))
-  const module = contenderUrl(import.meta.url, `../request/${contender}`).href
-  const child = await Programs.start(process.execPath, [main, module, "serve"], {
+  const script = fileURLToPath(contenderUrl(import.meta.url, "../contenderProcess"))
+  const serverUrl = contenderUrl(import.meta.url, `../request/${contender}`).href
+  const child = await Programs.start(process.execPath, [script, serverUrl, "serve"], {
     stdio: ["ignore", "ignore", "inherit", "ipc"]
   })
   const [{ error, port }] = await Promise.race([

@@ -5,6 +5,7 @@ import { loopPromise } from "../closedLoop.ts"
 import { freePort } from "../freePorts.ts"
 import { messageOf } from "./Message.ts"
 
+/** The echo service, as a Moleculer service schema. */
 export const people = {
   name: "people",
   actions: { echo: (context: { readonly params: unknown }) => context.params }
@@ -26,10 +27,10 @@ export const connect: Contender["connect"] = async (port) => {
   return loopPromise(() => broker.call("people.echo", value))
 }
 
-/** `urls` lists the other brokers to connect to, as `host:port/nodeID`. */
-export const makeBroker = (nodeID: string, port: number, urls: string) =>
+/** `peerUrl` is the broker to connect to, as `host:port/nodeID`, or "" for none. */
+export const makeBroker = (nodeID: string, port: number, peerUrl: string) =>
   new ServiceBroker({
     nodeID,
     logger: false,
-    transporter: { type: "TCP", options: { udpDiscovery: false, port, urls } }
+    transporter: { type: "TCP", options: { udpDiscovery: false, port, urls: peerUrl } }
   })

@@ -63,10 +63,10 @@ export function* embed(
 ): Generator<void, void> {
   const { keepMask, shift, table, wordView } = embedTables[bits]
   const target = wordView(samples, from)
-  const count = bytes.length << shift
+  const wordCount = bytes.length << shift
   const sliceLength = sliceSamples / target.BYTES_PER_ELEMENT
-  for (let start = 0; start < count; start += sliceLength) {
-    const end = Math.min(start + sliceLength, count)
+  for (let start = 0; start < wordCount; start += sliceLength) {
+    const end = Math.min(start + sliceLength, wordCount)
     for (let position = start; position < end; position++) {
       // With `shift` 1, a byte takes two words, and `position & shift` selects the first or the second.
       target[position] =
@@ -106,10 +106,10 @@ export function* extract(
   return bytes
 }
 
-/** Sets the low bits of all samples to 0, and yields after every megabyte. @category functions */
+/** Sets the low bits of all samples to 0. @category functions */
 export function* clear(samples: Uint8Array, bits: Bits): Generator<void, void> {
   for (let position = 0; position < samples.length; position++) {
     samples[position]! &= 0xff << bits
-    if (position % 0x100000 === 0xfffff) yield
+    if (position % sliceSamples === sliceSamples - 1) yield
   }
 }

@@ -11,19 +11,19 @@ export class EventHeap {
   /** For each task: how many tasks were inserted before it. */
   private readonly sequenceNumbers: Array<number> = []
   private readonly tasks: Array<Task> = []
-  private nextSequence = 0
+  private insertedCount = 0
 
   get size(): number {
     return this.tasks.length
   }
 
-  /** When the next task is due; Infinity without one. */
+  /** When the earliest task is due, or Infinity if the heap is empty. */
   get nextMs(): number {
     return this.times[0] ?? Infinity
   }
 
   schedule(atMs: number, task: Task): void {
-    const sequence = this.nextSequence++
+    const sequence = this.insertedCount++
     const { times, sequenceNumbers, tasks } = this
     let position = tasks.length
     times.push(atMs)
@@ -53,6 +53,7 @@ export class EventHeap {
     return first
   }
 
+  /** Replaces the root with the given task, and moves that down to its place. */
   private siftDown(time: number, sequence: number, task: Task): void {
     const { times, sequenceNumbers, tasks } = this
     const size = tasks.length

@@ -1,6 +1,7 @@
 /**
  * The contract tests that every implementation of `ReplicatedLog` must pass (RL1-RL14 and RL16).
- * Each test is an Effect that dies if the engine violates the rule.
+ * Each test is an Effect that dies if the engine violates the rule. RL15 involves two clouds, and is left to
+ * each engine's own tests.
  *
  * A test file provides the engine and runs each test in its own scope:
  *

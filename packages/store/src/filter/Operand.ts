@@ -1,9 +1,11 @@
 /**
  * Validates the operand of a filter's field operator, such as the 5 in `{ $gt: 5 }`, and builds the
- * operator's node in the syntax tree, a `Test`. The issue texts are stored in refusals: do not reword them.
+ * operator's node in the syntax tree, a `Test`.
+ *
+ * Do not reword the issue texts: they can become part of a command's result, which every replica stores.
  */
 import { containsMax, filterListMax } from "../command/Limits.ts"
-import { fold } from "../text/fold.ts"
+import { fold as foldForSearch } from "../text/fold.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isDate, typeNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -62,7 +64,7 @@ export const unknownOperator = Issue.make("it is not an operator")
 
 /**
  * Validates a comparison operand. The enclosing filter has already passed `Canonical.ofFilter`, but that
- * allows field names that no document can have.
+ * allows field names that no document can have: those that contain a dot or begin with `$`.
  *
  * @category predicates
  */
@@ -83,7 +85,7 @@ const not = (negated: Test): Test => ({ _tag: "Not", tests: [negated] })
 
 const textTest = (_tag: "Contains" | "StartsWith", operand: unknown): Test | Issue.Issue => {
   if (typeof operand !== "string") return Issue.make("the operand must be a string")
-  const folded = fold(operand)
+  const folded = foldForSearch(operand)
   return _tag === "Contains" && folded.length > containsMax
     ? Issue.make(`the operand has at most ${containsMax} characters after folding`)
     : { _tag, folded }

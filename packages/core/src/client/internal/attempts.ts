@@ -53,6 +53,7 @@ export interface SharedState {
 export interface CallParams {
   readonly service: string
   readonly repeat: Repeat
+  /** What to send. */
   readonly call: CallSpec
   readonly idempotencyKey: string | undefined
   /** If set, the call goes to this node only and is not retried. */
@@ -85,10 +86,10 @@ export class Call<A, E> implements Request, Expirable {
   #request: EncodedRequest
   /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
-  /** Placement counts the attempt as in flight until `ticket.done` is called. */
-  #ticket: Ticket | undefined
+  /** Placement counts the attempt as in flight until `done` is called. */
+  #placementTicket: Ticket | undefined
   #requestId = 0
-  /** False while the request is still queued in the connection. */
+  /** False while the request is queued in the connection, which calls `head` at the moment it sends. */
   #isSent = false
   /** The slow step in progress, if any. */
   #fiber: Fiber.Fiber<unknown, unknown> | undefined
@@ -97,6 +98,7 @@ export class Call<A, E> implements Request, Expirable {
    * refused, because a refusal would imply that the call never ran.
    */
   #unknownOutcome: CallError | undefined
+  /** The error of the latest failed attempt, not counting those that found no node. */
   #lastError: CallError | undefined
   #firstLostNode: NodeId | undefined
   #isDone = false
@@ -139,14 +141,14 @@ export class Call<A, E> implements Request, Expirable {
   /** Cancels the call when the calling fiber is interrupted. */
   interrupt(): void {
     if (this.#isDone) return
-    this.#close()
+    this.#markDone()
     this.#cancelAttempt()
   }
 
   #selectNode(): void {
     const { selector } = this.#shared
-    const selection = selector.select(this.#params.service, this.#retry.exclude)
-    this.#fork(selection, (selection) => this.#attempt(selection))
+    const select = selector.select(this.#params.service, this.#retry.exclude)
+    this.#fork(select, (selection) => this.#attempt(selection))
   }
 
   /** Forks `effect` and passes its value to `next`. A failure retries or ends the call. */
@@ -165,8 +167,8 @@ export class Call<A, E> implements Request, Expirable {
   }
 
   #attempt({ ticket, connection }: Selection): void {
-    if (this.#isDone) return ticket?.done({ _tag: "Refused" })
-    this.#ticket = ticket
+    if (this.#isDone) return ticket?.done(cancelledOutcome)
+    this.#placementTicket = ticket
     const { request, payload, codec } = this.#params.call
     // `request` is already encoded in the compact format. If the node does not accept that, encode it again.
     if (codec === undefined || codec.acceptsCompact(connection))
@@ -174,7 +176,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#fork(Effect.result(codec.encode(payload, connection)), (encoded) => {
       if (this.#isDone) return
       if (encoded._tag === "Success") this.#send(connection, encoded.success)
-      else this.#endAttempt(fromRefusal(connection.node, this.#identity(), encoded.failure))
+      else this.#endAttempt(fromRefusal(connection.node, this.#callIdentity(), encoded.failure))
     })
   }
 
@@ -192,9 +194,9 @@ export class Call<A, E> implements Request, Expirable {
 
   // The `Request` interface, which ClientConnection calls.
 
+  /** The connection abandons a silent node only if this function is defined and returns true. */
   get canRetryElsewhere(): (() => boolean) | undefined {
-    // If no other node can serve the call, keep waiting for the current node even if it is silent.
-    return this.#ticket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
+    return this.#placementTicket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
       ? this.#shared.selector.hasAlternativeNode
       : undefined
   }
@@ -221,7 +223,7 @@ export class Call<A, E> implements Request, Expirable {
       shared.seen = SeenVersion.update(shared.seen, load, shared.nowMs())
     // A stream gets a second reply when it ends. The first reply has already completed this call.
     if (this.#isDone) return
-    this.#ticket?.done(
+    this.#placementTicket?.done(
       answeredOutcome,
       load.meanMs === undefined ? undefined : { load, meanMs: load.meanMs }
     )
@@ -234,14 +236,14 @@ export class Call<A, E> implements Request, Expirable {
     this.#connection = undefined
     // If the refusal shows that the node needs another encoding, resend to the same node.
     if (this.#params.call.codec?.renegotiate(connection, this.#request, reply) === true)
-      this.#attempt({ connection, ticket: this.#ticket })
-    else this.#endAttempt(fromRefusal(connection.node, this.#identity(), refusal))
+      this.#attempt({ connection, ticket: this.#placementTicket })
+    else this.#endAttempt(fromRefusal(connection.node, this.#callIdentity(), refusal))
   }
 
   onLost({ started }: RequestLost): void {
     const connection = this.#connection!
     connection.cancel(this.#requestId)
-    this.#endAttempt(fromLostConnection(connection.node, this.#identity(), started))
+    this.#endAttempt(fromLostConnection(connection.node, this.#callIdentity(), started))
   }
 
   // The `Expirable` interface, which the deadline timer calls.
@@ -253,23 +255,25 @@ export class Call<A, E> implements Request, Expirable {
       return this.#shared.deadlines.add(this)
     }
     const error = this.#deadlineExceeded()
-    this.#close()
+    this.#markDone()
     this.#cancelAttempt()
     this.#resume(Effect.fail(error))
   }
 
   /** Reports the outcome to Placement. An `RpcError` is final: it ends the call without a retry. */
   #endAttempt(failure: NodeFailure | RpcError): void {
-    const ticket = this.#ticket
+    const ticket = this.#placementTicket
     this.#connection = undefined
-    this.#ticket = undefined
+    this.#placementTicket = undefined
     if (failure instanceof AttemptFailed) {
       ticket?.done(failure.outcome)
       return this.#retryOrFail(failure)
     }
-    const hasRun = failure._tag === "ServiceFailed"
-    ticket?.done({ _tag: hasRun || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused" })
-    this.#end(Effect.fail(hasRun ? failure : (this.#unknownOutcome ?? failure)))
+    const isHandlerFailure = failure._tag === "ServiceFailed"
+    ticket?.done({
+      _tag: isHandlerFailure || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused"
+    })
+    this.#end(Effect.fail(isHandlerFailure ? failure : (this.#unknownOutcome ?? failure)))
   }
 
   #retryOrFail({ error, node, outcome }: AttemptFailed): void {
@@ -297,7 +301,9 @@ export class Call<A, E> implements Request, Expirable {
           Effect.fail(this.#secondLossError(lostNode) ?? this.#unknownOutcome ?? error)
         )
       case "Wait":
-        return this.#fork(Effect.sleep(decision.ms), () => this.#isDone || this.#selectNode())
+        return this.#fork(Effect.sleep(decision.ms), () => {
+          if (!this.#isDone) this.#selectNode()
+        })
       case "TryAnotherNode":
         return this.#selectNode()
     }
@@ -307,25 +313,24 @@ export class Call<A, E> implements Request, Expirable {
   #secondLossError(node: NodeId | undefined): CallError | undefined {
     const firstNode = this.#firstLostNode
     return firstNode !== undefined && node !== undefined && firstNode !== node
-      ? new UnknownOutcome({ ...this.#identity(), node, before: firstNode })
+      ? new UnknownOutcome({ ...this.#callIdentity(), node, before: firstNode })
       : undefined
   }
 
   #cancelAttempt(): void {
     this.#connection?.cancel(this.#requestId)
     this.#connection = undefined
-    // To Placement, `Refused` also means cancelled: it records no latency.
-    this.#ticket?.done({ _tag: "Refused" })
+    this.#placementTicket?.done(cancelledOutcome)
     this.#fiber?.interruptUnsafe()
   }
 
-  #close(): void {
+  #markDone(): void {
     this.#isDone = true
     this.#shared.deadlines.delete(this)
   }
 
   #end(result: Effect.Effect<A, E | CallError>): void {
-    this.#close()
+    this.#markDone()
     this.#resume(result)
   }
 
@@ -338,7 +343,7 @@ export class Call<A, E> implements Request, Expirable {
     }
   }
 
-  #identity(): CallIdentity {
+  #callIdentity(): CallIdentity {
     const { idempotencyKey, service } = this.#params
     return idempotencyKey === undefined ? { service } : { service, idempotencyKey }
   }
@@ -346,11 +351,13 @@ export class Call<A, E> implements Request, Expirable {
   #deadlineExceeded(): DeadlineExceeded {
     const started =
       this.#unknownOutcome !== undefined || (this.#connection !== undefined && this.#isSent)
-    return new DeadlineExceeded({ ...this.#identity(), started })
+    return new DeadlineExceeded({ ...this.#callIdentity(), started })
   }
 }
 
 const answeredOutcome = { _tag: "Answered" } as const
+/** To Placement, `Refused` also means cancelled: it records no latency. */
+const cancelledOutcome = { _tag: "Refused" } as const
 
 /** The failure of one attempt. `RetryPolicy` decides by `outcome` whether the call is retried. */
 export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
@@ -374,7 +381,7 @@ interface CallIdentity {
   readonly idempotencyKey?: string
 }
 
-/** Classifies a node's refusal. A refusal that must not be retried is returned unchanged. */
+/** Classifies a node's refusal, or a failure to encode for it. A final error is returned unchanged. */
 const fromRefusal = (
   node: NodeId,
   call: CallIdentity,

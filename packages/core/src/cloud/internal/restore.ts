@@ -14,25 +14,25 @@ import * as Sha256 from "../../sha256.ts"
  *
  * Like any other invalid option, an unusable backup is a defect that stops the start.
  */
-export const initialState = Effect.fnUntraced(function* (restore: string | undefined) {
-  const { backupFile, begun: recovered } = yield* LogStorage
-  const path = restore ?? (recovered === undefined ? backupFile : undefined)
+export const initialState = Effect.fnUntraced(function* (restorePath: string | undefined) {
+  const { backupFile, begun: recoveredLog } = yield* LogStorage
+  const path = restorePath ?? (recoveredLog === undefined ? backupFile : undefined)
   if (path === undefined) return undefined
-  if (recovered === undefined) return yield* load(path)
+  if (recoveredLog === undefined) return yield* verifyBackup(path)
   // The folder already has a log. The option is then allowed only if that log began with the same backup.
-  const restoredFrom = initialStateOf(recovered.log)
+  const restoredFrom = initialStateOf(recoveredLog.log)
   // After a restore the file may be deleted, even if the option is still set.
-  const id = yield* load(path).pipe(
+  const backupId = yield* verifyBackup(path).pipe(
     Effect.map(({ id }) => id),
     Effect.orElseSucceed(() => restoredFrom)
   )
-  if (restoredFrom !== undefined && id === restoredFrom) return undefined
+  if (restoredFrom !== undefined && backupId === restoredFrom) return undefined
   return yield* new Backup.BackupError({
     issue: `the data folder holds a cloud that was not restored from ${path}; to restore, give every node an empty folder; to keep the folder's data, leave out restore (DISTRI_RESTORE)`
   })
 }, Effect.orDie)
 
-const load = Effect.fnUntraced(function* (path: string) {
+const verifyBackup = Effect.fnUntraced(function* (path: string) {
   const disk = yield* Effect.serviceOption(Disk)
   if (disk._tag === "None")
     return yield* new Backup.BackupError({
@@ -40,27 +40,32 @@ const load = Effect.fnUntraced(function* (path: string) {
     })
   yield* Effect.logInfo(`verifying the backup ${path}`)
   const snapshot = streamFile(disk.value, path)
-  const hash = Sha256.make()
+  const fileHash = Sha256.make()
   let bytes = 0
-  const measure = (chunk: Uint8Array) =>
+  const hashAndCount = (chunk: Uint8Array) =>
     Effect.sync(() => {
-      hash.update(chunk)
+      fileHash.update(chunk)
       bytes += chunk.length
     })
-  const { digest, state, time, version } = yield* Backup.read(Stream.tap(snapshot, measure), path)
+  const {
+    digest: stateDigest,
+    state,
+    time,
+    version
+  } = yield* Backup.read(Stream.tap(snapshot, hashAndCount), path)
   // Index 1 is the empty snapshot that every log starts with.
   if (version <= 1)
     return yield* new Backup.BackupError({
       issue: `${path} is from a node that had no data yet; use the backup of another node`
     })
   const { incarnation, snapshots } = yield* LogStorage
-  // The node that creates the log reads the file again in `store`, and must find the same contents.
-  const verified = { bytes, digest: hex(hash.digest()) }
+  // The node that creates the log runs `store` below, which reads the file again and expects the same bytes.
+  const expected = { bytes, digest: hex(fileHash.digest()) }
   return {
-    id: digest,
+    id: stateDigest,
     index: version,
     time,
-    store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, verified)),
+    store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, expected)),
     commands: Backup.expireAllSessions(state)
   } satisfies InitialState
 })

@@ -27,19 +27,22 @@ export const make = <S extends DocumentSchema, E>(
 ): TypedQueries<S, E> => ({
   aggregate: (aggregation: object, options) =>
     (documents.aggregate?.({ ...aggregation, collection }, options) ??
-      unsupported("aggregate")) as Effect.Effect<never>,
+      failUnsupported("aggregate")) as Effect.Effect<never>,
   distinct: (path, filter: object | undefined, options) =>
     (documents.distinct?.(collection, path, filter as Fields, options) ??
-      unsupported("distinct")) as Effect.Effect<never>,
+      failUnsupported("distinct")) as Effect.Effect<never>,
   live: (query: object = {}, { onUndecodable, ...options } = {}) =>
     documents
       .live?.({ ...query, collection }, options)
-      .pipe(Stream.mapEffect(makeDecodeResult(codec, handleUndecodable, onUndecodable))) ??
-    Stream.fromEffect(unsupported("live"))
+      .pipe(Stream.mapEffect(makeLiveDecoder(codec, handleUndecodable, onUndecodable))) ??
+    Stream.fromEffect(failUnsupported("live"))
 })
 
-/** Decodes a live query's results. An unchanged document is decoded once, and stays the same object. */
-const makeDecodeResult = <D>(
+/**
+ * Decodes a live query's results. An unchanged document is decoded once: it stays the same object, or, if it
+ * is undecodable, `policy` is applied to it only once.
+ */
+const makeLiveDecoder = <D>(
   codec: DocumentCodec<D>,
   handleUndecodable: HandleUndecodable,
   policy?: OnUndecodable
@@ -64,7 +67,7 @@ const makeDecodeResult = <D>(
   })
 }
 
-const unsupported = (method: string) =>
+const failUnsupported = (method: string) =>
   Effect.fail(
     new InvalidQuery({
       path: "",

@@ -51,23 +51,23 @@ export const remove = (
   nodeName: string
 ): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
-    const current = raftNode()
-    if (current === undefined || !current.isLeader) return unavailable("NoLeader")
-    const { voters } = current.view.configuration
-    const memberIds = () => memberIdsOf(current, nodeName)
+    const raft = raftNode()
+    if (raft === undefined || !raft.isLeader) return unavailable("NoLeader")
+    const { voters } = raft.view.configuration
+    const memberIds = () => memberIdsOf(raft, nodeName)
     if (voters.length === 1 && memberIds().includes(voters[0]!)) return unavailable("NoQuorum")
     for (const member of memberIds()) autopilot.markLeaving(member)
-    return pollUntil(() => memberIds().length === 0 || !current.isLeader).pipe(
+    return pollUntil(() => memberIds().length === 0 || !raft.isLeader).pipe(
       Effect.timeoutOrElse({ duration: removeTimeout, orElse: () => unavailable("NoQuorum") }),
       Effect.andThen(() => (memberIds().length === 0 ? Effect.void : unavailable("NoLeader")))
     )
   })
 
-const memberIdsOf = ({ view }: RaftNode, node: string): ReadonlyArray<IncarnationId> =>
-  members(view.configuration).filter((member) => nodeOf(member) === node)
+const memberIdsOf = ({ view }: RaftNode, nodeName: string): ReadonlyArray<IncarnationId> =>
+  members(view.configuration).filter((member) => nodeOf(member) === nodeName)
 
 /**
- * Removes this node from the members, with retries. On failure the node remains a member, and notifies the
+ * Removes this node from the members, with retries. On failure it withdraws the request, and notifies the
  * other nodes that it is no longer leaving.
  */
 export const leave = (options: Options): Effect.Effect<void, Unavailable> =>
@@ -105,19 +105,19 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
     )
   })
 
-/** Whether a successor or a responsive voter remains. If not, no node can commit the removal. */
+/** Whether a successor, or a responsive voter that is not leaving, remains to commit the removal. */
 const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean => {
-  const current = raftNode()
-  const voters = current?.view.configuration.voters ?? []
+  const raft = raftNode()
+  const voters = raft?.view.configuration.voters ?? []
   const isResponsive = (voter: IncarnationId) =>
-    nowMs() - (current?.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
+    nowMs() - (raft?.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
   return (
     autopilot.hasSuccessor ||
     voters.some((voter) => voter !== id && !autopilot.isLeaving(voter) && isResponsive(voter))
   )
 }
 
-/** Waits until the autopilot has replaced this node, the sole voter, with another node. */
+/** Asks the autopilot to replace this node, the sole voter, with another node, and waits until it has. */
 const replaceSoleVoter = (
   options: Options,
   leavingSinceMs: number
@@ -135,23 +135,21 @@ const replaceSoleVoter = (
 
 /**
  * With in-memory storage, the data is lost without a successor, and an absent node may only be restarting.
- * So this waits until a successor appears, or all other nodes are down or stopping. With a disk it returns
- * at once.
+ * So this waits until a successor appears, or all other nodes are down or stopping.
  */
 const awaitSuccessor = (
   { durability, isIsolated, transport, autopilot }: Options,
   leavingSinceMs: number
 ): Effect.Effect<void> =>
-  Effect.flatMap(
-    durability === "memory" ? transport.addresses : Effect.succeed([]),
-    (addresses) => {
-      const areAllStopping = () =>
-        addresses.every((address) =>
-          autopilot.isStoppingToo(nodeAt(transport, address) ?? address, leavingSinceMs)
-        )
-      return pollUntil(() => autopilot.hasSuccessor || isIsolated() || areAllStopping())
-    }
-  )
+  durability !== "memory"
+    ? Effect.void
+    : Effect.flatMap(transport.addresses, (addresses) => {
+        const areAllStopping = () =>
+          addresses.every((address) =>
+            autopilot.isStoppingToo(nodeAt(transport, address) ?? address, leavingSinceMs)
+          )
+        return pollUntil(() => autopilot.hasSuccessor || isIsolated() || areAllStopping())
+      })
 
 /**
  * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
@@ -162,11 +160,11 @@ const announceLeaving = (
   { cluster, durability, id, transport }: Options,
   isLeaving: boolean
 ): Effect.Effect<void> =>
-  Effect.flatMap(transport.addresses, (addresses) =>
+  Effect.flatMap(transport.addresses, (otherAddresses) =>
     Effect.forEach(
-      addresses.filter(
+      otherAddresses.filter(
         (address) =>
-          addresses.length < fullMeshMax ||
+          otherAddresses.length + 1 <= fullMeshMax ||
           transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
       ),
       (address) =>
@@ -186,17 +184,17 @@ const sendLeaveRequest = ({
   transport
 }: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend((): Effect.Effect<void, Unavailable> => {
-    const current = raftNode()
-    if (current === undefined) return Effect.void
+    const raft = raftNode()
+    if (raft === undefined) return Effect.void
     const node = nodeOf(id)
     const reportedLeader = leader()
     // Stale poll replies may still name this node as the leader. In that case, try the first voter.
-    const [firstVoter = id] = current.view.configuration.voters
+    const [firstVoter = id] = raft.view.configuration.voters
     const to =
       reportedLeader === undefined || reportedLeader === node ? nodeOf(firstVoter) : reportedLeader
     if (to === node) return unavailable("NoLeader")
     return transport
-      .call(to)(LeaveLog, { cluster, log: LogId.make(current.log), node })
+      .call(to)(LeaveLog, { cluster, log: LogId.make(raft.log), node })
       .pipe(
         Effect.catchTag("CallFailed", () => unavailable("NoLeader")),
         Effect.catchTag(["LogRegressed", "WrongCluster"], ({ _tag }) => unavailable(_tag))

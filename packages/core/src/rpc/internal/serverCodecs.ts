@@ -1,6 +1,6 @@
 /**
  * The server's codecs: decode request bodies and encode replies. There is one `BodyCodec` for each encoding
- * that a caller can choose (`Target.mode` in `Head.ts`).
+ * that a caller can choose (`Target.mode`).
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -20,10 +20,12 @@ import * as Service from "../Service.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 
 export interface BodyCodec {
+  /** Decodes the request's payload. Only the mode `bytes` uses `params`, which come from the head. */
   readonly decode: (
     body: Uint8Array,
     params: ReadonlyArray<string>
   ) => Effect.Effect<unknown, RpcFailure>
+  /** `success` and `failure` encode the handler's result and its typed error. */
   readonly success: (value: unknown) => Effect.Effect<Uint8Array, unknown>
   readonly failure: (error: unknown) => Effect.Effect<Uint8Array, unknown>
   /** `input` and `output` handle the items of the service's streams, if it has any. */
@@ -47,18 +49,17 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
     throw new TypeError(
       `${service._tag} has a stream in an unsupported position. A service takes one stream: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
     )
-  // Built eagerly, so that a schema that cannot be serialized fails at startup.
+  // These two are built eagerly, so that a schema that cannot be serialized fails at startup.
   const codecs: Partial<Record<Target["mode"], BodyCodec>> = {
-    typed: typedCodec(service, "typed"),
+    typed: schemaCodec(service, "typed"),
     bytes: bytesCodec(service)
   }
-  return (mode) => (codecs[mode] ??= typedCodec(service, mode as BodyEncoding))
+  return (mode) => (codecs[mode] ??= schemaCodec(service, mode as BodyEncoding))
 }
 
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
 const hasMisplacedStream = (service: Service.Any): boolean => {
-  // An absent stream defaults to `error`, which is visited anyway.
-  const { error, input = error, output = error, payload, success } = Parts.of(service)
+  const { error, input, output, payload, success } = Parts.of(service)
   // All stream schemas share this parser function, so it identifies them.
   const { run } = Service.input(Schema.Never).ast
   let found = false
@@ -66,14 +67,15 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
     found ||= part._tag === "Declaration" && part.run === run
     return Parts.mapChildren(part, visit)
   }
-  for (const { ast } of new Set([payload, input, success, output, error])) visit(ast)
+  for (const schema of new Set([payload, input, success, output, error]))
+    if (schema !== undefined) visit(schema.ast)
   return found
 }
 
 const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
   new RpcFailure(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
 
-const typedCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
+const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
   /** `started`: whether the handler is already running when these bytes are decoded. */
   const withRpcErrors =
@@ -102,7 +104,7 @@ const typedCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
  */
 const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
-  const toJson = Schema.encodeUnknownEffect(
+  const errorToJson = Schema.encodeUnknownEffect(
     Schema.fromJsonString(Schema.toCodecJson(error)) as unknown as Schema.Codec<unknown, string>
   )
   const codecOf = ({ decode, encode }: JsonCodec.AnyBytesCodec) => ({
@@ -119,7 +121,7 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
       ? (_, [fields = "{}"]) => nonStreamCodec.decode(utf8(fields))
       : serviceCodec.decode,
     success: output ? nonStreamCodec.encode : serviceCodec.encode,
-    failure: (error) => Effect.map(toJson(error), utf8),
+    failure: (value) => Effect.map(errorToJson(value), utf8),
     input: input && unbatched(serviceCodec),
     output: output && unbatched(serviceCodec)
   }

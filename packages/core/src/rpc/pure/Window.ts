@@ -15,9 +15,10 @@ export interface Amount {
 export const max: Amount = { items: 8192, bytes: 1024 * 1024 }
 export const zero: Amount = { items: 0, bytes: 0 }
 
-/** A batch is sent as one frame. The limit fits an item of 1 MiB plus 1 KiB of encoding overhead. */
+/** A batch is sent as one frame. This limit fits an item of 1 MiB plus 1 KiB of encoding overhead. */
 export const batchBytesMax = 1024 * 1024 + 1024
 export const batchItemsMax = 256
+/** The size that the writer aims for when it groups items into a batch. */
 const batchBytesTarget = 64 * 1024
 
 export const plus = (window: Amount, more: Amount): Amount => ({
@@ -36,11 +37,11 @@ export const hasRoom = ({ bytes, items }: Amount): boolean => items < max.items 
 export const allowsBatch = (window: Amount, items: number): boolean =>
   hasRoom(window) && items >= 1 && items <= batchItemsMax
 
-/** Whether `part` is at most the window, in both items and bytes. */
+/** Whether `part` is at most the window, in both items and bytes, as an acknowledgement must be. */
 export const includes = (window: Amount, part: Amount): boolean =>
   part.items <= window.items && part.bytes <= window.bytes
 
-/** Whether the amount fills a batch. If so, the reader stops decoding and delivers the items. */
+/** Whether the reader has decoded a full batch's worth of items. If so, it stops and delivers them. */
 export const isFullBatch = ({ bytes, items }: Amount): boolean =>
   items >= batchItemsMax || bytes >= batchBytesTarget
 

@@ -36,11 +36,15 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   settings: Settings,
   { draining }: Resources
 ) {
-  /** The user of each connection, by connection id. The id is also the client name in its proof. */
+  /** The user of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
   const users = new Map<string, User>()
-  const context = yield* startServer(settings, users, draining.await)
+  const serverContext = yield* startServer(settings, users, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
-  const drained = Effect.all([draining.await, context.server.awaitIdle, Effect.sleep("1 second")])
+  const awaitDrained = Effect.all([
+    draining.await,
+    serverContext.server.awaitIdle,
+    Effect.sleep("1 second")
+  ])
   let nextConnectionId = 0
 
   const serve = Effect.fnUntraced(function* (exchange: Exchange, id: number) {
@@ -49,14 +53,16 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
     if (login._tag === "Failure")
       return yield* Handshake.reject(connection, { reason: login.failure.detail })
-    yield* Effect.ignore(Effect.raceFirst(ServerConnection.serve(context, connection, id), drained))
+    yield* Effect.ignore(
+      Effect.raceFirst(ServerConnection.serve(serverContext, connection, id), awaitDrained)
+    )
   }, Effect.scoped)
 
   const handle: Route["handle"] = (exchange) => {
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
     const id = nextConnectionId++
-    // `serve` runs this to log in, and `holdOpen` repeats it to notice revoked credentials.
+    // Despite its name, `recheck` is also the login in `serve`. `holdOpen` repeats it to notice revocation.
     exchange.recheck = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
       users.set(String(id), user)
     )
@@ -84,7 +90,7 @@ const heartbeatInterval = "2 seconds"
 const startServer = Effect.fnUntraced(function* (
   settings: Settings,
   users: ReadonlyMap<string, User>,
-  draining: Effect.Effect<void>
+  awaitDraining: Effect.Effect<void>
 ) {
   const { bodyBytesMax, bufferBytesMax } = settings.limits
   // Unique, so that a client does not mistake the next gateway behind its URL for the one that drained.
@@ -101,11 +107,11 @@ const startServer = Effect.fnUntraced(function* (
     Server
   )
   yield* server.open
-  yield* Effect.forkScoped(Effect.andThen(draining, server.drain))
+  yield* Effect.forkScoped(Effect.andThen(awaitDraining, server.drain))
 
   // Clients expect reports from a node, so the gateway reports itself as an idle replica.
   let seq = 0
-  const report = Effect.fnUntraced(function* (connection: Connection, state: NodeState) {
+  const sendReport = Effect.fnUntraced(function* (connection: Connection, state: NodeState) {
     const info = new UpdateInfo({
       node,
       address,
@@ -120,14 +126,14 @@ const startServer = Effect.fnUntraced(function* (
       protocol: Handshake.protocol,
       clock: yield* Clock.currentTimeMillis
     })
-    const { body, head } = encodeNode(info, 0)
+    const { body, head } = encodeNode(info, /* ageMs */ 0)
     yield* connection.send(head, body)
   })
   const announce = Effect.fnUntraced(function* (connection: Connection) {
-    yield* report(connection, "ready")
+    yield* sendReport(connection, "ready")
     const heartbeat = Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
-    yield* Effect.raceFirst(Effect.forever(heartbeat), draining)
-    yield* report(connection, "draining")
+    yield* Effect.raceFirst(Effect.forever(heartbeat), awaitDraining)
+    yield* sendReport(connection, "draining")
   })
   const context: ServerConnection.ServerContext = {
     node,
@@ -152,20 +158,20 @@ const upgrader = new WebSocketServer({
 }).on("wsClientError", ({ message }, _, { socket }) => reject(socket, badRequest(message)))
 
 /** Completes the upgrade. An invalid one closes the socket, which interrupts the request. */
-const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, name: string) {
+const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, id: string) {
   const { socket } = request
-  const open = Effect.callback<ByteSocket>((resume) =>
+  const upgrade = Effect.callback<ByteSocket>((resume) =>
     upgrader.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
       response.detachSocket(socket)
       // The response is detached, so this sends nothing. It records the status for the request's telemetry.
       response.writeHead(101)
       // With the proof of a client, the handshake refuses a caller that claims to be a node.
-      const proof = { _tag: "Client", id: name as PeerId, name } as const
+      const proof = { _tag: "Client", id: id as PeerId, name: id } as const
       resume(Effect.succeed({ ...withBackpressure(webSocket, socket), proof }))
     })
   )
   const limits = { ...(yield* TransportLimits.current), outgoingMaxBytes: messageBytesMax }
-  return yield* FramedSocket.make(open, { remote: "a WebSocket client", limits })
+  return yield* FramedSocket.make(upgrade, { remote: "a WebSocket client", limits })
 })
 
 const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {

@@ -15,10 +15,11 @@ export type Outcome = number | Overloaded | Unavailable | Ambiguous
 
 /** A pending append. */
 export interface Proposal {
+  /** Identifies the append in an `Ambiguous` error. */
   readonly id: string
   readonly data: Uint8Array
   readonly deadlineMs: number
-  /** The reply callback. Undefined after the reply, or if the caller has cancelled. */
+  /** The reply callback. Undefined once the proposal was answered, has expired, or was cancelled. */
   reply: ((outcome: Outcome) => void) | undefined
 }
 
@@ -44,7 +45,7 @@ const overloaded = new Overloaded({ retryAfterMs: 50, reason: "log" })
 export class Proposals {
   readonly #limits: Limits
   #queued: Array<Proposal> = []
-  /** The batches that Raft has not yet accepted or rejected, by token. */
+  /** The batches that Raft has not yet accepted or refused, by token. */
   readonly #proposed = new Map<number, ReadonlyArray<Proposal>>()
   /** The proposals in Raft's log, by index. If several terms have used one index, holds the latest. */
   readonly #accepted = new Map<LogIndex, Accepted>()
@@ -84,7 +85,7 @@ export class Proposals {
   nextBatch(maxBytes: number): Batch | undefined {
     let bytes = 0
     const live = this.#queued.filter((proposal) => {
-      if (proposal.reply === undefined) this.#settle(proposal, undefined)
+      if (proposal.reply === undefined) this.#release(proposal)
       return proposal.reply !== undefined
     })
     const firstExcess = live.findIndex((proposal, at) => {
@@ -105,12 +106,12 @@ export class Proposals {
     this.#proposed.delete(token)
     for (const [at, proposal] of batch.entries()) {
       // A proposal of an earlier term at this index was overwritten here, but may survive on another node.
-      this.#settleAsAmbiguous(first + at)
+      this.#abandonAt(first + at)
       this.#accepted.set(first + at, { proposal, term })
     }
   }
 
-  /** Fails a batch that Raft has rejected without storing any of it. */
+  /** Fails a batch that Raft has refused without storing any of it. */
   onRefused(token: number, error: Overloaded | Unavailable): void {
     for (const proposal of this.#proposed.get(token) ?? []) this.#settle(proposal, error)
     this.#proposed.delete(token)
@@ -129,7 +130,7 @@ export class Proposals {
 
   /** Called when a snapshot replaces the entries up to `index`. Their proposals fail with `Ambiguous`. */
   onSnapshotInstalled(index: LogIndex): void {
-    for (const at of this.#accepted.keys()) if (at <= index) this.#settleAsAmbiguous(at)
+    for (const at of this.#accepted.keys()) if (at <= index) this.#abandonAt(at)
   }
 
   /** Fails the proposals whose deadline has passed. Entries that Raft has accepted may still be committed. */
@@ -143,7 +144,7 @@ export class Proposals {
 
   /** Fails all accepted proposals with `Ambiguous`. Called a grace period after losing leadership. */
   abandon(): void {
-    for (const at of this.#accepted.keys()) this.#settleAsAmbiguous(at)
+    for (const at of this.#accepted.keys()) this.#abandonAt(at)
   }
 
   /** Fails the queued proposals with `Unavailable`, and all others with `Ambiguous`. */
@@ -157,18 +158,23 @@ export class Proposals {
     this.abandon()
   }
 
-  #settleAsAmbiguous(index: LogIndex): void {
+  /** Fails the accepted proposal at `index`, if any, with `Ambiguous`. */
+  #abandonAt(index: LogIndex): void {
     const accepted = this.#accepted.get(index)
     if (accepted === undefined) return
     this.#accepted.delete(index)
     this.#settle(accepted.proposal, ambiguousError(accepted.proposal))
   }
 
-  /** Stops counting the proposal towards the limits, and replies if there is an outcome. */
-  #settle(proposal: Proposal, outcome: Outcome | undefined): void {
+  #settle(proposal: Proposal, outcome: Outcome): void {
+    this.#release(proposal)
+    this.#reply(proposal, outcome)
+  }
+
+  /** Stops counting the proposal towards the limits. */
+  #release(proposal: Proposal): void {
     this.#count -= 1
     this.#bytes -= sizeOf(proposal)
-    if (outcome !== undefined) this.#reply(proposal, outcome)
   }
 
   #reply(proposal: Proposal, outcome: Outcome): void {

@@ -33,7 +33,7 @@ export interface Compaction {
   readonly keepFrom: LogIndex
 }
 
-/** The state after one write of Raft. A snapshot in the batch replaces all earlier entries. */
+/** The state after a batch (one disk write of Raft). A snapshot in it replaces all earlier entries. */
 export const afterBatch = (state: LogState, batch: StoredBatch): LogState | string => {
   const { entries, snapshot, truncateFrom } = batch
   let { lastIndex } = state
@@ -49,6 +49,7 @@ export const afterBatch = (state: LogState, batch: StoredBatch): LogState | stri
   return withHardState({ ...withSnapshot(state, snapshot), lastIndex }, batch.hardState)
 }
 
+/** Only validates `keepFrom`: the state does not track the first entry. */
 export const afterCompaction = (
   state: LogState,
   { hardState, snapshot, keepFrom }: Compaction
