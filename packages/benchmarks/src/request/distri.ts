@@ -6,6 +6,7 @@ import { loopEffect } from "../closedLoop.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
 import { messageOf } from "./Message.ts"
 
+// The query string of this module's URL selects the payload.
 const { schema, value } = messageOf(import.meta.url)
 
 export class Echo extends Service.make("Echo", {

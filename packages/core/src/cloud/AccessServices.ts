@@ -29,18 +29,15 @@ import * as Service from "../rpc/Service.ts"
 export const denyListCollection = `${systemPrefix}refused`
 
 /**
- * The deny list as a typed collection. A node creates it at startup, because clients may later exhaust the
- * limit on collections.
+ * The deny list as a typed collection. If its transport authenticates, a node creates it at startup, because
+ * clients may later exhaust the limit on collections. `Refuse` creates it if it is missing.
  */
 export class DenyListEntries extends Collection.make(denyListCollection, {
   document: Schema.Struct({ _id: Schema.String })
 }) {}
 
-/**
- * These services bypass load shedding (the option `always`), because the client to refuse may be the cause of
- * the overload.
- */
-const always = true
+/** The services below must work under overload, because the client to refuse may be its cause. */
+const bypassesLoadShedding = true
 
 const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
@@ -59,10 +56,11 @@ export const requireCloudKey = ({ _tag }: Identity) =>
 export const RefusableName = Schema.String.check(
   Schema.isMaxLength(128),
   Schema.makeFilter((name) => {
-    const at = name.indexOf("/") + 1
-    const [kind, rest] = [name.slice(0, at), name.slice(at)]
-    const isName = kind === "client/" ? isClientName(rest) : kind === nodePrefix && isNodeId(rest)
-    return isName || "no client and no node can have this name; write it like client/web or node/b"
+    const prefix = name.slice(0, name.indexOf("/") + 1)
+    const rest = name.slice(prefix.length)
+    const isValid =
+      prefix === "client/" ? isClientName(rest) : prefix === nodePrefix && isNodeId(rest)
+    return isValid || "no client and no node can have this name; write it like client/web or node/b"
   })
 )
 
@@ -77,7 +75,7 @@ export class Refuse extends Service.make("distri/Refuse", {
   payload: Schema.Struct({ name: RefusableName }),
   error: WriteError,
   callers: requireCloudKey,
-  always,
+  always: bypassesLoadShedding,
   repeat: "pure"
 }) {}
 
@@ -91,7 +89,7 @@ export class Allow extends Service.make("distri/Allow", {
   payload: Schema.Struct({ name: RefusableName }),
   error: WriteError,
   callers: requireCloudKey,
-  always,
+  always: bypassesLoadShedding,
   repeat: "pure"
 }) {}
 
@@ -105,7 +103,7 @@ export class ListRefused extends Service.make("distri/ListRefused", {
   success: Schema.Array(Schema.String),
   error: ReadError,
   callers: requireCloudKey,
-  always,
+  always: bypassesLoadShedding,
   repeat: "read"
 }) {}
 
@@ -161,12 +159,12 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
             Effect.tapErrorTag("Unavailable", redirectUnavailable)
           ),
           "distri/ListRefused": () =>
-            serveRead((wait) =>
+            serveRead(({ timeout }) =>
               Effect.gen(function* () {
                 const names: Array<string> = []
                 let cursor: string | undefined
                 do {
-                  const { found, next } = yield* documents.read({ collection }, { ...wait, cursor })
+                  const { found, next } = yield* documents.read({ collection }, { timeout, cursor })
                   names.push(...found.map(({ document }) => String(document["_id"])))
                   cursor = next
                 } while (cursor !== undefined)
@@ -186,10 +184,10 @@ const makeRemoveMember = Effect.gen(function* () {
     const { leader, role } = yield* member.status
     if (role === "leader") return yield* member.remove(node)
     if (leader === undefined) return yield* new Unavailable({ reason: "NoLeader" })
-    const log = yield* member.local.identity
+    const logId = yield* member.local.identity
     const { cluster } = member.local.info
     yield* transport
-      .call(leader)(LeaveLog, { cluster, log, node })
+      .call(leader)(LeaveLog, { cluster, log: logId, node })
       .pipe(
         Effect.catchTag("CallFailed", () => new Unavailable({ reason: "NoLeader" })),
         Effect.catchTag(

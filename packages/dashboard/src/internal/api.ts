@@ -32,6 +32,7 @@ export interface NodeRow {
   /** Whether the row stays visible in a collapsed table. False for a replica with no recent problem. */
   readonly isNotable: boolean
   readonly metrics: { readonly [Name in Metric]?: number | undefined }
+  /** The metrics that exceed their warning threshold. */
   readonly overLimit: ReadonlyArray<Metric>
   readonly refusalReasons: ReadonlyArray<string>
   readonly history: Readonly<Record<"requests" | "refused" | "loopMs", Series>>
@@ -70,7 +71,9 @@ export interface Overview {
   readonly verdictHistory: ReadonlyArray<Level>
   readonly leader: string | undefined
   readonly term: number | undefined
+  /** A voter is present if it has replied in one of the last two polls. */
   readonly voters: { readonly present: number; readonly total: number }
+  /** The version of the database on the most up-to-date node. */
   readonly version: number | undefined
   readonly writesPerSecond: number | undefined
   /** Where the log is kept, such as "memory" or "disk" (see `Stats`). */
@@ -85,10 +88,13 @@ export interface Overview {
 }
 
 export interface Status extends Overview {
+  /** The minimum time between two polls of the cloud. */
   readonly intervalMs: number
-  /** How long the page waits before it polls again. */
+  /** The time until the next poll is due. The page waits this long before its next request. */
   readonly nextInMs: number
+  /** Whether the page may call services (the option `allowCalls`). */
   readonly allowsCalls: boolean
+  /** Undefined unless the dashboard has a `Supervisor`, as in `distri dev`. */
   readonly supervisor: SupervisorStatus | undefined
 }
 

@@ -6,9 +6,10 @@ import { time } from "./format.ts"
 import { requestJson } from "./http.ts"
 import { button, errorMessage, icon, muted, section } from "./widgets.ts"
 
-/** The error of the last action, shown from the next render on. */
+/** The error of the last action. It appears when the page next redraws, after a poll at the latest. */
 let faultError: string | undefined
 
+/** Returns undefined if the dashboard has no supervisor, which injects the faults. */
 export const faultsSection = (
   { leader, supervisor }: Status,
   onChange: (supervisor: SupervisorStatus) => void

@@ -23,6 +23,9 @@ export const fileMaxBytes = 128 * 1024 * 1024
 
 /** The memory that is reserved for decoding a picture (`admission.ts`). */
 const reservedBytesPerPixel = 4
+const samplesPerPixel = 3
+/** The header takes one bit of each of its samples. Its field `bits` gives that number for the body. */
+const headerBitsPerSample = 1
 const deflateRatioMax = 1032
 const losslessFormats = ["png", "webp"]
 
@@ -32,17 +35,19 @@ export const extractBody = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SealedBody, ImageError> {
   const size = yield* inspect(file)
   yield* reserve(reservedBytesPerPixel * CoverSize.countPixels(size))
-  const sampleCount = size.width * size.height * 3
-  const headerSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
-  const header = EnvelopeHeader.read(
-    yield* Sliced.run(LowBits.extract(headerSamples, 0, EnvelopeHeader.headerBytes, 1)),
+  const sampleCount = CoverSize.countPixels(size) * samplesPerPixel
+  const firstSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
+  const headerOrError = EnvelopeHeader.read(
+    yield* Sliced.run(
+      LowBits.extract(firstSamples, 0, EnvelopeHeader.headerBytes, headerBitsPerSample)
+    ),
     (bits, bodyBytes) =>
       bits !== 0 &&
       bodyBytes <= CoverSize.capacityBytes(sampleCount, bits) &&
       bodyBytes <= file.length
   )
-  if (header._tag !== "EnvelopeHeader") return yield* header
-  const { bits, bodyBytes, sealId } = header
+  if (headerOrError._tag !== "EnvelopeHeader") return yield* headerOrError
+  const { bits, bodyBytes, sealId } = headerOrError
   // Only narrows the type: the check above has rejected 0, which means that the body is not in a picture.
   if (bits === 0) return yield* new HeaderDamaged()
   yield* reserve(2 * bodyBytes)
@@ -60,6 +65,7 @@ const inspect = Effect.fnUntraced(function* (
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
   const format = formatOf(file)
   if (!losslessFormats.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
+  // Reading the metadata decodes no pixels. Their limit is checked below, to fail with `NotDistri`.
   const metadata = yield* Vips.run(
     () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
@@ -69,9 +75,9 @@ const inspect = Effect.fnUntraced(function* (
     metadata.format === format &&
     metadata.channels >= 3 &&
     pixels <= CoverSize.pixelsMax &&
-    pixels * 3 >= CoverSize.headerSamples
+    pixels * samplesPerPixel >= CoverSize.headerSamples
   if (!canHoldBody) return yield* new NotDistri()
-  if (format === "png" && pixels * 3 > file.length * deflateRatioMax) {
+  if (format === "png" && pixels * samplesPerPixel > file.length * deflateRatioMax) {
     return yield* new ImageDamaged()
   }
   return metadata
@@ -90,7 +96,7 @@ const decodeFirstSamples = (file: Uint8Array, size: CoverSize.Size, count: numbe
           left: 0,
           top: 0,
           width: size.width,
-          height: Math.ceil(count / 3 / size.width)
+          height: Math.ceil(count / samplesPerPixel / size.width)
         })
         .removeAlpha()
         .raw()

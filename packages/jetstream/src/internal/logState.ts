@@ -16,7 +16,10 @@ export class LogState {
     this.commit = Math.max(this.commit, committedIndex)
   }
 
-  /** Records that the stream has lost entries. All further calls to the log then fail (JS5). */
+  /**
+   * Records that the stream has lost entries. All further calls to the log then fail (JS5). The arguments are
+   * phrases for the error's message.
+   */
   regress(expected: string, found: string): void {
     this.regression ??= new LogRegressed({ index: LogIndex.make(this.commit), expected, found })
   }

@@ -13,6 +13,9 @@ import { isWide } from "./KeyText.ts"
 import type { Collection, State } from "./State.ts"
 
 const pointerBytes = 8
+const bytesPerDocument = 128
+const bytesPerIndexEntry = 72
+const bytesPerKeyOrSession = 400
 
 /**
  * The heap size of a document, including its `Stored` record and its tree slot. Pass `isAscii` if all its
@@ -21,17 +24,20 @@ const pointerBytes = 8
  * @category getters
  */
 export const ofDocument = (document: Fields, isAscii = false): number =>
-  128 + ofFields(document, isAscii)
+  bytesPerDocument + ofFields(document, isAscii)
 
 /** The heap size of a collection, including its indexes. @category getters */
-export const ofCollection = ({ footprint, indexes }: Collection): number =>
-  indexes.reduce((sum, { bytes, entries }) => sum + bytes + 72 * entries.size, footprint)
+export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection): number =>
+  indexes.reduce(
+    (sum, { bytes: keyBytes, entries }) => sum + keyBytes + bytesPerIndexEntry * entries.size,
+    documentsBytes
+  )
 
 /** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
 export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>
-  400 * (keys.size + sessions.size) + keysFootprint + resultBytes
+  bytesPerKeyOrSession * (keys.size + sessions.size) + keysFootprint + resultBytes
 
-/** The heap size of the documents and the cursor in a result. @category getters */
+/** The heap size of the documents and the cursor that one write returned. @category getters */
 export const ofReturned = (result: Result): number => {
   if (result._tag !== "Written") return 0
   const documents = result.found?.reduce((sum, { document }) => sum + ofDocument(document), 0)
@@ -83,7 +89,7 @@ const ofFields = (fields: Fields, isAscii: boolean) => {
 
 /**
  * Whether a field name looks like data instead of an identifier in code: it is long, begins with a digit, has
- * several digits, or has a character other than ASCII letters, digits, `_` and `$`.
+ * more than one digit, or has a character other than ASCII letters, digits, `_` and `$`.
  */
 const looksLikeIdOrDate = (name: string): boolean => {
   if (name.length >= 32) return true

@@ -36,10 +36,10 @@ export class Scan<K, V> {
   /** For each node of `path`, the child that the scan is in. */
   private readonly childIndexes: Array<number> = []
   private leaf: Leaf<K, V> | undefined
-  /** The remaining entries of the leaf are between `at` and `end`. In reverse, `at` counts down. */
+  /** The leaf's remaining entries are `[at, end)`. In reverse they are `[end, at)`, and `at` counts down. */
   private at = 0
   private end = 0
-  /** The range ends in this leaf. */
+  /** Whether the scan has found the end of the range in this leaf. */
   private isLastLeaf = false
 
   constructor(root: Node<K, V> | undefined, { reverse, within }: ScanOptions<K>) {
@@ -104,7 +104,7 @@ export class Scan<K, V> {
     let low = 0
     let high = keys.length
     if (compareToRange !== undefined) {
-      // Only the first leaf can contain the start of the range, so later leaves check only its end.
+      // The scan enters the range in its first leaf, so in later leaves it checks only the far bound.
       if ((seek || reverse) && compareToRange(keys[0] as K) < 0)
         low = findBoundary(keys, compareToRange, false)
       if ((seek || !reverse) && compareToRange(keys[high - 1] as K) > 0)

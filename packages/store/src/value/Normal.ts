@@ -27,6 +27,7 @@ export const normalize = (fields: Fields): Fields => {
 
 /** Like `normalize`, for any value. @category constructors */
 export const normalizeValue = (value: Value): Value => {
+  // `=== 0` also matches -0.
   if (typeof value === "number") return value === 0 ? 0 : value
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map(normalizeValue)
@@ -37,8 +38,9 @@ export const normalizeValue = (value: Value): Value => {
 }
 
 /**
- * Sorts the field names of `value` recursively, so that all nodes write the same snapshot: the order must not
- * change. Integer keys stay first, as in any JavaScript object. Returns `value` itself if it is sorted.
+ * Sorts the field names of `value` recursively, so that all nodes write the same snapshot. The order must
+ * therefore be the same in every release. Integer keys stay first, as in any JavaScript object. Returns
+ * `value` itself if it is sorted.
  */
 export const sortFields = (value: Value): Value =>
   hasSortedFields(value) ? value : copySorted(value)

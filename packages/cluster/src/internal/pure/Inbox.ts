@@ -23,10 +23,10 @@ interface Entry {
 interface Shard {
   readonly entries: Map<string, Entry>
   /** No entry has anything to deliver before this time, so reads skip the shard. */
-  dueMs: number
+  dueAtMs: number
 }
 
-/** `sent` is the sequence number of the last chunk of a streamed reply. */
+/** Whether the caller has yet to acknowledge the last chunk (number `sent`) of a streamed reply. */
 export const hasUnacknowledgedChunk = ({ ack, sent }: Request): boolean => sent !== ack?.sequence
 
 export class Inbox {
@@ -41,7 +41,10 @@ export class Inbox {
     const claims = this.#entries.get(request._id)?.claims ?? {}
     const entry = { request, position: request.position ?? rev, claims }
     const entries = this.#shards.get(request.shard)?.entries ?? new Map<string, Entry>()
-    this.#shards.set(request.shard, { entries: entries.set(request._id, entry), dueMs: -Infinity })
+    this.#shards.set(request.shard, {
+      entries: entries.set(request._id, entry),
+      dueAtMs: -Infinity
+    })
     this.#entries.set(request._id, entry)
   }
 
@@ -63,8 +66,9 @@ export class Inbox {
     limit: number,
     entities?: ReadonlySet<string>
   ): Array<Delivery> {
+    // Each entry has at least one message, so the first `limit` entries are enough to fill the limit.
     return shards
-      .flatMap((shard) => this.#due(shard, nowMs))
+      .flatMap((shard) => this.#scanForDue(shard, nowMs))
       .filter(({ request }) => entities?.has(request.entity) ?? true)
       .toSorted((a, b) => a.position - b.position)
       .slice(0, limit)
@@ -80,10 +84,10 @@ export class Inbox {
   nextDueMs(shards: ReadonlyArray<string>, nowMs: number): number {
     let nextMs = Infinity
     for (const name of shards) {
-      // Called only to update the shard's `dueMs`.
-      this.#due(name, nowMs)
-      const dueMs = this.#shards.get(name)?.dueMs ?? Infinity
-      if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs)
+      // Called only to update the shard's `dueAtMs`.
+      this.#scanForDue(name, nowMs)
+      const dueAtMs = this.#shards.get(name)?.dueAtMs ?? Infinity
+      if (dueAtMs > nowMs) nextMs = Math.min(nextMs, dueAtMs)
     }
     return nextMs
   }
@@ -93,7 +97,7 @@ export class Inbox {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     entry.claims = {}
-    this.#shards.get(entry.request.shard)!.dueMs = -Infinity
+    this.#shards.get(entry.request.shard)!.dueAtMs = -Infinity
   }
 
   releaseShards(shards: Iterable<string>, entities?: ReadonlySet<string>): void {
@@ -102,19 +106,19 @@ export class Inbox {
         if (entities?.has(request.entity) ?? true) this.release(request._id)
   }
 
-  /** Returns the shard's entries that have a message due, and updates its `dueMs`. */
-  #due(name: string, nowMs: number): ReadonlyArray<Entry> {
+  /** Returns the shard's entries that have a message due, and updates its `dueAtMs`. */
+  #scanForDue(name: string, nowMs: number): ReadonlyArray<Entry> {
     const shard = this.#shards.get(name)
-    if (shard === undefined || shard.dueMs > nowMs) return []
+    if (shard === undefined || shard.dueAtMs > nowMs) return []
     const due: Array<Entry> = []
-    shard.dueMs = Infinity
+    shard.dueAtMs = Infinity
     for (const entry of shard.entries.values()) {
       const { deliverAt } = entry.request
       if (deliverAt <= nowMs) {
         if (unclaimedKinds(entry).length === 0) continue
         due.push(entry)
       }
-      shard.dueMs = Math.min(shard.dueMs, deliverAt)
+      shard.dueAtMs = Math.min(shard.dueAtMs, deliverAt)
     }
     return due
   }

@@ -35,7 +35,7 @@ interface PinnedState {
   readonly state: State
   /** The value of `replacedBytes` when the state was pinned. */
   readonly replacedBytesAtPin: number
-  readonly cursors: Set<string>
+  readonly cursorIds: Set<string>
   usedAtMs: number
 }
 
@@ -53,7 +53,7 @@ export interface SnapshotCursors {
   readonly close: (id: string) => void
   /** Closes expired cursors. */
   readonly sweep: (nowMs: number) => void
-  /** Must receive all changes. Evicts the states that retain too many old documents. */
+  /** Must receive all changes of the database. Counts their stale bytes, and evicts states (see `make`). */
   readonly push: (changes: ReadonlyArray<Change | Dropped>) => void
   /**
    * Closes all cursors when the database is restored from the log's snapshot, because the pinned states share
@@ -63,11 +63,11 @@ export interface SnapshotCursors {
 }
 
 /**
- * Cursors on the same state share it. An active cursor is never evicted for a new one: its reader would
- * restart and evict the next cursor in turn.
+ * Cursors on the same state share it. Evicting a state closes its cursors. A state is evicted:
  *
- * A state is evicted once more than `staleBytesMax` of documents were replaced or deleted since it was
- * pinned.
+ * - when its stale bytes (the documents replaced or deleted since it was pinned) exceed `staleBytesMax`;
+ * - to make room for a new cursor, but only after `evictAfterMs` without a read. An active reader would
+ *   restart, and evict the next state in turn.
  */
 export const make = (staleBytesMax: number, eviction = defaultEviction): SnapshotCursors => {
   const cursors = new Map<string, OpenCursor>()
@@ -82,8 +82,8 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
     const pinned = cursors.get(id)?.pinned
     if (pinned === undefined) return
     cursors.delete(id)
-    pinned.cursors.delete(id)
-    if (pinned.cursors.size === 0) states.delete(pinned.state)
+    pinned.cursorIds.delete(id)
+    if (pinned.cursorIds.size === 0) states.delete(pinned.state)
   }
   const touch = (pinned: PinnedState, nowMs: number) => {
     pinned.usedAtMs = nowMs
@@ -95,10 +95,10 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
   }
   const evictStale = () => {
     evictAtBytes = Infinity
-    for (const { cursors: ids, replacedBytesAtPin } of states.values())
+    for (const { cursorIds, replacedBytesAtPin } of states.values())
       if (replacedBytes <= replacedBytesAtPin + staleBytesMax)
         evictAtBytes = Math.min(evictAtBytes, replacedBytesAtPin + staleBytesMax)
-      else for (const id of ids) close(id)
+      else for (const id of cursorIds) close(id)
   }
   /** Evicts idle states if needed. Returns whether another cursor on `state` fits. */
   const makeRoom = (state: State, nowMs: number): boolean => {
@@ -106,10 +106,10 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       cursors.size >= cursorsMax || (!states.has(state) && states.size >= eviction.statesMax)
     if (!isFull()) return true
     sweep(nowMs)
-    for (const { cursors: ids, usedAtMs } of states.values()) {
+    for (const { cursorIds, usedAtMs } of states.values()) {
       if (!isFull()) return true
       if (nowMs - usedAtMs <= eviction.evictAfterMs) return false
-      for (const id of ids) close(id)
+      for (const id of cursorIds) close(id)
     }
     return !isFull()
   }
@@ -119,7 +119,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       if (!makeRoom(state, nowMs)) return false
       const pinned = states.get(state) ?? pinState(state, replacedBytes, nowMs)
       evictAtBytes = Math.min(evictAtBytes, pinned.replacedBytesAtPin + staleBytesMax)
-      pinned.cursors.add(id)
+      pinned.cursorIds.add(id)
       touch(pinned, nowMs)
       cursors.set(id, { pinned, openedAtMs: nowMs, usedAtMs: nowMs })
       return true
@@ -148,7 +148,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
 const pinState = (state: State, replacedBytesAtPin: number, usedAtMs: number): PinnedState => ({
   state,
   replacedBytesAtPin,
-  cursors: new Set(),
+  cursorIds: new Set(),
   usedAtMs
 })
 
@@ -159,8 +159,8 @@ const pinState = (state: State, replacedBytesAtPin: number, usedAtMs: number): P
 const droppedBytes = ({ collection, uid }: Dropped, states: ReadonlyMap<State, PinnedState>) => {
   let largest = 0
   for (const { collections } of states.keys()) {
-    const known = Tree.get(collections, collection)
-    if (known?.uid === uid) largest = Math.max(largest, known.bytes)
+    const pinnedCollection = Tree.get(collections, collection)
+    if (pinnedCollection?.uid === uid) largest = Math.max(largest, pinnedCollection.bytes)
   }
   return largest
 }
@@ -168,7 +168,7 @@ const droppedBytes = ({ collection, uid }: Dropped, states: ReadonlyMap<State, P
 const isExpired = ({ openedAtMs, usedAtMs }: OpenCursor, nowMs: number) =>
   nowMs - usedAtMs > idleMs || nowMs - openedAtMs > lifetimeMs
 
-/** Identifies a state that a node retains for a cursor. */
+/** Identifies a state that a node has pinned for a cursor. */
 export interface Pin {
   /** The address of that node. */
   readonly home: string
@@ -178,6 +178,7 @@ export interface Pin {
 export interface Cursor {
   /** Where the next page begins. */
   readonly resume: Resume
+  /** Only in a snapshot cursor. */
   readonly pin?: Pin
 }
 
@@ -199,7 +200,7 @@ const EncodedCursor = Schema.Struct({
   home: Schema.optionalKey(Schema.String),
   pin: Schema.optionalKey(Schema.String)
 })
-const decodeCursor = Schema.decodeUnknownResult(EncodedCursor)
+const decodeFields = Schema.decodeUnknownResult(EncodedCursor)
 
 /**
  * Detects a cursor that was altered or comes from another cloud. It need not be cryptographic: a forged
@@ -226,7 +227,7 @@ export const encode = (cluster: string, { pin, resume }: Cursor): string => {
 export const decode = (cluster: string, text: string): Cursor | undefined => {
   const bytes = Base64Url.decode(text)
   const value = bytes._tag === "Success" ? Packed.decode(bytes.success) : undefined
-  const parsed = value?._tag === "Value" ? decodeCursor(value.value) : undefined
+  const parsed = value?._tag === "Value" ? decodeFields(value.value) : undefined
   if (parsed?._tag !== "Success") return undefined
   const { check, ...fields } = parsed.success
   if (check !== checksumOf(cluster, fields)) return undefined

@@ -2,7 +2,7 @@
  * Turns plain bytes and parameters into a service's payload, and its result back into bytes.
  *
  * This is what lets `sendDataWithParams(data, "AddDocument", ["catalog"])` reach a typed service
- * without its types. A payload that is a `Uint8Array` passes unchanged; anything else is JSON.
+ * without its types. The default codec (`fromSchemas`) ignores the parameters.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -90,7 +90,7 @@ export const decodeUtf8 = (data: Uint8Array): Effect.Effect<string, string> =>
 const hasUtf16Bom = ([first, second]: Uint8Array) =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
 
-/** Runs a scan to its end, and yields to other fibers between its steps. */
+/** Runs a check of `jsonDiagnostics.ts` to its end, and yields to other fibers between its steps. */
 const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
   const step = steps.next()
   return step.done === true
@@ -98,7 +98,7 @@ const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
     : Effect.flatMap(Effect.yieldNow, () => runSteps(steps))
 }
 
-const parse = (text: string): Effect.Effect<unknown, string> =>
+const parseAllowingRounding = (text: string): Effect.Effect<unknown, string> =>
   Effect.try(() => JSON.parse(text)).pipe(
     Effect.catch(() => Effect.flip(runSteps(syntaxIssue(text))))
   )
@@ -114,7 +114,7 @@ const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, st
 
 /** Parses JSON. Fails on a syntax error, or on an integer that a JavaScript number would round. */
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
-  Effect.flatMap(parse(text), (json) => rejectIfRounded(text, json))
+  Effect.flatMap(parseAllowingRounding(text), (json) => rejectIfRounded(text, json))
 
 /** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
 const makeJsonDecoder = (schema: Schema.Top) => {
@@ -123,14 +123,14 @@ const makeJsonDecoder = (schema: Schema.Top) => {
   const encode = Schema.encodeEffect(codec)
   return Effect.fnUntraced(function* (data: Uint8Array) {
     const text = yield* decodeUtf8(data)
-    const json = yield* parse(text)
-    const rounding = yield* findRoundingIssue(text, json)
+    const json = yield* parseAllowingRounding(text)
+    const issue = yield* findRoundingIssue(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
-      rounding === undefined ? message : `${message}\n${rounding}`
+      issue === undefined ? message : `${message}\n${issue}`
     )
     // Encoding the payload again leaves out the dropped fields, so only the remaining ones are checked.
-    if (rounding !== undefined)
-      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
+    if (issue !== undefined)
+      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => issue))
     return payload
   })
 }

@@ -48,6 +48,7 @@ export interface AcceptedRequest {
   readonly caller: Caller
   readonly head: RequestHead
   readonly respond: Respond
+  /** Required if the service streams, and unused otherwise. */
   readonly open: OpenStream | undefined
   /** On the clock of `Options.nowMs`. `Infinity` for a stream. */
   readonly deadlineMs: number
@@ -99,7 +100,8 @@ export class RequestTable {
   cancel(id: number): void {
     const commands = Admission.cancel(this.#options.state, id)
     this.execute(commands)
-    // A request that is running, or about to start, is removed when its handler ends.
+    // `Admission` answers with `Interrupt` if the handler is running or about to start. Such a request, like
+    // any that has a fiber, is removed after its handler ends.
     if (commands.length === 0 && this.#entries.get(id)?.fiber === undefined)
       this.#entries.delete(id)
   }
@@ -165,8 +167,9 @@ export class RequestTable {
     const { caller, deadlineMs, endpoint, head } = entry
     const { idempotencyKey, log, seen } = head
     const startedMs = Admission.startedMs(this.#options.state, id)
-    const request = { ...scopeIdempotencyKey(caller, idempotencyKey), seen, log, deadlineMs }
+    const context = { ...scopeIdempotencyKey(caller, idempotencyKey), seen, log, deadlineMs }
     const span = this.#options.telemetry.startSpan(head)
+    // `response` is undefined if the handler was interrupted.
     const onEnd = (response: Response | undefined) => {
       try {
         this.#onHandlerEnd(
@@ -185,7 +188,7 @@ export class RequestTable {
     entry.fiber = endpoint.start(
       head.target,
       entry.body,
-      request,
+      context,
       caller.identity,
       onEnd,
       stream,
@@ -298,7 +301,8 @@ export interface Caller extends Principal {
 
 /**
  * Decides on a request from its head alone. Returns the id of the accepted request, or the refusal. After a
- * schema mismatch, `body` may hold a description of the node's schemas (an encoded `Shape`).
+ * schema mismatch, `body` may hold a description of the node's schemas (an encoded `Shape`). If the request's
+ * body came with its head, `arrivedMs` can serve as the `receivedMs` of `start`.
  */
 export type Admit = (
   caller: Caller,
@@ -309,8 +313,8 @@ export type Admit = (
   | { readonly id: number; readonly arrivedMs?: number }
   | { readonly refusal: RpcError; readonly body?: Uint8Array }
 
-/** The longest deadline of any call: 10 minutes. */
-const remainingMaxMs = 600_000
+/** The longest timeout of a call that does not stream: 10 minutes. */
+const timeoutMaxMs = 600_000
 
 /** `ServiceNotFound` lists at most this many services, so that the error fits in a reply's head (64 KiB). */
 const offeredMax = 50
@@ -361,16 +365,17 @@ export const makeAdmit = (options: {
     }
     const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
-    // An untyped call, or one in the tolerant encoding (for schemas that differ), needs no equal schemas. In
-    // place of the fingerprint it sends its `streamKind`, which says which directions are streams.
+    // If a call is untyped or in the tolerant encoding, the schemas may differ. In place of the fingerprint,
+    // such a call sends its `streamKind`, which says which directions are streams.
     if (callerFingerprint !== endpoint.fingerprint && callerFingerprint !== endpoint.streamKind) {
-      const refused = refuse(mismatchError(endpoint, head.target))
-      return mode === "compact" ? { ...refused, body: endpoint.shape() } : refused
+      const result = refuse(mismatchError(endpoint, head.target))
+      // With the shape, a caller that used the compact encoding can fall back to the tolerant one.
+      return mode === "compact" ? { ...result, body: endpoint.shape() } : result
     }
     const id = ++lastId
     const arrivedMs = nowMs()
     // A stream has no deadline: its caller limits the time between items.
-    const remainingMs = endpoint.streamKind ? Infinity : Math.min(head.remainingMs, remainingMaxMs)
+    const remainingMs = endpoint.streamKind ? Infinity : Math.min(head.remainingMs, timeoutMaxMs)
     const decision = Admission.admit(state, {
       id,
       connection: caller.connection,

@@ -1,6 +1,7 @@
 /**
  * Checks RA8 (Raft §5.2): a voter casts at most one vote per term, even across restarts. A vote counts once
- * it is on disk or in a sent message. A vote that was only in memory at a crash does not count.
+ * it is on disk or in a sent message. A vote that was only in memory at a crash does not count. Also checks
+ * that a voter restarts with the vote that is on its disk.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Term } from "@distri/raft/LogIndex"
@@ -11,12 +12,12 @@ export const oneVotePerTerm: Invariant = {
   title: "OneVotePerTerm",
   on: ["Synced", "Started", "Sent"],
   make: () => {
-    const votes = new Map<IncarnationId, Map<Term, IncarnationId>>()
+    const votesByVoter = new Map<IncarnationId, Map<Term, IncarnationId>>()
     const recordAndCheckVote = (voter: IncarnationId, term: Term, candidate: IncarnationId) => {
-      let terms = votes.get(voter)
-      if (terms === undefined) votes.set(voter, (terms = new Map()))
-      const previous = terms.get(term)
-      if (previous === undefined) terms.set(term, candidate)
+      let candidateByTerm = votesByVoter.get(voter)
+      if (candidateByTerm === undefined) votesByVoter.set(voter, (candidateByTerm = new Map()))
+      const previous = candidateByTerm.get(term)
+      if (previous === undefined) candidateByTerm.set(term, candidate)
       return previous === undefined || previous === candidate
         ? undefined
         : `${voter} voted for ${previous} and for ${candidate} in term ${term}`

@@ -23,6 +23,8 @@ interface Compaction {
   readonly done: Deferred.Deferred<boolean, StorageFailed>
 }
 
+const isCompaction = (job: Batch | Compaction): job is Compaction => "done" in job
+
 /** The disk counts as slow after this many slow writes within `slowWindowMs`. */
 const slowWritesMin = 3
 const slowWindowMs = 60_000
@@ -34,20 +36,20 @@ export interface CompletedWrite {
   /** The number of the last durable batch. All earlier batches are durable too. */
   readonly batch: number
   readonly messages: ReadonlyArray<Message>
+  /** The last snapshot from the leader in these batches, if any. */
   readonly snapshot: SnapshotMeta | undefined
 }
 
 export class GroupCommit {
   readonly #storage: LogStorage["Service"]
-  readonly #onDurable: (durable: CompletedWrite) => void
+  readonly #onDurable: (write: CompletedWrite) => void
   /** Empty except in tests. */
   readonly #injectedBugs: InjectedBugs
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
-  readonly #wake = Latch.makeUnsafe(false)
+  readonly #hasJobs = Latch.makeUnsafe(false)
   readonly #jobs: Array<Batch | Compaction> = []
-  /** Batches that are not durable yet. */
-  #pending = 0
+  #pendingBatches = 0
   /** When the last few slow writes ended. */
   #slowWritesAtMs: ReadonlyArray<number> = []
   /** The start time of the write in progress. */
@@ -57,16 +59,16 @@ export class GroupCommit {
 
   constructor(
     storage: LogStorage["Service"],
-    onDurable: (durable: CompletedWrite) => void,
+    onDurable: (write: CompletedWrite) => void,
     injectedBugs: InjectedBugs,
-    clock: {
+    timing: {
       readonly nowMs: () => number
       /** A write that takes longer is slow. */
       readonly slowAfterMs: number
     }
   ) {
-    this.#nowMs = clock.nowMs
-    this.#slowAfterMs = clock.slowAfterMs
+    this.#nowMs = timing.nowMs
+    this.#slowAfterMs = timing.slowAfterMs
     this.#storage = storage
     this.#onDurable = onDurable
     this.#injectedBugs = injectedBugs
@@ -74,18 +76,18 @@ export class GroupCommit {
 
   add(batch: Batch): void {
     this.#jobs.push(batch)
-    this.#pending += 1
-    this.#wake.openUnsafe()
+    this.#pendingBatches += 1
+    this.#hasJobs.openUnsafe()
   }
 
   /** Whether no batch is queued or being written. */
   get isIdle(): boolean {
-    return this.#pending === 0
+    return this.#pendingBatches === 0
   }
 
   /** The number of batches that are queued or being written. */
   get pending(): number {
-    return this.#pending
+    return this.#pendingBatches
   }
 
   /** Whether writes were repeatedly slow, or one is hung. A leader should then transfer leadership. */
@@ -102,7 +104,7 @@ export class GroupCommit {
     return Effect.suspend(() => {
       const done = Deferred.makeUnsafe<boolean, StorageFailed>()
       this.#jobs.push({ snapshot, keepFrom, done })
-      this.#wake.openUnsafe()
+      this.#hasJobs.openUnsafe()
       return Deferred.await(done)
     })
   }
@@ -116,19 +118,19 @@ export class GroupCommit {
   #runNextJob(): Effect.Effect<unknown, StorageFailed> {
     const jobs = this.#jobs
     if (jobs.length === 0) {
-      this.#wake.closeUnsafe()
-      return this.#wake.await
+      this.#hasJobs.closeUnsafe()
+      return this.#hasJobs.await
     }
-    const firstCompaction = jobs.findIndex((job) => "done" in job)
-    if (firstCompaction === 0) return this.#compact(jobs.shift() as Compaction)
-    const batchCount = firstCompaction === -1 ? jobs.length : firstCompaction
+    const firstCompactionAt = jobs.findIndex(isCompaction)
+    if (firstCompactionAt === 0) return this.#compact(jobs.shift() as Compaction)
+    const batchCount = firstCompactionAt === -1 ? jobs.length : firstCompactionAt
     return this.#write(jobs.splice(0, batchCount) as Array<Batch>)
   }
 
   #write(batches: ReadonlyArray<Batch>): Effect.Effect<void, StorageFailed> {
     const snapshot = batches.findLast((batch) => batch.snapshot !== undefined)?.snapshot
     if (snapshot !== undefined) this.#newestSnapshotIndex = snapshot.index
-    const durable: CompletedWrite = {
+    const completedWrite: CompletedWrite = {
       batch: batches.at(-1)!.batch,
       messages: batches.flatMap(({ afterPersist }) => afterPersist),
       snapshot
@@ -140,10 +142,10 @@ export class GroupCommit {
     const startedMs = this.#nowMs()
     this.#writingSinceMs = startedMs
     const acknowledge = Effect.sync(() => {
-      this.#pending -= batches.length
+      this.#pendingBatches -= batches.length
       this.#writingSinceMs = undefined
       this.#recordIfSlow(startedMs)
-      this.#onDurable(durable)
+      this.#onDurable(completedWrite)
     })
     return this.#injectedBugs.acknowledgeBeforeSync === true
       ? Effect.andThen(acknowledge, write)

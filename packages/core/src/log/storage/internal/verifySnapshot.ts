@@ -6,12 +6,12 @@ import * as Effect from "effect/Effect"
 import { Corrupt } from "../../ReplicatedLog.ts"
 import type { StoredSnapshot } from "../LogStorage.ts"
 
-type Content = Pick<StoredSnapshot, "bytes" | "digest">
+type SizeAndDigest = Pick<StoredSnapshot, "bytes" | "digest">
 
-/** Fails with `Corrupt` if `expected` is given and `found` differs from it. */
+/** Fails with `Corrupt` if `found` differs from `expected`. A snapshot taken locally has no `expected`. */
 export const verifySnapshot = (
-  found: Content,
-  expected: Content | undefined
+  found: SizeAndDigest,
+  expected: SizeAndDigest | undefined
 ): Effect.Effect<void, Corrupt> => {
   if (expected === undefined) return Effect.void
   if (found.bytes === expected.bytes && found.digest === expected.digest) return Effect.void
