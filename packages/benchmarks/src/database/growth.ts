@@ -1,4 +1,4 @@
-/** Measures the cost of one operation by collection size. `load.inFlight` is the number of documents. */
+/** Measures the cost of one operation by collection size. `selectSizedTask` supplies the size. */
 import { type Preview, preview } from "@distri/store/apply/preview"
 import type { Operation } from "@distri/store/command/Command"
 import * as Work from "@distri/store/Work"
@@ -57,12 +57,12 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
     limit: 10,
     set: { age: count }
   })),
-  // Reads one document in a preview (a dry run), then commits an update that validates the read's hash.
+  // Reads one document in a preview (a dry run), then commits an update if that read's hash is unchanged.
   transaction: writeTask((id, count, state) => {
     const read = { collection: "people", filter: { _id: id } }
-    const { hash } = Work.finish(
-      preview(state, 0, { _tag: "Batch", operations: [] }, read)
-    ) as Preview
+    const nowMs = 0
+    const noWrites = { _tag: "Batch", operations: [] } as const
+    const { hash } = Work.finish(preview(state, nowMs, noWrites, read)) as Preview
     return {
       _tag: "Batch",
       reads: [{ ...read, position: 0, hash }],

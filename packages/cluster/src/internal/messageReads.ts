@@ -12,7 +12,14 @@ import { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { hashOf, local, open, Replies, type Request, Requests } from "./collections.ts"
+import {
+  hashOf,
+  local as fromLocalReplica,
+  open,
+  Replies,
+  type Request,
+  Requests
+} from "./collections.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
 export const entityOf = (address: { readonly entityType: string; readonly entityId: string }) =>
@@ -27,16 +34,16 @@ const replyOf = ({ document }: { readonly document: { readonly reply: string } }
 export type MessageReads = Effect.Success<typeof make>
 
 export const make = Effect.gen(function* () {
-  const { barrier, getAll: getPage } = yield* Database
+  const database = yield* Database
   const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
 
   /** Reads the requests that exist. Skips schema decoding, because callers poll this often for a reply. */
-  const getAll = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
+  const getRequests = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
     const all: Array<Found | null> = []
     while (all.length < ids.length) {
-      // `getPage` may return only the first documents, so continue after those that were read.
+      // The database may return only the first documents, so continue after those that were read.
       const pageIds = ids.slice(all.length, all.length + 1000).map(String)
-      all.push(...(yield* getPage(Requests.collection, pageIds, local)))
+      all.push(...(yield* database.getAll(Requests.collection, pageIds, fromLocalReplica)))
     }
     return all.filter((found) => found !== null).map(({ document }) => document as Request)
   })
@@ -47,21 +54,20 @@ export const make = Effect.gen(function* () {
   const lastReplyOf = ({ lastReply }: Request) =>
     lastReply === undefined
       ? Effect.succeedNone
-      : Effect.map(replies.get(lastReply, local), Option.map(replyOf))
+      : Effect.map(replies.get(lastReply, fromLocalReplica), Option.map(replyOf))
   const withLastReply = (request: Request) =>
     Effect.map(lastReplyOf(request), (lastSentReply) => ({
       envelope: envelopeOf(request) as Envelope.Encoded,
       lastSentReply
     }))
-  /**
-   * The replies whose sequence number is above `sequence`. `request.sent` is set only once a chunk was sent;
-   * without chunks there is at most one reply.
-   */
+  /** The replies whose sequence number is above `sequence`. */
   const repliesAfter = (request: Request, sequence = -1) => {
-    if (request.sent === undefined) return Effect.map(lastReplyOf(request), Option.toArray)
+    const hasChunks = request.sent !== undefined
+    // A request without chunks has at most one reply.
+    if (!hasChunks) return Effect.map(lastReplyOf(request), Option.toArray)
     const filter = { request: request._id, sequence: { $gt: sequence } }
     return replies
-      .stream({ filter, sort: [["sequence", 1]] }, local)
+      .stream({ filter, sort: [["sequence", 1]] }, fromLocalReplica)
       .pipe(Stream.map(replyOf), Stream.runCollect)
   }
 
@@ -80,20 +86,20 @@ export const make = Effect.gen(function* () {
       ),
     // Needs no barrier: Effect Cluster polls this until there is a reply, so a stale read is harmless.
     repliesFor: Effect.fnUntraced(function* (ids) {
-      const all = (yield* getAll(ids)).filter(({ lastReply }) => lastReply !== undefined)
+      const all = (yield* getRequests(ids)).filter(({ lastReply }) => lastReply !== undefined)
       return (yield* Effect.forEach(all, (each) => repliesAfter(each, each.ack?.sequence))).flat()
     }, PersistenceError.refail),
     repliesForUnfiltered: Effect.fnUntraced(function* (ids) {
-      yield* barrier
-      return (yield* Effect.forEach(yield* getAll(ids), (each) => repliesAfter(each))).flat()
+      yield* database.barrier
+      return (yield* Effect.forEach(yield* getRequests(ids), (each) => repliesAfter(each))).flat()
     }, PersistenceError.refail),
     unprocessedMessagesById: Effect.fnUntraced(function* (ids, nowMs) {
-      yield* barrier
-      const due = (yield* getAll(ids)).filter(
+      yield* database.barrier
+      const due = (yield* getRequests(ids)).filter(
         (each) => each.isPending && each.deliverAt <= nowMs && !hasUnacknowledgedChunk(each)
       )
       return yield* Effect.forEach(due, withLastReply)
     }, PersistenceError.refail)
   } satisfies Partial<MessageStorage.Encoded>
-  return { operations, getAll, byPrimaryKey, lastReplyOf, withLastReply }
+  return { operations, getAll: getRequests, byPrimaryKey, lastReplyOf, withLastReply }
 })

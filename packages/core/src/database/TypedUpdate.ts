@@ -82,7 +82,7 @@ interface ArrayOperands<Element> {
 
 type SortOf<Encoded> = ReadonlyArray<readonly [path: PathOf<Encoded>, direction: 1 | -1]>
 
-/** @category models */
+/** The precondition of a conditional write. @category models */
 export interface Guard<Encoded> {
   /**
    * The write fails with `ConditionFailed` unless the document matches this filter when the write is applied.
@@ -97,7 +97,7 @@ export interface Upsert {
   readonly upsert?: boolean | undefined
 }
 
-/** Which of the matches a write by filter takes first. @category models */
+/** Which of the matches a write by filter takes, and in what order. @category models */
 export interface SelectOptions<Encoded> {
   /** Default: by `_id`. */
   readonly sort?: SortOf<Encoded> | undefined
@@ -121,14 +121,14 @@ export type ReturnDocument = "before" | "after"
 
 /** @category models */
 export interface Returning<When = ReturnDocument> {
-  /** Puts the documents into the result, at most 768 KiB of them. */
+  /** Puts the documents into the result. If they exceed 768 KiB, the write is refused with `LimitReached`. */
   readonly returning?: When
 }
 
 /** The result of a write with `returning`. @category models */
 export interface Returned<D> extends Omit<Written, "found"> {
   readonly found: ReadonlyArray<Found<D>>
-  /** The first of `found`. */
+  /** The document of the first element of `found`. Undefined if `found` is empty. */
   readonly document: D | undefined
 }
 

@@ -30,7 +30,10 @@ interface Waiter {
 export class DenyList {
   #deniedAtVersion: ReadonlyMap<string, number> = new Map()
   readonly #waitersByName = new Map<string, Set<Waiter>>()
-  /** The version that this node has applied. While that is unknown: undefined, or an empty `log`. */
+  /**
+   * Returns the version that this node has applied. While that is unknown, the result is undefined or has an
+   * empty `log`. On a node, `enforceDenyList` assigns this function.
+   */
   localVersion: () => LogVersion | undefined = () => undefined
   /** Opens when another node rejects this node because of the deny list. */
   readonly selfDenied = Latch.makeUnsafe(false)
@@ -40,10 +43,11 @@ export class DenyList {
    * an entry that was added at or before that version is ignored (see the header).
    */
   has(name: string, remoteVersion?: LogVersion): boolean {
-    const version = this.#deniedAtVersion.get(name)
-    if (version === undefined || remoteVersion === undefined) return version !== undefined
+    const deniedAt = this.#deniedAtVersion.get(name)
+    if (deniedAt === undefined) return false
+    if (remoteVersion === undefined) return true
     const localVersion = this.localVersion()
-    return localVersion?.log !== remoteVersion.log || remoteVersion.version < version
+    return localVersion?.log !== remoteVersion.log || remoteVersion.version < deniedAt
   }
 
   /** The `seen` field for the hello of this node, named `node`. Undefined if its own list denies it. */

@@ -15,9 +15,15 @@ type Register<A> = (
   attributes?: Metric.Metric.AttributeSet
 ) => void
 
+interface MetricOptions {
+  readonly description: string
+  readonly attributes: Metric.Metric.AttributeSet
+}
+
 export interface Instruments {
   readonly counter: Register<number>
   readonly gauge: Register<number>
+  /** A histogram that is read in milliseconds, and exported in seconds. */
   readonly duration: Register<Histogram.Histogram>
 }
 
@@ -35,7 +41,7 @@ export const make = Effect.fnUntraced(function* (node: string) {
 
   const instrument =
     <A, State>(
-      makeMetric: (name: string, options: Options) => Metric.Metric<number, State>,
+      makeMetric: (name: string, options: MetricOptions) => Metric.Metric<number, State>,
       toState: (value: A) => State
     ): Register<A> =>
     (name, description, read, attributes) => {
@@ -60,11 +66,6 @@ export const make = Effect.fnUntraced(function* (node: string) {
   }
   return instruments
 })
-
-interface Options {
-  readonly description: string
-  readonly attributes: Metric.Metric.AttributeSet
-}
 
 const inSeconds = (histogram: Histogram.Histogram): Metric.HistogramState => ({
   buckets: boundaries.map((seconds) => [seconds, Histogram.countUpTo(histogram, seconds * 1000)]),

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as net from "node:net"
-import { isLoopback } from "./loopbackOnly.ts"
+import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
 
 /**
@@ -41,7 +41,7 @@ export interface Settings {
   readonly seeds: ReadonlyArray<string>
   /** The folder for the node's data. If undefined, the data is kept in memory. */
   readonly data: string | undefined
-  /** The backup that a new cloud starts from. */
+  /** The path of the backup that a new cloud starts from. Absent if `DISTRI_RESTORE` is unset or empty. */
   readonly restore?: string
 }
 
@@ -131,9 +131,9 @@ const findSelf = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Addre
   return self
 })
 
-/** Either name may have a domain suffix. */
-const isSameHost = (host: string, hostname: string) => {
-  const localName = hostname.toLowerCase()
+/** `host` comes from an `Address`, so it is in lower case. Either name may have a domain suffix. */
+const isSameHost = (host: string, localHostname: string) => {
+  const localName = localHostname.toLowerCase()
   return (
     net.isIP(host) === 0 &&
     (host === localName || host.startsWith(`${localName}.`) || localName.startsWith(`${host}.`))
@@ -144,10 +144,10 @@ const resolvesToThisMachine = Effect.fnUntraced(function* (node: Address.Address
   const lookup = yield* Lookup
   const { addresses } = yield* LocalMachine
   return yield* Effect.callback<boolean>((resume) =>
-    lookup(Address.parts(node).host, { all: true }, (_, results = []) =>
+    lookup(Address.parts(node).host, { all: true }, (_error, results = []) =>
       resume(
         Effect.succeed(
-          results.some(({ address }) => isLoopback(address) || addresses.includes(address))
+          results.some(({ address }) => isLoopbackIp(address) || addresses.includes(address))
         )
       )
     )

@@ -32,7 +32,10 @@ export interface SnapshotData {
 export interface ApplyResult {
   /** True for the first copy of a command, even if it changed no register. */
   readonly tookEffect: boolean
-  /** 1, or 0 if a compare-and-set failed. Undefined unless the entry is its session's latest command. */
+  /**
+   * 1 for success, or 0 if a compare-and-set failed. A duplicate gets the result of the first copy. Undefined
+   * if the entry is not a command, or if its session has already executed a later one.
+   */
   readonly result: number | undefined
 }
 
@@ -54,6 +57,7 @@ export class StateMachine implements StateMachineView {
   private historyHash = 0
   private registers: Array<number> = []
   private sessions = new Map<number, Session>()
+  /** One digest per index, from that of the last installed snapshot (`firstDigestIndex`). */
   private digests: Array<number> = []
   private firstDigestIndex: LogIndex = 0
 
@@ -66,7 +70,7 @@ export class StateMachine implements StateMachineView {
     this.historyHash = contents.historyHash
     this.registers = [...contents.registers]
     this.sessions = new Map(contents.sessions)
-    this.digest = hashRegisters(this.historyHash, this.registers)
+    this.digest = computeDigest(this.historyHash, this.registers)
     this.digests = [this.digest]
     this.firstDigestIndex = contents.appliedIndex
   }
@@ -97,7 +101,7 @@ export class StateMachine implements StateMachineView {
     this.appliedIndex = entry.index
     const outcome = entry.kind === "command" ? this.execute(decodeCommand(entry.data)) : noEffect
     this.historyHash = hashEntry(this.historyHash, entry, outcome)
-    this.digest = hashRegisters(this.historyHash, this.registers)
+    this.digest = computeDigest(this.historyHash, this.registers)
     this.digests.push(this.digest)
     return outcome
   }
@@ -130,19 +134,19 @@ const hashEntry = (
   { tookEffect, result }: ApplyResult
 ): number => {
   const { data } = entry
-  let digest = mix(mix(historyHash, entry.index), entry.term)
-  digest = mix(mix(digest, kindCodes[entry.kind]), entry.time)
-  digest = mix(digest, data.length)
+  let hash = mix(mix(historyHash, entry.index), entry.term)
+  hash = mix(mix(hash, kindCodes[entry.kind]), entry.time)
+  hash = mix(hash, data.length)
   const size = Math.min(data.length, 24)
-  for (let offset = 0; offset < size; offset++) digest = mix(digest, data[offset]!)
+  for (let offset = 0; offset < size; offset++) hash = mix(hash, data[offset]!)
   // One number for the outcome: 4 if the command took effect, plus its result (0 or 1, or 2 for none).
-  return mix(digest, (tookEffect ? 4 : 0) + (result ?? 2)) >>> 0
+  return mix(hash, (tookEffect ? 4 : 0) + (result ?? 2)) >>> 0
 }
 
-const hashRegisters = (historyHash: number, registers: ReadonlyArray<number>): number => {
+const computeDigest = (historyHash: number, registers: ReadonlyArray<number>): number => {
   let digest = historyHash
   for (let key = 0; key < registers.length; key++) digest = mix(digest, registers[key]!)
   return digest >>> 0
 }
 
-const mix = (digest: number, bits: number): number => Math.imul(digest ^ bits, 0x01000193)
+const mix = (hash: number, bits: number): number => Math.imul(hash ^ bits, 0x01000193)

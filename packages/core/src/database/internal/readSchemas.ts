@@ -1,6 +1,7 @@
 /**
- * The options and schemas that the read services share. The schemas are a wire format: earlier releases
- * reject a changed one. `ReadOptions`, `PageOptions` and `Page` in `Documents.ts` explain the fields.
+ * The service options and schemas that the read services share. The schemas are a wire format: earlier
+ * releases reject a changed one. `ReadOptions`, `PageOptions` and `Page` in `Documents.ts` explain the
+ * schemas' fields.
  */
 import * as Schema from "effect/Schema"
 import { pageMax } from "@distri/store/command/Limits"

@@ -44,10 +44,10 @@ export const make = <S extends DocumentSchema>(
       ...pickDefined(options, optionNames),
       ...pickDefined(options, alwaysForwardedOptions)
     }) as never
-  const checked = (update: Update) => enforceSchema(update, schema, codec) as never
+  const checkUpdate = (update: Update) => enforceSchema(update, schema, codec) as never
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
-    checked(
+    checkUpdate(
       build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options, [
         ...byFilterOptions,
         "upsert",
@@ -65,7 +65,7 @@ export const make = <S extends DocumentSchema>(
         document: fields
       })),
     update: (id, changes, options) =>
-      checked(
+      checkUpdate(
         build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [
           ...byIdOptions,
           "upsert"
@@ -75,6 +75,7 @@ export const make = <S extends DocumentSchema>(
     updateAll,
     replace: (document, options) =>
       Effect.map(codec.encode(document), (encoded) => {
+        // Changes only the declared fields, so that the stored document keeps its others.
         const changes =
           declaredFields === undefined ? undefined : difference(declaredFields, encoded)
         return ReplaceDocument.operation(collection, encoded, changes, options)
@@ -140,7 +141,7 @@ const enforceSchema = Effect.fnUntraced(function* (
   schema: DocumentSchema,
   codec: DocumentCodec<unknown>
 ): Effect.fn.Return<Update, InvalidDocument> {
-  // `execute` reports a malformed update.
+  // Pass a malformed update on: `Documents.execute` rejects it.
   if (checkFields(update) !== undefined) return update
   for (const [path, value] of Object.entries(update.set ?? {}))
     yield* checkValue(schema, path, value)
@@ -162,6 +163,7 @@ const enforceSchema = Effect.fnUntraced(function* (
   if (constraints === undefined) return withValidator(update, codec)
   for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
     const elements = operand === undefined ? [] : elementsOf(operand)
+    // The path of position 0 selects the schema of the array's elements.
     if (Array.isArray(elements))
       for (const element of elements) yield* checkValue(schema, `${path}.0`, element, `${path}[]`)
   }

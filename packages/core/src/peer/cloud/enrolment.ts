@@ -40,8 +40,8 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Paylo
   const invite = readInvite(token)
   if (invite === undefined) return yield* new InviteInvalid()
   const peer = { id: signerOf(card), name: invite.name }
-  // Check the name before looking up whether the invite was used, but report the name's error last. If
-  // another key has just taken the name with this invite, the caller then gets `InviteUsed`.
+  // `prepareAddCard` runs before the invite's use is looked up, but its error is reported last. So if another
+  // key has just taken the name with this invite, the caller gets `InviteUsed` instead of `NameInUse`.
   const cardResult = yield* Effect.result(prepareAddCard(peer, card))
   const redemption = yield* orUndefined(invites.get(invite.id))
   if (redemption !== undefined && redemption.document.peer !== peer.id)
@@ -65,10 +65,10 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
 /** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
 const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
   const { cloud, peers } = yield* Directory
-  const signed = yield* Card.verify(card, id, cloud)
+  const { name: nameOnCard } = yield* Card.verify(card, id, cloud)
   const stored = yield* orUndefined(peers.get(id))
   // A key cannot change its name, or a peer could evade a ban on that name.
-  if (signed.name !== name || (stored !== undefined && stored.document.name !== name))
+  if (nameOnCard !== name || (stored !== undefined && stored.document.name !== name))
     return yield* new BadSignature({ kind: "card" })
   if (stored !== undefined) return []
   if ((yield* peers.count({ name, _id: { $ne: id } })) > 0)

@@ -7,6 +7,8 @@
  *
  * Field names are a stored format. `slot` is a grant's unique key: the hash of owner, viewer and resource
  * name. `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
+ *
+ * `appliedTimeMs` is the log time of the last applied entry, and `logTimeMs` is that of a new entry.
  */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
@@ -61,21 +63,21 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   const { grantsMax } = yield* PeerLimits
   const { _id: owner, name: ownerName } = (yield* getPeer((yield* currentPeer).id)).document
   const terms = yield* Terms.verify(payload.terms, owner, cloud)
-  const { contentId, expiresMs, id: _id, name, viewer, views } = terms
+  const { contentId, expiresMs, id: _id, name, viewer, views: limit } = terms
   if (terms.owner !== owner) return yield* new BadSignature({ kind: "grant" })
   const slot = hashParts(owner, viewer, name)
   const previousId = (yield* findGrantBySlot(slot))?._id ?? null
-  const existing = yield* orUndefined(grants.get(_id))
+  const grantWithSameId = yield* orUndefined(grants.get(_id))
   // This call is a retry, and the grant is already stored.
-  if (existing?.document.slot === slot) return
-  if (existing !== undefined || previousId !== payload.replaces) return yield* new Conflict()
+  if (grantWithSameId?.document.slot === slot) return
+  if (grantWithSameId !== undefined || previousId !== payload.replaces) return yield* new Conflict()
   yield* checkContentUnchanged(terms)
   if (expiresMs !== null && expiresMs <= (yield* logTimeMs)) return yield* new Expired()
   if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
   const parties = { owner, ownerName, viewer, viewerName: (yield* getPeer(viewer)).document.name }
-  const quota = { limit: views, used: 0, isRevoked: false, expiresMs }
+  const quota = { limit, used: 0, isRevoked: false, expiresMs }
   const grant = {
     _id,
     slot,
@@ -103,8 +105,7 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
   const { appliedTimeMs } = yield* Directory
   const stored = yield* getGrantAs("owner", change.grant)
   const { changes: changeCount, quota: oldQuota } = stored.document
-  const quota = Quota.change(oldQuota, change, yield* appliedTimeMs)
-  if (typeof quota === "string") return yield* grantEndedError(quota)
+  const quota = yield* failIfEnded(Quota.change(oldQuota, change, yield* appliedTimeMs))
   if (quota !== oldQuota) {
     // `change.changes` is the count that the owner last read, so a difference means a change in between.
     if (changeCount !== change.changes) return yield* new Conflict()
@@ -116,21 +117,21 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
 /** Counts one view against the grant's quota, and returns the share. */
 export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
   const { appliedTimeMs, shares, views } = yield* Directory
-  const _id = hashParts((yield* currentPeer).id, grant, nonce)
+  const viewId = hashParts((yield* currentPeer).id, grant, nonce)
   // These reads share no snapshot, so their order matters. The grant is read after the share, so if the
-  // share is gone, the grant shows why. The stored reply is read last, so it is found even if a retry with
+  // share is gone, the grant shows why. The stored view is read last, so it is found even if a retry with
   // this nonce has meanwhile used the last view on another node.
   const share = (yield* orUndefined(shares.get(grant)))?.document.share
   const stored = yield* getGrantAs("viewer", grant)
-  const storedReply = yield* orUndefined(views.get(_id))
-  if (storedReply !== undefined) return yield* makeViewReply(stored.document, storedReply.document)
+  const storedView = yield* orUndefined(views.get(viewId))
+  if (storedView !== undefined) return yield* makeViewReply(stored.document, storedView.document)
 
-  const quota = Quota.consumeView(stored.document.quota, yield* appliedTimeMs)
-  if (typeof quota === "string") return yield* grantEndedError(quota)
+  const quota = yield* failIfEnded(Quota.consumeView(stored.document.quota, yield* appliedTimeMs))
   if (share === undefined) return yield* new NoSuchGrant()
   yield* checkContentUnchanged(stored.document)
   const { limit, used } = quota
-  const view = { _id, share, used, remaining: limit - used, until: yield* expiresIn(replyTtlMs) }
+  const until = yield* expiresIn(replyTtlMs)
+  const view = { _id: viewId, share, used, remaining: limit - used, until }
   const reply = yield* makeViewReply(stored.document, view)
   yield* commitQuota(stored, { quota }, views.operations.add(view))
   return reply
@@ -144,12 +145,12 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
       ? (yield* orUndefined(grants.get(selector)))?.document
       : yield* findGrantBySlot(hashParts(selector.owner, selector.viewer, selector.name))
   if (grant?.owner !== id && grant?.viewer !== id) return yield* new NoSuchGrant()
-  const entry = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
+  const currentResource = yield* orUndefined(resources.get(hashParts(grant.owner, grant.name)))
   return {
     status: statusOf(grant, yield* appliedTimeMs),
     terms: grant.terms,
     changes: grant.changes,
-    contentId: entry?.document.contentId ?? null
+    contentId: currentResource?.document.contentId ?? null
   }
 }, retryOnConflict)
 
@@ -178,6 +179,11 @@ const getGrantAs = Effect.fnUntraced(function* (role: "owner" | "viewer", id: Gr
   return stored?.document[role] === (yield* currentPeer).id ? stored : yield* new NoSuchGrant()
 })
 
+const failIfEnded = (
+  result: Quota.Quota | Quota.TerminalState
+): Effect.Effect<Quota.Quota, ReturnType<typeof grantEndedError>> =>
+  typeof result === "string" ? Effect.fail(grantEndedError(result)) : Effect.succeed(result)
+
 /** Commits a new quota. The share expires with the grant, and is deleted when the grant ends (PE6). */
 const commitQuota = Effect.fnUntraced(function* (
   { document: { _id }, rev }: Found<Grant>,
@@ -187,11 +193,11 @@ const commitQuota = Effect.fnUntraced(function* (
   const { appliedTimeMs, commit, grants, shares } = yield* Directory
   const { expiresMs } = fields.quota
   const isActive = Quota.stateOf(fields.quota, yield* appliedTimeMs) === "active"
-  const expiresAt = isActive
+  const deleteAt = isActive
     ? toDateTime(expiresMs, endedGrantTtlMs)
     : yield* expiresIn(endedGrantTtlMs)
   yield* commit(
-    grants.operations.update(_id, { set: { ...fields, until: toDate(expiresAt) } }, { ifRev: rev }),
+    grants.operations.update(_id, { set: { ...fields, until: toDate(deleteAt) } }, { ifRev: rev }),
     // The update and the delete both fail if the share has expired since it was read.
     isActive
       ? shares.operations.update(_id, { set: { until: toDate(toDateTime(expiresMs)) } })

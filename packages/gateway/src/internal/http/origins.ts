@@ -25,7 +25,7 @@ export const checkOrigin = (
 ): Problem | undefined => {
   const { host, origin } = request.headers
   if (origins.size > 0) response.setHeader("vary", "origin")
-  // Behind a proxy that terminates TLS, the gateway's own pages have an https origin too.
+  // Even without `tls`, the gateway's own origin may be https: a proxy can terminate TLS in front of it.
   if (origin === undefined || origin === `https://${host}`) return undefined
   if (tls === undefined && origin === `http://${host}`) return undefined
   if (!origins.has(origin))
@@ -39,7 +39,7 @@ export const checkOrigin = (
   return undefined
 }
 
-/** The answer to a CORS preflight request, or `undefined` for any other request. */
+/** The response headers for a CORS preflight request, or `undefined` for any other request. */
 export const preflight = ({ request: { headers, method } }: Exchange): Headers | undefined =>
   method === "OPTIONS" && headers["access-control-request-method"] !== undefined
     ? {

@@ -18,8 +18,8 @@ const tokenPrefix = "bearer."
 export const protocolsFor = (token: string | undefined): Array<string> =>
   token ? [subprotocol, tokenPrefix + Base64Url.encode(token)] : [subprotocol]
 
-export const tokenIn = (protocols = ""): string | undefined => {
-  const offered = protocols.split(/[ ,]+/).find((protocol) => protocol.startsWith(tokenPrefix))
+export const tokenIn = (protocolHeader = ""): string | undefined => {
+  const offered = protocolHeader.split(/[ ,]+/).find((protocol) => protocol.startsWith(tokenPrefix))
   return offered && Result.getOrUndefined(Base64Url.decodeString(offered.slice(tokenPrefix.length)))
 }
 

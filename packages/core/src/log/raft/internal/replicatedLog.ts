@@ -43,7 +43,7 @@ import type { Outcome, Proposal } from "./proposals.ts"
 type Log = ReplicatedLog["Service"]
 
 /** How long an append waits for a quorum. */
-const defaultDeadline = "10 seconds"
+const defaultTimeout = "10 seconds"
 
 interface Options extends ReaderOptions {
   readonly local: Log
@@ -85,58 +85,63 @@ export const make = (options: Options): Log => {
  * The leader according to Raft or, failing that, to the other nodes' reports (`discovery`). Undefined if the
  * leader is unknown or is this node.
  */
-const remoteLeader = ({ raftNode, discovery, id }: Options): Target | undefined => {
-  const current = raftNode()
-  if (current === undefined) return undefined
-  const raftLeader = current.hasLeader ? current.view.leader : undefined
+const remoteLeader = (options: Options): Target | undefined => {
+  const { discovery, id } = options
+  const raftNode = options.raftNode()
+  if (raftNode === undefined) return undefined
+  const raftLeader = raftNode.hasLeader ? raftNode.view.leader : undefined
   const node = raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
-  return node === undefined || node === nodeOf(id) ? undefined : { node, log: current.log as LogId }
+  return node === undefined || node === nodeOf(id)
+    ? undefined
+    : { node, log: raftNode.log as LogId }
 }
 
 const append =
   (options: Options): Log["append"] =>
-  (data, { deadline = defaultDeadline, id }) =>
+  (data, { deadline = defaultTimeout, id }) =>
     Effect.suspend(() => {
-      const { raftNode, isClosed, local } = options
-      const current = raftNode()
+      const { isClosed, local } = options
+      const raftNode = options.raftNode()
       // The local log rejects an oversized entry, whether or not there is a leader.
-      const isLocal = current?.isLeader === true || isClosed() || data.length > entryMaxBytes
+      const isLocal = raftNode?.isLeader === true || isClosed() || data.length > entryMaxBytes
       if (isLocal) return local.append(data, { id, deadline })
       const target = remoteLeader(options)
-      if (current === undefined || target === undefined)
+      if (raftNode === undefined || target === undefined)
         return Effect.fail(
-          new Unavailable({ reason: current === undefined ? "Joining" : "NoLeader" })
+          new Unavailable({ reason: raftNode === undefined ? "Joining" : "NoLeader" })
         )
       // A hung leader never replies, so stop waiting when the leader changes.
       return Effect.raceFirst(
         options.remote.append(target, data, { id, deadline }),
-        Effect.andThen(current.leaderChanged, Effect.fail(new Ambiguous({ id })))
+        Effect.andThen(raftNode.leaderChanged, Effect.fail(new Ambiguous({ id })))
       )
     })
 
 const barrier = (options: Options): Log["barrier"] =>
   Effect.suspend(() => {
-    const { raftNode, isClosed, local, remote } = options
-    const current = raftNode()
-    if (current === undefined || current.hasLeader || isClosed()) return local.barrier
+    const { isClosed, local, remote } = options
+    const raftNode = options.raftNode()
+    if (raftNode === undefined || raftNode.hasLeader || isClosed()) return local.barrier
     const target = remoteLeader(options) ?? randomMember(options)
     const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
     return target === undefined
       ? noLeader
-      : Effect.raceFirst(remote.barrier(target), Effect.andThen(current.leaderChanged, noLeader))
+      : Effect.raceFirst(remote.barrier(target), Effect.andThen(raftNode.leaderChanged, noLeader))
   })
 
 /** The newest snapshot. A replica, or a member without a leader, also asks a random member. */
 const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
   Effect.flatMap(options.local.snapshots.latest, (localRef) => {
-    const { raftNode, remote } = options
-    const current = raftNode()
+    const raftNode = options.raftNode()
     const target = randomMember(options)
-    if (current?.hasLeader !== false || target === undefined) return Effect.succeed(localRef)
-    return Effect.flatMap(remote.latestSnapshot(target), (remoteRef) => {
-      if (raftNode() !== current) return Effect.fail(new Unavailable({ reason: "NoLeader" }))
+    if (raftNode === undefined || raftNode.hasLeader || target === undefined)
+      return Effect.succeed(localRef)
+    return Effect.flatMap(options.remote.latestSnapshot(target), (remoteRef) => {
+      // If this node has meanwhile left that log, the reply no longer applies.
+      if (options.raftNode() !== raftNode)
+        return Effect.fail(new Unavailable({ reason: "NoLeader" }))
       // The database may load this snapshot, so this node must no longer count as one without data.
-      if (Option.isSome(remoteRef)) current.markHasReplicaData()
+      if (Option.isSome(remoteRef)) raftNode.markHasReplicaData()
       return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })
   })
@@ -188,7 +193,7 @@ export const makeLocal = (options: LocalOptions): Log => {
     info,
     identity: withNode(({ log }) => Effect.succeed(log as LogId)),
     identityNow: () => (isClosed() ? undefined : (options.raftNode()?.log as LogId | undefined)),
-    append: (data, { deadline = defaultDeadline, id }) =>
+    append: (data, { deadline = defaultTimeout, id }) =>
       data.length > entryMaxBytes
         ? Effect.fail(new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
         : withNode((raftNode) =>
@@ -224,7 +229,8 @@ export const makeLocal = (options: LocalOptions): Log => {
       ),
       read: ({ id }, offset) =>
         Stream.unwrap(withNode(() => Effect.succeed(storage.snapshots.read(id, offset)))),
-      write: (at, data) => withNode((raftNode) => guard(writeSnapshot(raftNode, storage, at, data)))
+      write: (index, data) =>
+        withNode((raftNode) => guard(writeSnapshot(raftNode, storage, index, data)))
     },
     trim: (through) => withNode((raftNode) => trim(raftNode, through)),
     forget: (through) => options.raftNode()?.compactInMemory(through),
@@ -252,7 +258,7 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
     }
     const error = raftNode.propose(proposal)
     if (error !== undefined) return resume(Effect.fail(error))
-    // Copy the data before Raft reads it, because the caller may reuse its buffer.
+    // `propose` has only queued the data. Copy it, because the caller of `append` may reuse its buffer.
     proposal.data = new Uint8Array(data)
     return Effect.sync(() => {
       proposal.reply = undefined
@@ -262,6 +268,7 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
 const isOverloaded = (outcome: Outcome | TooLarge) =>
   typeof outcome !== "number" && outcome._tag === "Overloaded"
 
+/** Unlike `propose`, does not copy the data: the caller of `appendAll` hands over its buffers. */
 const proposeAll = (
   raftNode: RaftNode,
   entries: ReadonlyArray<{ readonly id: string; readonly data: Uint8Array }>,
@@ -270,18 +277,24 @@ const proposeAll = (
   Effect.callback<ReadonlyArray<LogIndex | AppendError>>((resume) => {
     const outcomes: Array<LogIndex | AppendError> = []
     let remaining = entries.length
-    const recordOutcome = (at: number, outcome: Outcome | TooLarge) => {
-      outcomes[at] = outcome as LogIndex | AppendError
+    const recordOutcome = (position: number, outcome: Outcome | TooLarge) => {
+      outcomes[position] = outcome as LogIndex | AppendError
       remaining -= 1
       if (remaining === 0) resume(Effect.succeed(outcomes))
     }
     const proposals: Array<Proposal> = []
-    for (const [at, { data, id }] of entries.entries())
+    for (const [position, { data, id }] of entries.entries())
       if (data.length > entryMaxBytes)
-        recordOutcome(at, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
-      else proposals.push({ id, data, deadlineMs, reply: (outcome) => recordOutcome(at, outcome) })
-    for (const [at, error] of raftNode.proposeAll(proposals).entries())
-      if (error !== undefined) proposals[at]!.reply?.(error)
+        recordOutcome(position, new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
+      else
+        proposals.push({
+          id,
+          data,
+          deadlineMs,
+          reply: (outcome) => recordOutcome(position, outcome)
+        })
+    for (const [proposalPosition, error] of raftNode.proposeAll(proposals).entries())
+      if (error !== undefined) proposals[proposalPosition]!.reply?.(error)
     return Effect.sync(() => {
       for (const proposal of proposals) proposal.reply = undefined
     })
@@ -312,27 +325,28 @@ const membership = ({ view: { configuration, leader } }: RaftNode) => ({
 const writeSnapshot = Effect.fnUntraced(function* (
   raftNode: RaftNode,
   storage: LogStorage["Service"],
-  at: LogIndex,
+  index: LogIndex,
   data: Stream.Stream<Uint8Array>
 ) {
   const existing = raftNode.latestSnapshot
-  if (existing !== undefined && existing.index >= at) return toRef(existing)
+  if (existing !== undefined && existing.index >= index) return toRef(existing)
   const { configurations, committed, view } = raftNode
   // A replica's database pulls entries from other nodes, so it can be ahead of the local log.
-  if (at > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
-  const reference = `${at}-${storage.incarnation}`
+  if (index > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
+  const reference = `${index}-${storage.incarnation}`
   const stored = yield* storage.snapshots
     .write(reference, data)
     .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
-  const term = view.log.term(at)
-  const configuration = configurations.at(at)
+  const term = view.log.term(index)
+  const configuration = configurations.at(index)
   // Another snapshot may have been recorded during the write.
   const latest = raftNode.latestSnapshot
-  if (latest !== undefined && (latest.index >= at || term === undefined)) return toRef(latest)
+  if (latest !== undefined && (latest.index >= index || term === undefined)) return toRef(latest)
   if (term === undefined || configuration === undefined)
     return yield* new Unavailable({ reason: "Joining" })
-  const time = view.log.entry(at)?.time ?? view.log.snapshot.time
-  const meta: SnapshotMeta = { index: at, term, time, configuration, ...stored }
+  const time = view.log.entry(index)?.time ?? view.log.snapshot.time
+  const meta: SnapshotMeta = { index, term, time, configuration, ...stored }
+  // Records the snapshot, but keeps all entries.
   yield* compact(raftNode, meta, raftNode.view.log.firstIndex)
   return toRef(meta)
 })
@@ -344,8 +358,8 @@ const compact = (
   keepFrom: RaftIndex
 ): Effect.Effect<void> =>
   Effect.suspend(() => {
-    const isNew = snapshot !== raftNode.latestSnapshot
-    if (!isNew && keepFrom <= raftNode.view.log.firstIndex) return Effect.void
+    const isRecorded = snapshot === raftNode.latestSnapshot
+    if (isRecorded && keepFrom <= raftNode.view.log.firstIndex) return Effect.void
     return Effect.map(Effect.orDie(raftNode.disk.compact(snapshot, keepFrom)), (isNewest) => {
       if (isNewest) raftNode.recordSnapshot(snapshot, keepFrom)
     })
