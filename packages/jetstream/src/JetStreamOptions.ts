@@ -26,7 +26,7 @@ export interface JetStreamOptions {
    */
   readonly maxBytes?: number | undefined
   /**
-   * Set this if every server has `sync_interval: always`, which a client cannot check. Without that setting,
+   * Set this if every server has `sync_interval: always`, which a client cannot check. If a server lacks it,
    * a power loss can lose acknowledged writes. Default false: the node warns, and reports its durability as
    * `os` (the page cache) instead of `disk`.
    */

@@ -10,19 +10,20 @@ const request = Buffer.from(
 )
 
 export const connect: Contender["connect"] = async (port) => async (load) => {
-  const idle = Array.from({ length: load.inFlight }, () => open(port))
-  await Promise.all(idle.map(({ post }) => post()))
+  const idleConnections = Array.from({ length: load.inFlight }, () => openConnection(port))
+  // One request on each connection keeps the TCP handshakes out of the measurement.
+  await Promise.all(idleConnections.map(({ post }) => post()))
   const run = await loopPromise(async () => {
-    const connection = idle.pop()!
+    const connection = idleConnections.pop()!
     await connection.post()
-    idle.push(connection)
+    idleConnections.push(connection)
   })(load)
-  for (const { socket } of idle) socket.destroy()
+  for (const { socket } of idleConnections) socket.destroy()
   return run
 }
 
 /** Opens a keep-alive connection. `post` resolves when the echo has arrived. */
-const open = (port: number) => {
+const openConnection = (port: number) => {
   let pending: { readonly resolve: () => void; readonly reject: (error: Error) => void }
   let response = ""
   const socket = net.connect({ port, host: "127.0.0.1", noDelay: true }).setEncoding("latin1")

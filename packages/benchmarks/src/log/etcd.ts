@@ -48,7 +48,7 @@ export const version = () => Programs.versionOf("etcd")
 export const connect: Contender["connect"] = async (port) => {
   const session = await openSession(port)
   const nextKey = makeKeyGenerator()
-  const count = async () => {
+  const countKeys = async () => {
     // In etcd, the range from "\0" to "\0" means all keys.
     const zeroByte = Buffer.from("\0").toString("base64")
     const body = { key: zeroByte, range_end: zeroByte, count_only: true }
@@ -58,7 +58,7 @@ export const connect: Contender["connect"] = async (port) => {
     return Number(count)
   }
   return loopPromiseWrites(() => put(session, nextKey(), value), {
-    count,
+    count: countKeys,
     leader: () => leaderSeenBy(port)
   })
 }
@@ -133,17 +133,18 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
       if (status === "0") resolve(Buffer.concat(reply).subarray(5))
       else reject(new Error(`etcd answered with gRPC status ${String(status)}`))
     })
-    const header = Buffer.alloc(5)
-    header.writeUInt32BE(message.length, 1)
-    stream.end(Buffer.concat([header, message]))
+    const prefix = Buffer.alloc(5)
+    prefix.writeUInt32BE(message.length, 1)
+    stream.end(Buffer.concat([prefix, message]))
   })
 
 /** Encodes a protobuf string field of less than 16 KiB. */
 const encodeField = (fieldNumber: number, text: string): Buffer => {
   const bytes = Buffer.from(text)
   const { length } = bytes
-  const size = length < 128 ? [length] : [(length & 127) | 128, length >> 7]
-  return Buffer.concat([Buffer.from([(fieldNumber << 3) | 2, ...size]), bytes])
+  const tag = (fieldNumber << 3) | 2 // wire type 2: length-delimited
+  const lengthVarint = length < 128 ? [length] : [(length & 127) | 128, length >> 7]
+  return Buffer.concat([Buffer.from([tag, ...lengthVarint]), bytes])
 }
 
 /** Returns the first field with this number. Supports only the varint and length-delimited wire types. */

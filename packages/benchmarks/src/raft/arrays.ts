@@ -15,9 +15,10 @@ interface Entry {
 const retainedEntries = 1000
 
 export const connect = async () => {
-  const nodes = Number(new URL(import.meta.url).searchParams.get("nodes"))
-  const logs = Array.from({ length: nodes }, () => [] as Array<Entry>)
-  const matchIndex = Array.from({ length: nodes }, () => 0)
+  // `raft.ts` passes the parameter in the URL of this module.
+  const nodeCount = Number(new URL(import.meta.url).searchParams.get("nodes"))
+  const logs = Array.from({ length: nodeCount }, () => [] as Array<Entry>)
+  const matchIndex = Array.from({ length: nodeCount }, () => 0)
   let lastIndex = 0
   return (load: Load): Promise<Run> =>
     measureProposals(load, (batch) => {

@@ -30,7 +30,7 @@ const { collection, filter, limit, skip } = Aggregation.fields
 
 const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
 
-/** Reads one page of a query. An untyped caller gets the reply of `ReadCollection`. @category protocols */
+/** Reads one page of a query. An untyped caller gets `{documents, next?, version}`. @category protocols */
 export class Find extends Service.make("distri/Find", {
   ...readOptions,
   payload: packed(FindRequest),
@@ -50,7 +50,7 @@ export class Explain extends Service.make("distri/Explain", {
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
-/** See `Queries.aggregate`. @category protocols */
+/** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
 export class Aggregate extends Service.make("distri/Aggregate", {
   ...readOptions,
   payload: packed(AggregateRequest),
@@ -67,7 +67,7 @@ const DistinctRequest = Schema.Struct({
   ...consistencyFields
 })
 
-/** See `Queries.distinct`. @category protocols */
+/** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
 export class Distinct extends Service.make("distri/Distinct", {
   ...readOptions,
   payload: packed(DistinctRequest),
@@ -119,7 +119,7 @@ export class QueryServices extends RpcGroup.make(
   WatchText
 ) {}
 
-/** A request has the fields of both the query and its options, so the handlers pass it as either. */
+/** Makes the handlers. A request is one flat object, so most pass it twice: as the query and as options. */
 export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
   Effect.map(Pacer.make, (pacer) => {
     const source = { read: documents.read, openChanges: localChanges(poll), pacer }

@@ -15,12 +15,13 @@ import type { ClusterId, ReplicatedLog } from "./ReplicatedLog.ts"
 
 /** @category models @since 0.1.0 */
 export interface EngineStatus {
+  /** Undefined if no node is known to lead, for example after the leader has resigned. */
   readonly leader: { readonly node: string; readonly address: Address } | undefined
   /** Grows with each new leader. */
   readonly term: number
   /** The highest index known to be committed. */
   readonly commit: number
-  /** How many more of the engine's servers can fail before writes stop. Negative if they have stopped. */
+  /** How many more of the engine's servers can fail before writes stop. Negative during an outage. */
   readonly faultTolerance: number
 }
 
@@ -41,7 +42,7 @@ export class EngineNode extends Context.Service<
   { readonly cluster: ClusterId; readonly node: string; readonly address: Address }
 >()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
 
-/** @category layers @since 0.1.0 */
+/** The type of the option `engine` of `CloudNode`. @category layers @since 0.1.0 */
 export type EngineLayer<E = never> = Layer.Layer<
   LogEngine,
   E,

@@ -33,8 +33,8 @@ export class SimProcess {
   private state: "running" | "paused" | "ended" = "running"
   private bufferedTasks: Array<() => void> = []
   /** The countdown of `afterTasks`, or `Infinity` if none is set. */
-  private tasksUntilCallback = Infinity
-  private callback: () => void = () => {}
+  private taskCountdown = Infinity
+  private onCountdownEnd: () => void = () => {}
 
   constructor(kernel: SimKernel, name: string, id: number) {
     this.kernel = kernel
@@ -72,7 +72,7 @@ export class SimProcess {
   deliver(run: () => void): void {
     if (this.state === "running") {
       run()
-      if (--this.tasksUntilCallback <= 0) this.fireCallback()
+      if (--this.taskCountdown <= 0) this.endCountdown()
     } else if (this.state === "paused") this.bufferedTasks.push(run)
   }
 
@@ -81,13 +81,13 @@ export class SimProcess {
     if (this.state === "ended") return
     this.state = "ended"
     this.bufferedTasks = []
-    this.tasksUntilCallback = Infinity
+    this.taskCountdown = Infinity
   }
 
   /** Calls `callback` after `count` more tasks have run. Used to crash a process in mid-operation. */
   afterTasks(count: number, callback: () => void): void {
-    this.tasksUntilCallback = count
-    this.callback = callback
+    this.taskCountdown = count
+    this.onCountdownEnd = callback
   }
 
   /** Suspends this process while simulated time continues. */
@@ -105,8 +105,8 @@ export class SimProcess {
     })
   }
 
-  private fireCallback(): void {
-    this.tasksUntilCallback = Infinity
-    this.callback()
+  private endCountdown(): void {
+    this.taskCountdown = Infinity
+    this.onCountdownEnd()
   }
 }

@@ -9,8 +9,8 @@ export class Journal {
   /** Messages logged at level Error or Fatal. */
   readonly errors: Array<string> = []
   private readonly kernel: SimKernel
-  private readonly ring: Array<string> = []
-  private count = 0
+  private readonly lineRing: Array<string> = []
+  private linesAdded = 0
 
   constructor(kernel: SimKernel) {
     this.kernel = kernel
@@ -18,10 +18,10 @@ export class Journal {
 
   /** Oldest first. */
   get recentEvents(): ReadonlyArray<string> {
-    const first = Math.max(0, this.count - recentEventsMax)
+    const first = Math.max(0, this.linesAdded - recentEventsMax)
     return Array.from(
-      { length: this.count - first },
-      (_, offset) => this.ring[(first + offset) % recentEventsMax]!
+      { length: this.linesAdded - first },
+      (_, offset) => this.lineRing[(first + offset) % recentEventsMax]!
     )
   }
 
@@ -31,7 +31,7 @@ export class Journal {
    */
   add(machine: string, description: string): void {
     this.kernel.hash.mixText(description)
-    this.addLine(machine, description)
+    this.addUnhashed(machine, description)
   }
 
   /** The logger of one process. Log lines are not hashed, because stack traces contain local file paths. */
@@ -41,13 +41,14 @@ export class Journal {
       const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
       const text = `${logLevel}: ${parts.map(formatValue).join(" ")}${trace}`
       if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
-      this.addLine(machine, `logs ${text}`)
+      this.addUnhashed(machine, `logs ${text}`)
     })
   }
 
-  private addLine(machine: string, description: string): void {
+  private addUnhashed(machine: string, description: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.ring[this.count++ % recentEventsMax] = `${time}  ${machine.padEnd(5)} ${description}`
+    this.lineRing[this.linesAdded++ % recentEventsMax] =
+      `${time}  ${machine.padEnd(5)} ${description}`
   }
 }
 

@@ -25,7 +25,7 @@ import * as WatchPosition from "./WatchPosition.ts"
 /** @category models */
 export interface Watcher {
   readonly collection: string
-  /** The log index at which the collection was created. */
+  /** Tells the collection from earlier and later ones of that name: the log index of its creation. */
   readonly uid: LogIndex
   readonly matches: (document: Document) => boolean
 }
@@ -41,7 +41,8 @@ export interface WatchEvent {
 }
 
 /**
- * - `Seen`: zero or more events, in order. `done` means that the watcher has caught up with the state.
+ * - `Seen`: zero or more events, in order, and the position to resume from (`next`). `done` means that the
+ *   watcher has caught up with the state.
  * - `Dropped`: the collection was dropped. `seen` holds the events before that.
  * - `Forgotten`: the ring has evicted changes that the watcher has not read.
  *
@@ -122,8 +123,8 @@ export const readInSteps = Work.fn(function* (
   limits: ReadLimits
 ): Work.Steps<ReadResult> {
   const found = Tree.get(state.collections, watcher.collection)
-  // A collection with the same name but another `uid` was created after the watched one was dropped.
   const watched = found?.uid === watcher.uid ? found : undefined
+  // If `from` is ahead of `state`, the watcher must not move back.
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
   if (WatchPosition.isBefore(from, ring.oldest)) {
     if (watched === undefined) return { _tag: "Dropped", seen: [] }
@@ -134,8 +135,8 @@ export const readInSteps = Work.fn(function* (
   }
   const seen: Array<WatchEvent> = []
   let bytes = 0
-  for (let at = ring.find(from), scanned = 0; at < ring.length; at += 1, scanned += 1) {
-    const change = ring.at(at)
+  for (let offset = ring.find(from), scanned = 0; offset < ring.length; offset += 1, scanned += 1) {
+    const change = ring.at(offset)
     if (change.index > state.index) break
     if (scanned >= limits.changesMax) return endBefore(change, seen)
     if (!isInWatchedCollection(change, watcher)) continue
@@ -145,13 +146,13 @@ export const readInSteps = Work.fn(function* (
       kind = yield* Work.wait<Kind | undefined>(kind)
       // The ring may have evicted changes during the pause, which shifts the offsets.
       if (WatchPosition.isBefore(change, ring.oldest)) return endBefore(change, seen)
-      at = ring.find(change)
+      offset = ring.find(change)
     }
     if (kind === undefined) continue
     bytes += (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)
     if (seen.length >= limits.seenMax) return endBefore(change, seen)
     if (seen.length > 0 && bytes > limits.bytesMax) return endBefore(change, seen)
-    seen.push({ kind, change, next: positionAfter(ring, at, watcher) })
+    seen.push({ kind, change, next: positionAfter(ring, offset, watcher) })
   }
   if (watched === undefined) return { _tag: "Dropped", seen }
   return { _tag: "Seen", seen, next: end, done: true }
@@ -165,6 +166,7 @@ const endBefore = (
   { index, op }: Change | Dropped,
   seen: ReadonlyArray<WatchEvent>
 ): ReadResult => {
+  // If `change` is in another collection, the last event's `next` may already be past it.
   const next = WatchPosition.later({ index, op }, seen.at(-1)?.next ?? { index, op })
   return { _tag: "Seen", seen, next, done: false }
 }
@@ -179,12 +181,12 @@ const isInWatchedCollection = ({ collection, uid }: Change | Dropped, watcher: W
  */
 const positionAfter = (
   ring: ChangeRing,
-  at: number,
+  offset: number,
   watcher: Watcher
 ): WatchPosition.WatchPosition => {
-  const { index } = ring.at(at)
-  for (let next = at + 1; next < ring.length; next += 1) {
-    const change = ring.at(next)
+  const { index } = ring.at(offset)
+  for (let nextOffset = offset + 1; nextOffset < ring.length; nextOffset += 1) {
+    const change = ring.at(nextOffset)
     if (change.index !== index) break
     if (isInWatchedCollection(change, watcher)) return { index, op: change.op }
   }

@@ -41,8 +41,8 @@ const ListedNode = Schema.Struct({ node: NodeId, standing: Schema.String })
 type Views = ReadonlyMap<NodeId, NodeView>
 
 /**
- * Returns the reports of the nodes in `lacking`, and the node list (`up`) unless the caller's `digest` is
- * current. The service name and the field names are part of the wire format.
+ * Returns the reports that the caller is missing (`lacking`), and the node list (`up`) unless the caller's
+ * `digest` is current. The service name and the field names are part of the wire format.
  */
 export class ListNodes extends Service.make("distri/ReadRoster", {
   payload: Schema.Struct({
@@ -58,6 +58,7 @@ export class ListNodes extends Service.make("distri/ReadRoster", {
   repeat: "read"
 }) {}
 
+/** The handler of `ListNodes`. */
 export const layer = ListNodes.toLayer((request) =>
   Effect.map(NodeTable, ({ nodes }) => {
     const views = SubscriptionRef.getUnsafe(nodes)
@@ -82,7 +83,7 @@ export type Recipients = "all" | ((node: NodeId) => boolean)
 
 /**
  * Polls the leader's node list until the scope closes. Returns an effect that computes the current
- * recipients.
+ * recipients of this node's reports.
  */
 export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const { guard } = yield* Halt
@@ -95,11 +96,12 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const reportsToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
     if (role === "leader" || hasEarlierRelease(views())) return Effect.succeed(true)
     if (views().size > fullMeshMax) return Effect.succeed(false)
-    return Effect.map(pool.addresses, ({ size }) => size < fullMeshMax)
+    // Unlike the node table, the pool's addresses leave out this node.
+    return Effect.map(pool.addresses, ({ size }) => size + 1 <= fullMeshMax)
   }
   // Also checks the role that `node` reports: if this node was removed as a member, its list of members is
   // stale.
-  const isMember =
+  const mayBeMember =
     ({ leader, learners, voters }: LogStatus) =>
     (node: NodeId) =>
       [leader, ...voters, ...learners].includes(node) || views().get(node)?.info.role !== "replica"
@@ -112,7 +114,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
     if (yield* Effect.isFailure(fetchNodeList(status.leader))) return
     // Keep the connections to all members, because a replica may copy entries from any of them.
-    yield* pool.keepOnly?.(isMember(yield* member.status)) ?? Effect.void
+    yield* pool.keepOnly?.(mayBeMember(yield* member.status)) ?? Effect.void
   })
   yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
 
@@ -120,7 +122,9 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     const status = yield* member.status
     const { leader, role } = status
     if (yield* reportsToAll(status)) return "all"
-    return role === "replica" && leader !== undefined ? (node) => node === leader : isMember(status)
+    return role === "replica" && leader !== undefined
+      ? (node) => node === leader
+      : mayBeMember(status)
   })
 })
 
@@ -145,7 +149,7 @@ const makeFetchNodeList = (
   table: NodeTable["Service"]
 ) => {
   let digest = ""
-  let missing: ReadonlyArray<NodeId> = []
+  let nodesWithoutReport: ReadonlyArray<NodeId> = []
   let up: ReadonlyArray<typeof ListedNode.Type> = []
   // Compares `routingKey` too, so that a report from before a node's restart counts as missing.
   const isKnown = ({ node, standing: routingKey }: typeof ListedNode.Type) => {
@@ -155,7 +159,7 @@ const makeFetchNodeList = (
   return Effect.fnUntraced(function* (leader: string) {
     const request = callNode(pool.connectToNode(leader))(ListNodes, {
       digest,
-      lacking: missing.slice(0, reportsMax)
+      lacking: nodesWithoutReport.slice(0, reportsMax)
     })
     const reply = yield* Effect.timeout(request, pollTimeout)
     for (const report of reply.reports) yield* table.report(report)
@@ -166,10 +170,10 @@ const makeFetchNodeList = (
       up = reply.up.filter(({ node }) => node !== ownNode)
       digest = reply.digest
     }
-    missing = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
+    nodesWithoutReport = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
     for (const { node } of up) {
-      if (missing.includes(node)) continue
-      // Being listed counts as a heartbeat.
+      if (nodesWithoutReport.includes(node)) continue
+      // Being listed counts as a heartbeat. `heard` returns an effect only if the node was suspect or down.
       const markUp = table.heard?.(node)
       if (markUp !== undefined) yield* markUp
     }

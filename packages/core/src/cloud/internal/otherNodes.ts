@@ -1,6 +1,6 @@
 /**
  * Provides `OtherNodes`, through which the database finds the nodes that do not support language 2
- * (`outdated`), and requests a transaction's advisory lock from the leader (`reserveOnLeader`).
+ * ("V2"), and requests a transaction's advisory lock from the leader.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -38,18 +38,20 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
           )
       })
 
-      const outdated = nodesWithoutV2.pipe(
-        Effect.repeat({
-          schedule: Schedule.spaced("50 millis"),
-          times: 20,
-          // If only running nodes without a service list remain, wait up to 1 s: they have just started.
-          while: (all) =>
-            all.length > 0 && all.every(({ view }) => view?.status === "up" && !hasReported(view))
-        }),
+      /** If all of `nodesWithoutV2` have just started, waits up to 1 s for them to list their services. */
+      const awaitServiceLists = Effect.repeat(nodesWithoutV2, {
+        schedule: Schedule.spaced("50 millis"),
+        times: 20,
+        while: (remaining) =>
+          remaining.length > 0 &&
+          remaining.every(({ view }) => view?.status === "up" && !hasListedServices(view))
+      })
+
+      const outdatedReasons = awaitServiceLists.pipe(
         Effect.andThen(nodesWithoutV2),
-        Effect.map((all) =>
-          all.map(({ node, view }) =>
-            hasReported(view)
+        Effect.map((outdated) =>
+          outdated.map(({ node, view }) =>
+            hasListedServices(view)
               ? describeOutdated(node)
               : `${node} has not reported its release (is it running?)`
           )
@@ -62,7 +64,8 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
         })
 
       return {
-        outdated: isPinnedToLanguage1 ? Effect.succeed([describeOutdated(self)]) : outdated,
+        outdated: isPinnedToLanguage1 ? Effect.succeed([describeOutdated(self)]) : outdatedReasons,
+        // Returns whether another node granted the lock. If not, the database uses this node's own queue.
         reserveOnLeader: (reservation) =>
           Effect.flatMap(status, ({ leader = self }) =>
             leader === self
@@ -79,5 +82,5 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
 const isRunning = ({ info, status }: NodeView) =>
   status !== "down" && info.state !== "draining" && info.state !== "stopped"
 
-const hasReported = (view: NodeView | undefined) =>
+const hasListedServices = (view: NodeView | undefined) =>
   view !== undefined && view.info.services.length > 0

@@ -10,6 +10,7 @@ export type Reply = Partial<Stats.Detailed> & { readonly stats: Stats.Stats }
 
 export interface Sample {
   readonly info: Pick<UpdateInfo, "address" | "node" | "services">
+  /** Undefined if the node did not answer this poll. */
   readonly reply: Reply | undefined
 }
 
@@ -17,6 +18,7 @@ export interface TrackedNode extends Sample {
   readonly row: NodeRow
   /** The latest reply, which may be from an earlier poll. */
   readonly lastReply: Reply | undefined
+  /** The time of `lastReply`, or of the first poll if the node has never replied. */
   readonly repliedAtMs: number
   /** Polls in a row without a reply. */
   readonly missed: number
@@ -24,7 +26,7 @@ export interface TrackedNode extends Sample {
   readonly unhealthyAtMs: number
   /** When the node was last seen refusing requests, or -Infinity. */
   readonly refusedAtMs: number
-  /** The growth of a counter per second, since the reply before this one. */
+  /** The growth of a counter per second, from the previous reply to `reply`, if one process sent both. */
   readonly rate: (counter: (stats: Stats.Stats) => number) => number | undefined
 }
 
@@ -44,7 +46,7 @@ export const limits: ReadonlyArray<{
   { metric: "heap", max: 0.85, symptom: "its heap is nearly full" }
 ]
 
-/** How long a recovered replica stays visible in the collapsed table of nodes (`isNotable`). */
+/** A collapsed table of nodes hides a replica once it has been healthy for this long. */
 const notableForMs = 30_000
 
 /**
@@ -127,12 +129,12 @@ const stateOf = ({ leader, role, state }: Stats.Stats) => {
 
 type Counters = Readonly<Record<string, number>>
 
-const increased = (before: Counters = {}, now: Counters = {}) =>
+const increasedCounters = (before: Counters = {}, now: Counters = {}) =>
   Object.keys(now).filter((name) => now[name]! > (before[name] ?? 0))
 
 const refusalReasons = (before: Reply, now: Reply) => {
-  const limitsHit = increased(before.overloaded, now.overloaded).join(", ")
-  return increased(before.stats.refused, now.stats.refused).map((reason) =>
+  const limitsHit = increasedCounters(before.overloaded, now.overloaded).join(", ")
+  return increasedCounters(before.stats.refused, now.stats.refused).map((reason) =>
     reason === "Overloaded" && limitsHit ? `${reason} (${limitsHit})` : reason
   )
 }

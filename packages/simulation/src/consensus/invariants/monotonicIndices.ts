@@ -54,7 +54,8 @@ const updateState = (previous: PreviousState, { term, vote, log }: RaftView): vo
 
 const checkIndexOrder = ({ log }: RaftView): string | undefined => {
   const { firstIndex, applied, commit, lastIndex } = log
-  // A received snapshot replaces entries at once, but `applied` advances only when it is persisted.
+  // Entries before `firstIndex` must be applied, or covered by the snapshot: a received snapshot replaces
+  // entries at once, but `applied` advances only when it is persisted.
   const hasNoGap = firstIndex - 1 <= Math.max(applied, log.snapshot.index)
   return hasNoGap && applied <= commit && commit <= lastIndex
     ? undefined

@@ -1,7 +1,7 @@
 /**
- * Both ends of a snapshot transfer to a lagging member (a voter or learner; `peer` is its id). The leader
- * sends only an offer (Raft's `Snap` message), and the member downloads the data. `makeReceiver` is the
- * member's side, and `OutgoingTransfers` is the leader's.
+ * Both ends of a snapshot transfer to a lagging member. The leader sends only an offer (Raft's `Snap`
+ * message), and the member downloads the data. `makeReceiver` is the member's side, and `OutgoingTransfers`
+ * is the leader's.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex } from "@distri/raft/LogIndex"
@@ -21,8 +21,9 @@ import type { LogStorage } from "../../storage/LogStorage.ts"
 const stalledAfterMs = 1000
 
 /**
- * Downloads offered snapshots. Raft receives an offer only after its data is complete and durable, so that
- * Raft never depends on data that could be lost.
+ * Returns a function that tells whether an offered snapshot is stored. If it is not, the function starts a
+ * download, unless one is in progress. The node passes an offer to Raft only after its data is complete and
+ * durable, so that Raft never depends on data that could be lost.
  *
  * An offer from a later term replaces a stalled download: the old leader may be hung, and the new one may
  * need this node for a quorum.
@@ -37,7 +38,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   readonly onComplete: (offer: Snap) => void
 }) {
   const { halt, onComplete, restored, storage } = options
-  const fork = yield* FiberHandle.makeRuntime<never>()
+  const forkReplacingPrevious = yield* FiberHandle.makeRuntime<never>()
   /** An interrupted download must close its file before the next one starts. */
   const mutex = yield* Semaphore.make(1)
   const clock = yield* Clock.Clock
@@ -77,7 +78,6 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
       halt.guard
     )
 
-  /** Returns whether the snapshot is stored. If not, starts a download unless one is in progress. */
   return (offer: Snap): boolean => {
     const { reference } = offer.snapshot
     // The empty snapshot that a cloud starts with has the reference "", and no data to download.
@@ -86,7 +86,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
     if (activeOffer === undefined || (isStalled && activeOffer.term < offer.term)) {
       activeOffer = offer
       lastChunkMs = nowMs()
-      fork(download(offer))
+      forkReplacingPrevious(download(offer))
     }
     return false
   }
@@ -100,7 +100,7 @@ interface Transfer {
 /** A transfer fails if no chunk is fetched for this long. Raft then offers the snapshot again. */
 const idleMaxMs = 10_000
 
-/** Tracks the snapshots that this leader has offered, and when each peer last fetched a chunk. */
+/** Tracks the snapshots that this leader has offered, and when each member (`peer`) last fetched a chunk. */
 export class OutgoingTransfers {
   readonly #byPeer = new Map<IncarnationId, Transfer>()
 
@@ -128,11 +128,9 @@ export class OutgoingTransfers {
       const isAwaited = progress.some(({ id, state }) => id === peer && state === "snapshot")
       if (!isAwaited) this.#byPeer.delete(peer)
     }
-    const idle = Array.from(this.#byPeer, ([peer, { index, lastChunkMs }]) => ({
-      peer,
-      index,
-      lastChunkMs
-    })).filter(({ lastChunkMs }) => nowMs - lastChunkMs >= idleMaxMs)
+    const idle = Array.from(this.#byPeer)
+      .filter(([, { lastChunkMs }]) => nowMs - lastChunkMs >= idleMaxMs)
+      .map(([peer, { index }]) => ({ peer, index }))
     for (const { peer } of idle) this.#byPeer.delete(peer)
     return idle
   }
