@@ -54,7 +54,7 @@ const exitWithError = (problem: string): never => {
   process.exit(1)
 }
 
-const parseOptions = () => {
+const parseFlags = () => {
   try {
     return parseArgs({
       options: {
@@ -70,36 +70,37 @@ const parseOptions = () => {
       }
     }).values
   } catch (cause) {
-    return exitWithError((cause as Error).message.split(". ")[0]!)
+    const firstSentence = (cause as Error).message.split(". ")[0]!
+    return exitWithError(firstSentence)
   }
 }
 
-const values = parseOptions()
+const flags = parseFlags()
 
-const integerOption = (
+const integerFlag = (
   name: "rounds" | "ms" | "warm-up" | "clients" | "window",
   minimum = 1
 ): number => {
-  const number = Number(values[name])
+  const number = Number(flags[name])
   return Number.isInteger(number) && number >= minimum
     ? number
-    : exitWithError(`--${name} takes an integer of at least ${minimum}, not ${values[name]}`)
+    : exitWithError(`--${name} takes an integer of at least ${minimum}, not ${flags[name]}`)
 }
 
 const options: Harness.Options = {
-  rounds: integerOption("rounds"),
-  durationMs: integerOption("ms"),
-  warmUpMaxMs: integerOption("warm-up", 0) * 1000,
-  profileFolder: values.profile
+  rounds: integerFlag("rounds"),
+  durationMs: integerFlag("ms"),
+  warmUpMaxMs: integerFlag("warm-up", 0) * 1000,
+  profileFolder: flags.profile
 }
-const windowMs = integerOption("window") * 1000
+const windowMs = integerFlag("window") * 1000
 const benchmarks = [
   encrypt,
   request,
   checkedRequest,
   tracedRequest,
   stream,
-  idle({ clients: integerOption("clients"), windowMs }),
+  idle({ clients: integerFlag("clients"), windowMs }),
   idleCloud({ windowMs }),
   bulk,
   largestBulk,
@@ -116,22 +117,22 @@ const benchmarks = [
   ...log
 ]
 
-if (values.help) {
+if (flags.help) {
   const names = benchmarks.map(({ name, title }) => `  ${name.padEnd(24)}${title}`)
   process.stdout.write(help.replace("NAMES", names.join("\n")))
   process.exit()
 }
 
-const selectedBenchmarks = benchmarks.filter(({ name }) => name.startsWith(values.only))
+const selectedBenchmarks = benchmarks.filter(({ name }) => name.startsWith(flags.only))
 if (selectedBenchmarks.length === 0) {
   const names = benchmarks.map(({ name }) => name).join(", ")
-  exitWithError(`no benchmark is called ${values.only}; there are ${names}`)
+  exitWithError(`no benchmark is called ${flags.only}; there are ${names}`)
 }
 
 const rows: Array<Summary.Row> = []
 for (const benchmark of selectedBenchmarks) {
   const results = await Harness.measure(benchmark, options)
   rows.push(...Summary.toRows(benchmark, results))
-  if (!values.json) process.stdout.write(`${Summary.formatTable(benchmark, results)}\n\n`)
+  if (!flags.json) process.stdout.write(`${Summary.formatTable(benchmark, results)}\n\n`)
 }
-if (values.json) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`)
+if (flags.json) process.stdout.write(`${JSON.stringify(rows, null, 2)}\n`)

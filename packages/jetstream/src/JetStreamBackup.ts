@@ -35,8 +35,8 @@ export const take = (
 ): Stream.Stream<Uint8Array, JetStreamError, SecureRandom.SecureRandom> =>
   Effect.gen(function* () {
     // Runs a temporary database that only reads the log: it never acts as the leader.
-    const follower = { leads: Effect.succeed(false), members: Stream.never }
-    const log = Log.make(yield* open(options), new LogState(), follower)
+    const neverLeader = { leads: Effect.succeed(false), members: Stream.never }
+    const log = Log.make(yield* open(options), new LogState(), neverLeader)
     const context = yield* Layer.build(
       Layer.fresh(Layer.provide(Database.layer(), [Layer.effect(ReplicatedLog, log), Halt.layer]))
     )
@@ -54,8 +54,9 @@ export const take = (
   )
 
 /**
- * Creates a log that starts from `backup`, in a stream that does not exist yet. Reads the snapshot back, and
- * compares its version and digest, before any node can use it. After a failure, deletes the new streams.
+ * Creates a log that starts from `backup`, in a stream that does not exist yet. Uploads the backup as the
+ * log's first snapshot, and reads it back to compare its version and digest, before any node can use it.
+ * After a failure, deletes the new streams.
  *
  * @category constructors
  * @since 0.1.0
@@ -67,22 +68,25 @@ export const restore: (
   options,
   backup
 ) {
-  const id = yield* (yield* SecureRandom.SecureRandom).ulid
-  const streams = yield* open(options, Streams.newIdentity(id, backup.cluster, backup.version))
-  const { api, log, state } = streams
+  const newLogId = yield* (yield* SecureRandom.SecureRandom).ulid
+  const streams = yield* open(
+    options,
+    Streams.newIdentity(newLogId, backup.cluster, backup.version)
+  )
+  const { api, log: logStream, state: stateStream } = streams
   // `open` uses the new id only if it creates the streams.
-  if (streams.id !== id)
+  if (streams.id !== newLogId)
     return yield* failWithIssue(
-      `the stream ${log.name} already holds a database, so nothing was copied; name another stream, or delete ${log.name} and ${state.name}`
+      `the stream ${logStream.name} already holds a database, so nothing was copied; name another stream, or delete ${logStream.name} and ${stateStream.name}`
     )
   yield* install(streams, backup).pipe(
     Effect.onError(() =>
-      Effect.forEach([state, log], ({ name }) =>
+      Effect.forEach([stateStream, logStream], ({ name }) =>
         Effect.ignore(Connection.attempt(() => api.delete(name)))
       )
     ),
     Effect.catch((error) =>
-      failWithIssue(`the copy into the stream ${log.name} failed: ${error.message}`)
+      failWithIssue(`the copy into the stream ${logStream.name} failed: ${error.message}`)
     )
   )
 }, Effect.scoped)
@@ -100,6 +104,7 @@ const install = Effect.fnUntraced(function* (
     return yield* failWithIssue(
       `it has digest ${stored.digest} at version ${stored.version}, instead of ${digest} at ${version}`
     )
+  // The log's first entries end the sessions of the original cloud (BK4).
   for (const command of Backup.expireAllSessions(state))
     yield* Connection.retry(
       Connection.attempt(() => client.publish(`${prefix}.log.command`, command))

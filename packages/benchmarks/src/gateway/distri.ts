@@ -9,11 +9,14 @@ import { isRemote, startRemote } from "./remoteService.ts"
 
 export { connect } from "./httpClient.ts"
 
-/** Starts a gateway in front of a node. With `?service=remote`, the node runs in a process of its own. */
+/**
+ * Starts a gateway in front of a node, and resolves with the gateway's port. If this module is imported with
+ * `?service=remote`, the node runs in a process of its own.
+ */
 export const serve = async () => {
-  const port = await (isRemote(import.meta.url) ? startRemote("distri") : startLocal())
+  const nodePort = await (isRemote(import.meta.url) ? startRemote("distri") : startLocal())
   const layer = Gateway.layer({ listen: "127.0.0.1:0", services: [Echo] }).pipe(
-    Layer.provide(Client.layer({ seeds: [`127.0.0.1:${port}`] })),
+    Layer.provide(Client.layer({ seeds: [`127.0.0.1:${nodePort}`] })),
     Layer.provide(DistriNode.layer)
   )
   const { url } = await ManagedRuntime.make(layer).runPromise(Gateway)

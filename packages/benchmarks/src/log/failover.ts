@@ -20,6 +20,7 @@ const writeIntervalMs = 5
 /** How long the client writes before the signal, and again after the outage. */
 const steadyMs = 500
 
+/** Starts a cloud of three nodes. Each call of the returned function is one round. */
 export const connect: Contender["connect"] = async () => {
   const nodes = [...(await Cloud.start(3, storageOf(import.meta.url)))]
   const client = await Cloud.connect(nodes.map(({ address }) => address))
@@ -35,28 +36,28 @@ export const connect: Contender["connect"] = async () => {
     const leaderIndex = nodes.findIndex(({ address }) => address === leader)
     const writer = startWriting(() => collection.add({ _id: nextKey(), value }))
     await sleep(steadyMs)
-    const signalMs = performance.now()
+    const signalledAtMs = performance.now()
     const exited = Programs.kill(nodes[leaderIndex]!.process, signal)
-    const recoveredMs = await Promise.race([writer.firstSuccessAfter(signalMs), failAfterTimeout()])
+    const recoveredAtMs = await Promise.race([
+      writer.firstSuccessAfter(signalledAtMs),
+      failAfterTimeout()
+    ])
     await sleep(steadyMs)
     const writeStats = await writer.stop()
     await exited
     nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
-    await Cloud.awaitCaughtUp(
-      client,
-      nodes[leaderIndex],
-      await Effect.runPromise(collection.add({ _id: nextKey(), value }))
-    )
+    const markerWrite = await Effect.runPromise(collection.add({ _id: nextKey(), value }))
+    acknowledged += 1
+    await Cloud.awaitCaughtUp(client, nodes[leaderIndex], markerWrite)
 
-    // The extra write is the one that the restarted node had to catch up with.
-    acknowledged += writeStats.written + 1
+    acknowledged += writeStats.written
     inDoubt += writeStats.failed
     const storedCount = await Effect.runPromise(collection.count())
     if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
       throw new Error(`${storedCount} stored, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
     // The run reports the outage as the latency of its single operation.
-    const seconds = (recoveredMs - signalMs) / 1000
+    const seconds = (recoveredAtMs - signalledAtMs) / 1000
     return {
       operations: 1,
       seconds,
@@ -81,7 +82,7 @@ interface WriteSample {
 }
 
 const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
-  const pendingWrites: Array<Promise<WriteSample>> = []
+  const samples: Array<Promise<WriteSample>> = []
   let onAcknowledged: ((write: WriteSample) => void) | undefined
   const timeWrite = async (): Promise<WriteSample> => {
     const startMs = performance.now()
@@ -91,7 +92,7 @@ const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
     if (sample.isAcknowledged) onAcknowledged?.(sample)
     return sample
   }
-  const timer = setInterval(() => pendingWrites.push(timeWrite()), writeIntervalMs)
+  const timer = setInterval(() => samples.push(timeWrite()), writeIntervalMs)
   return {
     /** Resolves with the time of the first success of a write that started after `afterMs`. */
     firstSuccessAfter: (afterMs: number) =>
@@ -102,7 +103,7 @@ const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
       }),
     stop: async () => {
       clearInterval(timer)
-      const writes = await Promise.all(pendingWrites)
+      const writes = await Promise.all(samples)
       const written = writes.filter((write) => write.isAcknowledged).length
       const longestMs = Math.max(...writes.map(({ latencyMs }) => latencyMs))
       return { written, failed: writes.length - written, longestMs }

@@ -1,6 +1,7 @@
 /**
- * Changes the role of a node (Raft figure 4). Every change, except to pre-candidate (PreVote), resets
- * follower progress, votes and pending reads, so that nothing carries over from an earlier term.
+ * Changes the role of a node (Raft figure 4). Every change clears the votes that the node has received.
+ * Except for a change to pre-candidate (PreVote), it also resets follower progress and pending reads, so that
+ * nothing carries over from an earlier term.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
 import { invariant } from "../invariant.ts"
@@ -9,7 +10,7 @@ import { ReadQueue } from "../reading/ReadQueue.ts"
 import { appendNoop } from "../replication/append.ts"
 import type { State } from "../State.ts"
 
-/** Random in [electionTicks, 2 * electionTicks), so that split votes are rare (Raft §5.2). */
+/** Sets a random timeout in [electionTicks, 2 * electionTicks), so that split votes are rare (Raft §5.2). */
 export const drawElectionTimeout = (state: State): void => {
   const ticks = state.config.electionTicks
   state.randomizedElectionTicks = ticks + Math.floor(state.random() * ticks)
@@ -72,8 +73,7 @@ export const becomeCandidate = (state: State): void => {
 
 /**
  * A new leader cannot know which entries of earlier terms are committed, so it begins by appending a no-op
- * (Raft §8). Changes of membership wait until the leader has applied all entries that it had when it was
- * elected (RA10).
+ * (Raft §8).
  */
 export const becomeLeader = (state: State): void => {
   invariant(state.role === "candidate", "RA1: only a candidate becomes leader")
@@ -85,6 +85,7 @@ export const becomeLeader = (state: State): void => {
   // The leader tracks its own progress like a follower's, so that it counts towards the quorum.
   self.becomeReplicate()
   self.recentActive = true
+  // Any inherited entry may be a change of membership, so new changes wait until all are applied (RA10).
   state.pendingConfIndex = state.log.lastIndex
   appendNoop(state)
 }

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes consecutive log entries, for messages and disk records. A wire and stored format.
  *
- * The caller stores the first index, so entries carry no index. Terms and times never decrease along a log,
+ * Entries carry no index: the caller encodes the first one. Terms and times never decrease along a log,
  * so they are delta-encoded. Most entries have four bytes of overhead.
  */
 import { type Entry, entryBytes } from "../Entry.ts"
@@ -27,9 +27,12 @@ export interface Decode<A> {
 /** A kind is encoded as its position in this list. */
 const kinds = ["command", "confChange", "noop"] as const
 
+/** The longest varint of a safe integer, such as the number of entries. */
+const countMaxBytes = 8
+
 /** Estimates the buffer size for `writeEntries`. The estimate is too low only for very large numbers. */
 export const estimateEntriesBytes = (entries: ReadonlyArray<Entry>): number => {
-  let size = 8
+  let size = countMaxBytes
   for (const entry of entries) size += entryBytes(entry)
   return size
 }
@@ -42,8 +45,8 @@ export const writeEntries = (
   baseTerm: Term
 ): void => {
   writer.varint(entries.length)
-  let lastTerm = baseTerm
-  let lastTime = 0
+  let previousTerm = baseTerm
+  let previousTime = 0
   for (let offset = 0; offset < entries.length; offset++) {
     const entry = entries[offset]!
     invariant(
@@ -51,11 +54,11 @@ export const writeEntries = (
       "RA3: entries that are sent or stored follow each other"
     )
     writer.byte(entry.kind === "command" ? 0 : kinds.indexOf(entry.kind))
-    writer.varint(entry.term - lastTerm)
-    writer.varint(entry.time - lastTime)
+    writer.varint(entry.term - previousTerm)
+    writer.varint(entry.time - previousTime)
     writer.byteArray(entry.data)
-    lastTerm = entry.term
-    lastTime = entry.time
+    previousTerm = entry.term
+    previousTime = entry.time
   }
 }
 
@@ -72,16 +75,16 @@ export const readEntries = (
   // Fails the reader if the last index is not a safe integer.
   if (count > 0) reader.checkedAdd(firstIndex, count - 1)
   const entries: Array<Entry> = []
-  let lastTerm = baseTerm
-  let lastTime = 0
+  let term = baseTerm
+  let time = 0
   for (let offset = 0; offset < count; offset++) {
     const kind = kinds[reader.enumIndex(kinds.length)]!
-    lastTerm = reader.checkedAdd(lastTerm, reader.varint())
-    lastTime = reader.checkedAdd(lastTime, reader.varint())
+    term = reader.checkedAdd(term, reader.varint())
+    time = reader.checkedAdd(time, reader.varint())
     const data = reader.byteArray()
     if (data.length > maxBytes) reader.fail("entry is too long")
     if (reader.error !== undefined) return []
-    entries.push({ term: lastTerm, index: firstIndex + offset, kind, time: lastTime, data })
+    entries.push({ term, index: firstIndex + offset, kind, time, data })
   }
   return entries
 }

@@ -10,7 +10,10 @@ import type { Value } from "../value/Value.ts"
 export interface ValueSet {
   /** The number of distinct values. */
   readonly size: number
-  /** Returns the zero-based index of the member that equals `value`. A missing value equals null. */
+  /**
+   * Returns the index of the member that equals `value`, if any. Members are numbered from 0 in the order of
+   * their first occurrence. `undefined` (a missing field) equals null.
+   */
   readonly find: (value: Value | undefined) => number | undefined
 }
 

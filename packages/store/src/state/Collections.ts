@@ -2,7 +2,8 @@
  * Changes the documents, indexes and options of a collection, and keeps its size and checksum up to date.
  *
  * The caller must set the collection's `version` (`State.ts` explains the fields), and check unique keys with
- * `uniqueConflicts` before `put`. Functions that return `Work` can pause (see `Work.ts`).
+ * `uniqueConflicts` before `put`. Functions that return `Work` can pause (see `Work.ts`). Functions that take
+ * an `edit` mutate the tree nodes that were created under it, and copy the others (see `Tree.Edit`).
  */
 import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -40,14 +41,15 @@ export interface CollectionSpec {
   readonly indexes: ReadonlyArray<Indexes.IndexSpec>
 }
 
-/** A successful change, with the resulting collection. @category models */
+/** The result of a successful `put`, `restore`, `withIndex` or `withOptions`. @category models */
 export interface Put {
   readonly _tag: "Put"
   readonly collection: Collection
 }
 
 /**
- * How writing one document changes a collection's totals and indexes. `bytes` may be negative.
+ * How writing one document changes a collection's totals and indexes. Despite the tag `Growth`, `bytes` may
+ * be negative.
  *
  * @category models
  */
@@ -76,17 +78,17 @@ export const make = ({ indexes, name, options, uid }: CollectionSpec): Collectio
 export const restore = Work.fn(function* (
   spec: CollectionSpec,
   version: LogIndex,
-  stored: ReadonlyArray<Stored>
+  records: ReadonlyArray<Stored>
 ): Work.Steps<Put | OperationRefused> {
   let bytes = 0
   let footprint = 0
   let sum = 0
-  const entries = Work.map(stored, (each) => {
+  const entries = Work.map(records, (stored) => {
     Work.spend(Work.entryCost)
-    bytes += each.bytes
-    footprint += each.footprint
-    sum = Fingerprint.add(sum, documentHash(each))
-    return [idOf(each), each] as const
+    bytes += stored.bytes
+    footprint += stored.footprint
+    sum = Fingerprint.add(sum, documentHash(stored))
+    return [idOf(stored), stored] as const
   })
   const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
   const indexes: Array<Index> = []
@@ -129,12 +131,12 @@ export const toStored = (
   const { bytes, fingerprint } = measured
   if (bytes > Limits.documentMaxBytes)
     return { _tag: "DocumentTooLarge", bytes, maxBytes: Limits.documentMaxBytes }
-  const { expires } = collection.options
-  const expiresMs = expires === undefined ? Infinity : expiryOf(expires, document)
+  const { expires: expiryPath } = collection.options
+  const expiresMs = expiryPath === undefined ? Infinity : expiryOf(expiryPath, document)
   if (expiresMs === undefined)
     return {
       _tag: "InvalidDocument",
-      path: expires!,
+      path: expiryPath!,
       issue: "an array does not say when it expires"
     }
   const normalized = (normalize?.(document) ?? document) as Document
@@ -165,7 +167,8 @@ export const uniqueConflicts = (
 
 /**
  * Computes the effect of replacing `before` with `stored`, which has the same id. For a new document,
- * `before` is undefined. The result stays valid if other documents are removed.
+ * `before` is undefined. The result stays valid if the caller removes other documents, such as expired ones,
+ * before `put`.
  *
  * @category getters
  */
@@ -180,8 +183,9 @@ export const deltaOf = (
     bytes: stored.bytes - (before === undefined ? 0 : before.bytes),
     indexChanges: [] as Array<Indexes.IndexChange>
   }
-  return Work.reduce<Index, Delta | OperationRefused>(collection.indexes, delta, (acc, index) => {
-    const indexChange = acc._tag === "Growth" ? Indexes.indexChange(index, before, stored) : acc
+  return Work.reduce<Index, Delta | OperationRefused>(collection.indexes, delta, (soFar, index) => {
+    if (soFar._tag !== "Growth") return soFar
+    const indexChange = Indexes.indexChange(index, before, stored)
     if (indexChange._tag !== "IndexChange") return indexChange
     delta.indexChanges.push(indexChange)
     delta.bytes += indexChange.bytes
@@ -310,14 +314,14 @@ function* rebuild(collection: Collection): Work.Steps<Put | OperationRefused> {
       "documents in a collection whose `expires` is changed",
       Limits.indexBuildMax
     )
-  const stored: Array<Stored> = []
+  const records: Array<Stored> = []
   for (const [, { document, rev }] of Tree.entries(collection.documents)) {
     const result = yield* Work.wait(toStored(collection, document, rev))
     if (result._tag !== "Stored") return result
-    stored.push(result.stored)
+    records.push(result.stored)
   }
-  const definition = { ...collection, indexes: userIndexes(collection) }
-  return yield* Work.wait(restore(definition, collection.version, stored))
+  const spec = { ...collection, indexes: userIndexes(collection) }
+  return yield* Work.wait(restore(spec, collection.version, records))
 }
 
 /** Removes an index. Returns the same collection if the index does not exist. @category combinators */
@@ -375,8 +379,8 @@ const checkCapacity = (
 }
 
 /** The expiry time: `Infinity` if the field is not a date, undefined if the path meets an array. */
-const expiryOf = (expires: string, document: Document): number | undefined => {
-  const path = parsePath(expires)
+const expiryOf = (expiryPath: string, document: Document): number | undefined => {
+  const path = parsePath(expiryPath)
   if (path._tag === "Issue") return Infinity
   const value = IndexKeys.singleValueAt(document, path)
   if (value === IndexKeys.multiValued) return undefined

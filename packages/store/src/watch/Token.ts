@@ -2,10 +2,10 @@
  * Encodes a watch position as a resume token: a string that a consumer can store and use on any node.
  *
  * The format is `w1.<uid>.<index>.<op>.<collection>.<log>`, with numbers in base 36. The watch resumes at
- * change number `op` of log entry `index`. The token also identifies the collection and the log, so that a
+ * change number `op` of log entry `index`. The other parts identify the collection and the log, so that a
  * token from another collection or log can be rejected. Consumers store tokens, so this is a stored format.
  */
-import { start, type LogIndex } from "../value/LogIndex.ts"
+import { start as beforeFirstEntry, type LogIndex } from "../value/LogIndex.ts"
 import { isName, isWellFormed } from "../value/Text.ts"
 import type { WatchPosition } from "./WatchPosition.ts"
 
@@ -22,7 +22,7 @@ export interface Token {
 
 /** @category encoding */
 export const encode = ({ collection, log, place, uid }: Token): string =>
-  `${format}.${toBase36(uid)}.${toBase36(place.index)}.${toBase36(place.op)}.${collection}.${log}`
+  `${formatPrefix}.${toBase36(uid)}.${toBase36(place.index)}.${toBase36(place.op)}.${collection}.${log}`
 
 /** Returns undefined unless `text` is exactly what `encode` produces for some token. @category decoding */
 export const decode = (text: string): Token | undefined => {
@@ -31,11 +31,12 @@ export const decode = (text: string): Token | undefined => {
   const [prefix, uidText, indexText, opText, collection] = parts
   // The log's id may contain dots.
   const log = parts.slice(5).join(".")
-  if (prefix !== format || !isName(collection) || log === "" || !isWellFormed(log)) return undefined
+  if (prefix !== formatPrefix || !isName(collection) || log === "" || !isWellFormed(log))
+    return undefined
   const [uid, index, op] = [parseBase36(uidText), parseBase36(indexText), parseBase36(opText)]
   if (uid === undefined || index === undefined || op === undefined) return undefined
-  // No entry has the index `start`, and a position cannot precede the creation of its collection.
-  if (uid === start || index < uid) return undefined
+  // A log entry creates the collection, and a position cannot precede that entry.
+  if (uid === beforeFirstEntry || index < uid) return undefined
   return {
     log,
     collection,
@@ -44,7 +45,7 @@ export const decode = (text: string): Token | undefined => {
   }
 }
 
-const format = "w1"
+const formatPrefix = "w1"
 const tokenLengthMax = 1024
 
 const toBase36 = (number: number) => number.toString(36)

@@ -33,7 +33,7 @@ export const livePoll = Effect.fnUntraced(function* (
   const prepared = prepare(query)
   if (prepared._tag !== "Prepared") return yield* reject(prepared)
   const { project = (document) => document, sort } = prepared
-  // Read whole documents and project them here, because the boundary needs its sort fields.
+  // Read whole documents and project them here, because `touchesPage` needs the sort fields of the last one.
   const { projection: _, ...unprojected } = query
 
   /** Reads the page. `boundary` is its last document, if more matches follow. */
@@ -48,8 +48,8 @@ export const livePoll = Effect.fnUntraced(function* (
   })
 
   const awaitChange = (version: Page["version"], boundary: Fields | undefined) => {
-    const poll = openChanges(query, version)
-    return poll(/* wait */ true).pipe(
+    const pollChanges = openChanges(query, version)
+    return pollChanges(/* wait */ true).pipe(
       Effect.repeat({
         until: ({ events }) => pacer.run(() => touchesPage(sort, boundary, events))
       }),
@@ -62,6 +62,7 @@ export const livePoll = Effect.fnUntraced(function* (
   const awaitNewPage = Effect.gen(function* () {
     while (page.reply.etag === knownEtag) {
       yield* awaitChange(page.reply.version, page.boundary)
+      // The change came from this node's own copy, so the read needs no barrier to include it.
       page = yield* readPage({ consistency: "local" })
     }
   })

@@ -18,11 +18,17 @@ import type { ApiRoute, Content } from "../http/route.ts"
 
 export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
   const name = service._tag
-  const { error, input: inputItem, output: outputItem, payload, success } = Parts.of(service)
-  const { bytes, repeat } = Service.optionsOf(service)
-  const { decode } = JsonCodec.fromSchemas(payload, success)
-  const errors = errorsByStatus(error)
-  const result = outputItem ? contentOf(outputItem, eventsType) : contentOf(success)
+  const {
+    error: errorSchema,
+    input: inputItem,
+    output: outputItem,
+    payload,
+    success
+  } = Parts.of(service)
+  const { bytes: bytesCodec, repeat } = Service.optionsOf(service)
+  const { decode: decodeJson } = JsonCodec.fromSchemas(payload, success)
+  const errors = errorsByStatus(errorSchema)
+  const responseContent = outputItem ? contentOf(outputItem, eventsType) : contentOf(success)
   const respond = (outputItem ? streamResponder : resultResponder)(
     client,
     service,
@@ -41,7 +47,7 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
       const query = new URLSearchParams(exchange.search)
       const params = isBytes ? query.getAll("param") : []
       if (query.size > params.length) return Effect.fail(unexpectedQuery)
-      const decoded = isBytes ? bytes.decode(body, params) : decode(body, params)
+      const decoded = isBytes ? bytesCodec.decode(body, params) : decodeJson(body, params)
       return Effect.mapErrorEager(decoded, invalid)
     },
     handle: respond,
@@ -52,7 +58,7 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
       headers: { ...timeoutHeader, ...(repeat === "keyed" && keyHeader) },
       body: contentOf(payload),
       responses: {
-        [result ? 200 : 204]: result,
+        [responseContent ? 200 : 204]: responseContent,
         ...Object.fromEntries(
           errors.map(({ schema, status }) => [status, { type: problemType, schema }])
         )
@@ -109,8 +115,8 @@ const resultResponder: Responder = (client, service, onFailure) => {
 }
 
 /**
- * The item type is correct only for a byte stream. The cast is safe for other streams too, because their
- * items go only to `toEvent`, which takes `unknown`.
+ * `streamResponder` casts every stream to this type, which is correct only for a byte stream. The cast is
+ * safe, because the items of other streams go only to `toEvent`, which takes `unknown`.
  */
 type Items = Stream.Stream<Uint8Array, unknown>
 
@@ -134,8 +140,8 @@ const streamResponder: Responder = (client, service, onFailure) => {
 }
 
 /** Groups the typed errors of a service by their `httpApiStatus` annotation. Default: 422. */
-const errorsByStatus = (error: Schema.Top) => {
-  const members = new Map<number, Array<Schema.Top>>()
+const errorsByStatus = (errorSchema: Schema.Top) => {
+  const schemasByStatus = new Map<number, Array<Schema.Top>>()
   const visit = (ast: SchemaAST.AST, inherited: number): void => {
     const annotated =
       SchemaAST.resolve(ast)?.["httpApiStatus"] ?? ast.context?.annotations?.["httpApiStatus"]
@@ -143,10 +149,13 @@ const errorsByStatus = (error: Schema.Top) => {
     if (ast._tag === "Union" && ast.encoding === undefined)
       for (const type of ast.types) visit(type, status)
     else if (ast._tag !== "Never")
-      members.set(status, [...(members.get(status) ?? []), Schema.make(ast)])
+      schemasByStatus.set(status, [...(schemasByStatus.get(status) ?? []), Schema.make(ast)])
   }
-  visit(error.ast, 422)
-  return Array.from(members, ([status, schemas]) => ({ status, schema: Schema.Union(schemas) }))
+  visit(errorSchema.ast, 422)
+  return Array.from(schemasByStatus, ([status, schemas]) => ({
+    status,
+    schema: Schema.Union(schemas)
+  }))
 }
 
 /** Turns a typed error of the service into a `Problem` with its status. A `CallError` passes unchanged. */

@@ -10,7 +10,8 @@ import { sameEntry } from "./sameEntry.ts"
 interface LeaderLogEnd {
   term: Term
   lastIndex: LogIndex
-  entry: Entry | undefined
+  /** Undefined if the entry at `lastIndex` is compacted. */
+  lastEntry: Entry | undefined
 }
 
 export const leaderAppendOnly: Invariant = {
@@ -32,25 +33,26 @@ export const leaderAppendOnly: Invariant = {
         logEndByNode[nodeIndex] = {
           term,
           lastIndex: log.lastIndex,
-          entry: log.entry(log.lastIndex)
+          lastEntry: log.entry(log.lastIndex)
         }
         return undefined
       }
       if (log.lastIndex < previous.lastIndex) {
         return `${name} leads term ${term} and dropped entry ${previous.lastIndex}`
       }
-      if (previous.entry !== undefined && previous.lastIndex >= log.firstIndex) {
+      const isCompacted = previous.lastIndex < log.firstIndex
+      if (previous.lastEntry !== undefined && !isCompacted) {
         const current = log.entry(previous.lastIndex)
         if (
-          current !== previous.entry &&
-          (current === undefined || !sameEntry(current, previous.entry))
+          current !== previous.lastEntry &&
+          (current === undefined || !sameEntry(current, previous.lastEntry))
         ) {
           return `${name} leads term ${term} and replaced entry ${previous.lastIndex}`
         }
       }
       if (log.lastIndex !== previous.lastIndex) {
         previous.lastIndex = log.lastIndex
-        previous.entry = log.entry(log.lastIndex)
+        previous.lastEntry = log.entry(log.lastIndex)
       }
       return undefined
     }

@@ -15,9 +15,9 @@ export type SnapshotRef = typeof SnapshotRef.Type
 export const PreviewRequest = Schema.Struct({
   write: Schema.optionalKey(UserOperation),
   read: Schema.optionalKey(Read),
-  /** Default: the latest version. */
+  /** The version to run on, as named by an earlier reply. Default: the latest version. */
   snapshot: Schema.optionalKey(SnapshotRef),
-  /** The caller holds a reservation, and need not wait for those of others. */
+  /** If true, the preview does not wait for advisory locks (`Reservation`), as when the caller holds one. */
   isReserved: Schema.optionalKey(Schema.Boolean)
 })
 export type PreviewRequest = typeof PreviewRequest.Type
@@ -55,6 +55,7 @@ export const keysOf = ({ read, write }: PreviewRequest): ReadonlyArray<string> =
   })
 }
 
+/** The key of the document, or of the whole collection if `id` is not a string. */
 const keyOf = (collection: string, id: unknown) =>
   `${collection}/${typeof id === "string" ? id : ""}`
 
@@ -76,7 +77,7 @@ export interface TransactionHost<E = never> {
 export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
   /**
    * Waits for the existing reservations of `keys`. A preview waits only for the reservations on its own node,
-   * so this is needed if another node queues the reservations.
+   * but the leader queues them, so a node uses this to wait on the leader too. Absent on a client.
    */
   readonly awaitReserved?: (keys: ReadonlyArray<string>) => Effect.Effect<unknown>
 }

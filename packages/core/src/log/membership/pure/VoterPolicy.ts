@@ -44,7 +44,7 @@ export interface ClusterState {
   readonly lastIndex: number
   readonly members: ReadonlyMap<IncarnationId, Member>
   readonly candidates: ReadonlyArray<Candidate>
-  /** The incarnations whose removal was requested. */
+  /** The incarnations whose removal was requested recently, including those that are already removed. */
   readonly leaving: ReadonlySet<IncarnationId>
   /** The time since this leader was elected. If absent, `candidates` is assumed to be complete. */
   readonly sinceElectionMs?: number
@@ -62,7 +62,10 @@ export interface Limits {
    * `Infinity` disables it. With a shorter time, every slow reboot causes a transfer of the data.
    */
   readonly silentVoterMs: number
-  /** A node that is silent for this long is neither added nor promoted. Default 3 s. */
+  /**
+   * The liveness timeout. A node that is silent for this long is neither added nor promoted, and does not
+   * count towards the quorum that the removal of a voter requires. Default 3 s.
+   */
   readonly presentMs: number
   /** A learner can be promoted when it lags by at most this many entries. Default 1,000. */
   readonly promotableEntries: number
@@ -125,33 +128,33 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
     responsive.some((candidate) => candidate.id !== id && nodeOf(candidate.id) === nodeOf(id))
   const silentMs = (id: IncarnationId) => members.get(id)?.silentMs ?? Infinity
   const observedSilentMs = (id: IncarnationId) => members.get(id)?.observedSilentMs ?? 0
+  const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
   const isSilentAndReplaceable = (id: IncarnationId) =>
     observedSilentMs(id) >= limits.silentVoterMs &&
     responsive.some(({ id: other }) => !isMember(other))
-  const isMember = (id: IncarnationId) => voters.includes(id) || learners.includes(id)
 
   // A new leader may underestimate the size of the cloud, so at first it shrinks only to `votersMax`.
-  const votersMin = Math.min(
-    sinceElectionMs < sizeKnownAfterMs ? Infinity : votersMinWhenShrinking,
-    limits.votersMax
-  )
+  const votersMin =
+    sinceElectionMs < sizeKnownAfterMs
+      ? limits.votersMax
+      : Math.min(votersMinWhenShrinking, limits.votersMax)
   const hasSurplus = voters.length > Math.max(targetVoterCount(cluster), votersMin)
   // Remove the longest-silent voter first. On a tie, remove the last by name.
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
   )
-  const learner =
+  const learnerToRemove =
     learners.find((id) => leaving.has(id) || hasNewIncarnation(id)) ??
     // Free the slot for a responsive node. The learner can rejoin later.
     learners.find((id) => observedSilentMs(id) >= silentLearnerMs) ??
     // The learner is no longer needed, for example because the voter it was to replace has stayed.
     (stayingVoters(cluster).length >= targetVoterCount(cluster) ? learners.at(-1) : undefined)
-  if (learner !== undefined) return { kind: "Remove", node: learner }
+  if (learnerToRemove !== undefined) return { kind: "Remove", node: learnerToRemove }
   const isRemovable = (id: IncarnationId) => id !== self && keepsQuorumWithout(cluster, id)
-  const voter =
+  const voterToRemove =
     bySilence.find((id) => isRemovable(id) && (leaving.has(id) || hasNewIncarnation(id))) ??
     bySilence.find((id) => isRemovable(id) && (hasSurplus || isSilentAndReplaceable(id)))
-  return voter === undefined ? undefined : { kind: "Remove", node: voter }
+  return voterToRemove === undefined ? undefined : { kind: "Remove", node: voterToRemove }
 }
 
 /** Whether a majority of the voters is responsive, both with and without `id`. */

@@ -4,8 +4,7 @@
  * `RaftNode`'s loop, the synchronous call that processes all queued input.
  *
  * A *read* is a request for a barrier. A *reader* consumes committed entries, as the database does. A *batch*
- * is one write that Raft asks for. A *token* identifies a request to Raft, and is negative for a membership
- * change.
+ * is one write that Raft asks for. A *token* identifies a request to Raft.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
@@ -26,6 +25,9 @@ import type { Snapshots } from "./snapshots.ts"
 /** With this many unread entries, readers are woken even while the disk is busy. */
 const unreadMax = 256
 
+/** The tokens of membership changes count down from -1; those of appends and reads are positive. */
+const isConfChangeToken = (token: number) => token < 0
+
 interface Options {
   readonly senders: PeerSenders
   readonly proposals: Proposals
@@ -43,7 +45,7 @@ export class OutputHandler {
   readonly #node: RaftNode
   readonly #options: Options
   /** Batches that have become durable since the last iteration. */
-  #durable: Array<CompletedWrite> = []
+  #completedWrites: Array<CompletedWrite> = []
   /** The entries committed and the reads confirmed in this iteration, kept until `sendReplies`. */
   #commits: ReadonlyArray<Entry> = []
   #reads: Array<Output["reads"][number]> = []
@@ -53,8 +55,8 @@ export class OutputHandler {
     this.#options = options
   }
 
-  addDurable(durable: CompletedWrite): void {
-    this.#durable.push(durable)
+  addDurable(write: CompletedWrite): void {
+    this.#completedWrites.push(write)
   }
 
   /**
@@ -63,9 +65,9 @@ export class OutputHandler {
    */
   handle(output: Output): void {
     const { senders } = this.#options
-    senders.enqueue(output.messages.filter((message) => this.#canSend(message)))
+    senders.enqueue(output.messages.filter((message) => this.#prepareToSend(message)))
     for (const { first, term, token } of output.proposed) {
-      if (token > 0) this.#options.proposals.onAccepted(token, first, term)
+      if (!isConfChangeToken(token)) this.#options.proposals.onAccepted(token, first, term)
     }
     for (const { reason, token } of output.refused) this.#onRefused(token, reason)
     if (output.persist !== undefined) {
@@ -84,17 +86,19 @@ export class OutputHandler {
   }
 
   /**
-   * False if `message` offers a snapshot that is not written yet. Raft is then told that the offer failed.
+   * Returns whether `message` can be sent. If it offers a snapshot, registers the transfer; if that snapshot
+   * is not written yet, tells Raft that the offer failed and returns false.
    */
-  #canSend(message: Message): boolean {
+  #prepareToSend(message: Message): boolean {
     if (message._tag !== "Snap" || this.#options.snapshots.tryOffer(message)) return true
     this.#node.enqueue({ _tag: "SnapshotFailed", peer: message.to, index: message.snapshot.index })
     return false
   }
 
   #onRefused(token: number, reason: Output["refused"][number]["reason"]): void {
-    // `autopilot.ts` retries membership changes. Refused reads match no proposal; `ReadIndex` retries them.
-    if (token < 0) return
+    // `autopilot.ts` retries membership changes.
+    if (isConfChangeToken(token)) return
+    // The token of a refused read matches no proposal, so this call ignores it. `ReadIndex` retries the read.
     this.#options.proposals.onRefused(
       token,
       reason === "Overloaded"
@@ -105,20 +109,20 @@ export class OutputHandler {
 
   /** Reports the completed writes to Raft, and sends the messages that waited for them. */
   reportDurable(): void {
-    const durable = this.#durable
-    if (durable.length === 0) return
-    this.#durable = []
-    for (const write of durable) this.#onPersisted(write)
+    const writes = this.#completedWrites
+    if (writes.length === 0) return
+    this.#completedWrites = []
+    for (const write of writes) this.#onPersisted(write)
   }
 
   #onPersisted({ batch, messages, snapshot }: CompletedWrite): void {
     this.#options.senders.enqueue(messages)
     this.#options.step({ _tag: "Persisted", batch })
-    if (snapshot !== undefined) this.#install(snapshot)
+    if (snapshot !== undefined) this.#onSnapshotInstalled(snapshot)
   }
 
   /** A snapshot from the leader has replaced the log. Readers must restart from it. */
-  #install(snapshot: SnapshotMeta): void {
+  #onSnapshotInstalled(snapshot: SnapshotMeta): void {
     this.#options.proposals.onSnapshotInstalled(snapshot.index)
     this.#node.configurations.reset(snapshot.index, snapshot.configuration)
     this.#node.committed.reset(snapshot.index)
