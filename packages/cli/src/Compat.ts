@@ -20,17 +20,15 @@ const moduleArgument = (name: string, description: string) =>
 export const compat = Command.make(
   "compat",
   {
-    before: moduleArgument(
+    oldFile: moduleArgument(
       "OLD",
       "The module (.ts or .js) that exports the services in use, or their groups. The command runs it"
     ),
-    after: moduleArgument("NEW", "The same module in the next release")
+    newFile: moduleArgument("NEW", "The same module in the next release")
   },
-  Effect.fnUntraced(function* (files) {
-    const [oldRelease, newRelease] = [
-      yield* loadRelease(files.before),
-      yield* loadRelease(files.after)
-    ]
+  Effect.fnUntraced(function* ({ newFile, oldFile }) {
+    const oldRelease = yield* loadRelease(oldFile)
+    const newRelease = yield* loadRelease(newFile)
     const services = [...new Set([...oldRelease.keys(), ...newRelease.keys()])]
     const oldClients = compareReleases(oldRelease, newRelease)
     const newClients = compareReleases(newRelease, oldRelease)
@@ -89,7 +87,7 @@ const childrenOf = (value: unknown): Iterable<unknown> => {
     : []
 }
 
-const severityLabels = {
+const paddedSeverityLabels = {
   all: "all calls fail ",
   some: "some calls fail",
   ignored: "is ignored     "
@@ -101,6 +99,7 @@ const missingService: Difference = {
   severity: "all"
 }
 
+/** Checks the calls that clients of one release make to nodes of another. */
 const compareReleases = (clients: Release, nodes: Release) => {
   const differences = [...clients].flatMap(([name, shape]) =>
     (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((difference) => ({
@@ -118,6 +117,6 @@ const formatComparison = (
   `${title}:${compatible ? " all calls fit" : ""}`,
   ...differences.map(
     ({ caller, name, node, path, severity }) =>
-      `  ${severityLabels[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
+      `  ${paddedSeverityLabels[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`
   )
 ]

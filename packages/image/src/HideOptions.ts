@@ -11,9 +11,9 @@ import * as Schema from "effect/Schema"
  *   large. With 4, it is half as large, and noise is visible in smooth areas.
  * - `cover.bytes`: a JPEG, PNG, WebP, TIFF or AVIF file, at most 16 MiB and 24 megapixels. Default:
  *   the cover of `Carrier.layer`. A cover's metadata is dropped; its orientation is applied.
- * - `cover.size`: `crop`, the centre of the cover, as large as the body needs (default, fastest);
- *   `fit`, the whole cover scaled to that size; `keep`, the cover's own size. A cover that is too small for
- *   the body is enlarged.
+ * - `cover.size`: `crop` takes as many pixels as the body needs from the cover's centre (default, fastest);
+ *   `fit` scales the whole cover to that many pixels; `keep` keeps the cover's size. A cover that is too
+ *   small for the body is enlarged.
  * - `compression`: `store` does not compress; `small` gives files 30 % smaller and
  *   takes ten times as long. Default: `store`, or `small` if the PNG would exceed `CarrierOptions.fileMax`.
  *

@@ -3,7 +3,7 @@
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
-import { Detailed, Stats } from "./Stats.ts"
+import { Detailed as DetailedStatsSchema, Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 
 /**
@@ -20,6 +20,8 @@ export class StatsService extends Service.make("Stats", {
 }) {}
 
 /**
+ * A group that holds only `StatsService`. Every node offers it.
+ *
  * @category protocols
  * @since 0.1.0
  */
@@ -27,7 +29,7 @@ export class PublicServices extends RpcGroup.make(StatsService) {}
 
 /** Like `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
 export class DetailedStats extends Service.make("distri/DetailedStats", {
-  success: Detailed,
+  success: DetailedStatsSchema,
   repeat: "read",
   always: true
 }) {}

@@ -49,7 +49,7 @@ const contentErrors = [Errors.NoSuchResource, Errors.ContentReplaced] as const
 export const grantEndedError = (state: TerminalState) =>
   new { exhausted: Errors.Exhausted, revoked: Errors.Revoked, expired: Errors.Expired }[state]()
 
-/** What the cloud's services may fail with. @category errors */
+/** What a service may fail with because it uses the cloud's database. @category errors */
 export type DatabaseError = (typeof databaseErrors)[number]["Type"]
 
 /** What any operation of a peer may fail with. @category errors @since 0.1.0 */
@@ -89,7 +89,10 @@ export class Enrol extends Service.make("distri/Enrol", {
   concurrency: 5
 }) {}
 
-/** Returns a credential signed with the current cloud key. Stores the card again if the cloud has lost it. */
+/**
+ * Takes the caller's card, and returns a credential signed with the current cloud key. Stores the card again
+ * if the cloud has lost it.
+ */
 export class Renew extends Service.make("distri/Renew", {
   ...peerOnlyOptions,
   payload: Signed,
@@ -105,7 +108,7 @@ export class FindPeer extends Service.make("distri/FindPeer", {
   error: withDatabaseErrors(Errors.UnknownPeer)
 }) {}
 
-/** A request passes the `next` of the previous page as `after`. */
+/** A request passes the `next` of the previous page as `after`. The last page has no `next`. */
 const pageCursor = Schema.optional(Schema.String)
 const pageOf = <Item extends Schema.Top>(item: Item) =>
   Schema.Struct({ items: Schema.Array(item), next: pageCursor })
@@ -117,6 +120,7 @@ export class ListPeers extends Service.make("distri/ListPeers", {
   error: withDatabaseErrors()
 }) {}
 
+/** Lists the resources of all peers, filtered by `owner` and `name` if they are given. */
 export class ListCatalog extends Service.make("distri/ListCatalog", {
   ...baseOptions,
   payload: Schema.Struct({
@@ -130,7 +134,8 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
 
 /**
  * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
- * of a database batch, which holds at most 100. `Publish` adds two more operations to that batch.
+ * of a database batch, which holds at most 100. `Publish` adds two more: one deletes entries, and one
+ * increments the catalog's version.
  */
 export const publishBatchMax = 96
 
@@ -197,7 +202,7 @@ export class CreateGrant extends Service.make("distri/CreateGrant", {
   )
 }) {}
 
-/** Changes a grant, if its revision still equals `changes`. */
+/** Changes a grant, if its revision still equals `changes`. `views` is the new total, used views included. */
 export class ChangeGrant extends Service.make("distri/ChangeGrant", {
   ...peerOnlyOptions,
   payload: Schema.Struct({
@@ -246,8 +251,8 @@ export const ConnectRequest = Schema.Struct({
 export type ConnectRequest = typeof ConnectRequest.Type
 
 /**
- * Asks the peer `to` for a connection. `answer` is `null` if that peer does not respond within 5 s.
- * `avoid` is a relay that has already failed.
+ * Asks the peer `to` for a connection. `avoid` is a relay that has already failed. Returns the name of `to`,
+ * and its `answer`, which is `null` if it does not respond within 5 s.
  */
 export class ConnectPeer extends Service.make("distri/ConnectPeer", {
   ...longPollOptions,
@@ -293,27 +298,27 @@ const longPollOf = <Item extends Schema.Top>(item: Item) => ({
   }),
   error: withDatabaseErrors()
 })
-const WatchPosition = Schema.Struct({ after: Schema.optional(ResumeToken) })
-const RoleWatchPosition = Schema.Struct({
-  ...WatchPosition.fields,
+const LongPollPayload = Schema.Struct({ after: Schema.optional(ResumeToken) })
+const RoleLongPollPayload = Schema.Struct({
+  ...LongPollPayload.fields,
   role: Schema.Literals(["owner", "viewer"])
 })
 
 /** Long-polls the requests for a grant in which the caller has `role`. */
 export class FollowRequests extends Service.make("distri/FollowRequests", {
   ...longPollOf(ResourceRequest),
-  payload: RoleWatchPosition
+  payload: RoleLongPollPayload
 }) {}
 
 export class FollowGrants extends Service.make("distri/FollowGrants", {
   ...longPollOf(GrantStatus),
-  payload: RoleWatchPosition
+  payload: RoleLongPollPayload
 }) {}
 
 /** Long-polls the connection requests addressed to the caller. */
 export class FollowCalls extends Service.make("distri/FollowCalls", {
   ...longPollOf(ConnectRequest),
-  payload: WatchPosition
+  payload: LongPollPayload
 }) {}
 
 /** The longest range that one `ReadResource` returns. */

@@ -18,15 +18,16 @@ import {
   table
 } from "./widgets.ts"
 
-const row = accordion((name, closed) => new CollectionPanel(name, closed))
+const rowWithPanel = accordion((name, closed) => new CollectionPanel(name, closed))
 
 export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
+  /** `changedAtMs` is undefined if the dashboard has seen no change since its first poll, at `sinceMs`. */
   const ago = (changedAtMs: number | undefined) => {
     if (changedAtMs === undefined) return muted(`before ${time(sinceMs)}`)
     return changedAtMs === atMs ? "now" : `${duration(atMs - changedAtMs)} ago`
   }
   const rows = collections.flatMap((collection) =>
-    row(collection.name, undefined, [
+    rowWithPanel(collection.name, undefined, [
       cell(number(collection.documents)),
       cell(bytes(collection.bytes)),
       cell(ago(collection.changedAtMs))
@@ -47,6 +48,7 @@ interface Page {
   readonly next: string | null
 }
 
+const firstPageCursor = ""
 const changesMax = 8
 const previewMaxLength = 200
 const reconnectDelayMs = 2000
@@ -67,10 +69,10 @@ const subheading = (title: string, hint: string) =>
 class CollectionPanel implements Panel {
   /** Aborts when the user closes this panel. */
   readonly #closed: AbortSignal
-  /** Aborts the requests of the previous filter. */
-  #search = new AbortController()
+  /** Aborts the requests of the current filter when another filter replaces it. */
+  #filterController = new AbortController()
   #query: { readonly collection: string; readonly filter: string }
-  /** The cursor of each page up to the current one. The first page has the empty cursor. */
+  /** The cursor of each page up to the current one. */
   #cursors: ReadonlyArray<string> = []
   #page: Page | undefined
   #readAtMs = 0
@@ -84,13 +86,13 @@ class CollectionPanel implements Panel {
   constructor(collection: string, closed: AbortSignal) {
     this.#closed = closed
     this.#query = { collection, filter: "" }
-    void this.#find("", false).then(redraw)
+    void this.#applyFilter("", false).then(redraw)
   }
 
   view() {
     return [
       form(
-        (data) => this.#find(String(data.get("filter")).trim(), data.has("explain")),
+        (data) => this.#applyFilter(String(data.get("filter")).trim(), data.has("explain")),
         h(
           "label",
           {},
@@ -127,11 +129,13 @@ class CollectionPanel implements Panel {
         h(
           "div",
           { class: "tools" },
-          button("Previous", () => this.#read(cursors.slice(0, -1)), {
+          button("Previous", () => this.#loadPage(cursors.slice(0, -1)), {
             "aria-disabled": cursors.length === 1
           }),
           muted(`Page ${cursors.length}`),
-          button("Next", () => this.#read([...cursors, next!]), { "aria-disabled": next === null })
+          button("Next", () => this.#loadPage([...cursors, next!]), {
+            "aria-disabled": next === null
+          })
         )
     ]
   }
@@ -150,28 +154,28 @@ class CollectionPanel implements Panel {
     return [subheading("Latest changes", this.#watchState), h("ol", { class: "changes" }, ...items)]
   }
 
-  async #find(filter: string, shouldExplain: boolean) {
-    this.#search.abort()
-    this.#search = new AbortController()
-    const signal = AbortSignal.any([this.#closed, this.#search.signal])
+  async #applyFilter(filter: string, shouldExplain: boolean) {
+    this.#filterController.abort()
+    this.#filterController = new AbortController()
+    const signal = AbortSignal.any([this.#closed, this.#filterController.signal])
     this.#query = { ...this.#query, filter }
     this.#page = this.#plan = undefined
     this.#changes = []
-    if (!(await this.#read([""]))) return
+    if (!(await this.#loadPage([firstPageCursor]))) return
     void this.#watch(signal)
-    const plan = shouldExplain && (await this.#get<Explained>("explain"))
+    const plan = shouldExplain && (await this.#fetchJson<Explained>("explain"))
     if (plan) this.#plan = describePlan(plan)
   }
 
-  async #read(cursors: ReadonlyArray<string>) {
-    const page = await this.#get<Page>("documents", cursors.at(-1))
+  async #loadPage(cursors: ReadonlyArray<string>) {
+    const page = await this.#fetchJson<Page>("documents", cursors.at(-1))
     if (page) [this.#page, this.#cursors, this.#readAtMs] = [page, cursors, Date.now()]
     return page
   }
 
   /** Returns undefined if the request fails, and shows why. */
-  #get<A>(route: string, cursor = "") {
-    const { signal } = this.#search
+  #fetchJson<A>(route: string, cursor = "") {
+    const { signal } = this.#filterController
     this.#error = undefined
     return requestJson<A>(route, { ...this.#query, cursor }, { signal }).catch(
       ({ message }: Error) => {

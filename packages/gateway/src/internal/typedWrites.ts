@@ -32,9 +32,9 @@ export const strictDecoder = <A>(schema: Schema.Top) => {
   const decode = Schema.decodeUnknownEffect(schema as Schema.Codec<A, unknown>, {
     onExcessProperty: "error"
   })
-  return (stored: unknown) =>
+  return (input: unknown) =>
     Effect.mapError(
-      decode(stored),
+      decode(input),
       ({ message }) => new InvalidDocument({ path: "", issue: message })
     )
 }
@@ -57,7 +57,10 @@ export const fieldChecker = ({ document }: Collection.Any) => {
   }
 }
 
-/** The paths in a filter, or in the operand of an update, that the schema does not declare. */
+/**
+ * The paths in a filter, or in the operand of an update, that the schema does not declare: at most one for
+ * each top-level key. `types` are the types that the schema allows for `value`.
+ */
 export const undeclaredPaths = (value: Value, types: Types): ReadonlyArray<string> => {
   if (Array.isArray(value)) return value.flatMap((item: Value) => undeclaredPaths(item, types))
   if (!isObject(value)) return []

@@ -17,26 +17,30 @@ const logHint = Effect.logInfo(
   "this program is shutting down gracefully, which takes a moment; press Ctrl-C once more to end it at once"
 )
 
-/** While `program` runs, a second Ctrl-C ends the process at once, and a closed output does not. */
+/**
+ * While `program` runs, a second Ctrl-C ends the process at once. Writes to a closed stdout or stderr are
+ * ignored, also after `program` has ended.
+ */
 export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(
     Effect.map(Effect.context<never>(), (context) => {
-      let firstSignalMs: number | undefined
-      const onInterrupt = () => {
+      let firstSignalAtMs: number | undefined
+      const onSigint = () => {
         const nowMs = performance.now()
-        if (firstSignalMs !== undefined && nowMs - firstSignalMs > duplicateWithinMs)
+        if (firstSignalAtMs === undefined) {
+          firstSignalAtMs = nowMs
+          setTimeout(() => Effect.runForkWith(context)(logHint), hintAfterMs).unref()
+        } else if (nowMs - firstSignalAtMs > duplicateWithinMs) {
           process.exit(sigintExitCode)
-        if (firstSignalMs !== undefined) return
-        firstSignalMs = nowMs
-        setTimeout(() => Effect.runForkWith(context)(logHint), hintAfterMs).unref()
+        }
       }
-      process.on("SIGINT", onInterrupt)
+      process.on("SIGINT", onSigint)
       process.stdout.on("error", ignoreBrokenPipe)
       process.stderr.on("error", ignoreBrokenPipe)
-      return onInterrupt
+      return onSigint
     }),
     () => program,
-    (onInterrupt) => Effect.sync(() => process.off("SIGINT", onInterrupt))
+    (onSigint) => Effect.sync(() => process.off("SIGINT", onSigint))
   )
 
 /** EPIPE means that the reader has exited, as `head` does after ten lines. The program has not failed. */

@@ -11,8 +11,9 @@ import type { Process } from "./Process.ts"
 export class FaultInjector {
   private readonly cloud: Cloud
   private readonly operator: Operator
+  /** The faults with a duration that have begun and not yet ended. */
   private readonly activeFaults = new Set<Fault>()
-  private isStopped = false
+  private isHealed = false
 
   constructor(cloud: Cloud, operator: Operator, faults: ReadonlyArray<Fault>) {
     this.cloud = cloud
@@ -23,7 +24,7 @@ export class FaultInjector {
   /** Ends all faults and restarts crashed nodes, for the liveness phase (RA18). */
   heal(): void {
     for (const fault of this.activeFaults) this.end(fault)
-    this.isStopped = true
+    this.isHealed = true
     this.cloud.isFaultPhase = false
     this.cloud.network.heal()
     this.operator.heal()
@@ -35,7 +36,7 @@ export class FaultInjector {
   }
 
   private begin(fault: Fault): void {
-    if (this.isStopped) return
+    if (this.isHealed) return
     this.cloud.emit({ _tag: "FaultInjected", fault })
     if ("forMs" in fault) {
       this.activeFaults.add(fault)
@@ -85,13 +86,13 @@ export class FaultInjector {
     }
   }
 
-  private injectEvent(node: Process, { kind, peer: name }: InjectedEvent): void {
-    const peer = this.cloud.nodeByName(name)?.id
+  private injectEvent(node: Process, { kind, peer }: InjectedEvent): void {
+    const peerId = this.cloud.nodeByName(peer)?.id
     if (kind === "campaign") node.step({ _tag: "CampaignRequested" })
     else if (kind === "forgetLeader") node.step({ _tag: "LeaderForgotten" })
-    else if (peer === undefined) return
-    else if (kind === "transfer") node.step({ _tag: "TransferRequested", to: peer })
-    else node.step({ _tag: "PeerUnreachable", peer })
+    else if (peerId === undefined) return
+    else if (kind === "transfer") node.step({ _tag: "TransferRequested", to: peerId })
+    else node.step({ _tag: "PeerUnreachable", peer: peerId })
   }
 
   private end(fault: Fault): void {

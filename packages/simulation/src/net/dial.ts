@@ -12,6 +12,7 @@ import { simSocket } from "./simSocket.ts"
 
 /** When each SYN is sent, measured from the start of the dial. */
 const synTimesMs = [0, 1_000, 3_000, 7_000, 15_000, 31_000]
+const packetBytes = 1
 
 /** Never completes if no reply arrives, so the caller must add a timeout. */
 export const dial = (
@@ -21,9 +22,7 @@ export const dial = (
 ): Effect.Effect<Socket.Socket, DialFailed> =>
   Effect.callback((resume) => {
     const to = net.hostAt(Address.parts(address).host)
-    if (to === undefined) {
-      return resume(failDial(address, "no machine of this name is known"))
-    }
+    if (to === undefined) return resume(failAsUnknownHost(address))
     const { kernel } = net
     const forward = net.link(from.host.name, to.name)
     const reverse = net.link(to.name, from.host.name)
@@ -32,7 +31,7 @@ export const dial = (
 
     const sendReply = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
       if (reverse.isCut) return
-      kernel.setTimer(net.process, reverse.drawDelayMs(kernel.nowMs, 1), () =>
+      kernel.setTimer(net.process, reverse.drawDelayMs(kernel.nowMs, packetBytes), () =>
         from.process.deliver(() => {
           if (isFinished) return
           finish()
@@ -54,16 +53,17 @@ export const dial = (
       const { client } = connection
       sendReply(() => Effect.succeed(simSocket(connection!, client)))
     }
-    const attemptTimers = synTimesMs.map((afterMs) =>
+    const synTimers = synTimesMs.map((afterMs) =>
       kernel.setTimer(net.process, afterMs, () => {
         if (!forward.isCut)
-          kernel.setTimer(net.process, forward.drawDelayMs(kernel.nowMs, 1), onSyn)
+          kernel.setTimer(net.process, forward.drawDelayMs(kernel.nowMs, packetBytes), onSyn)
       })
     )
     const finish = () => {
       isFinished = true
-      for (const timer of attemptTimers) kernel.cancel(timer)
+      for (const timer of synTimers) kernel.cancel(timer)
     }
+    // Runs if the caller interrupts the dial.
     return Effect.sync(() => {
       finish()
       if (connection !== undefined) connection.dropSilently(connection.client)
@@ -73,5 +73,5 @@ export const dial = (
 const failAsRefused = (address: Address.Address) =>
   Effect.fail(new DialFailed({ address, reason: "nothing listens there", isRefused: true }))
 
-const failDial = (address: Address.Address, reason: string) =>
-  Effect.fail(new DialFailed({ address, reason }))
+const failAsUnknownHost = (address: Address.Address) =>
+  Effect.fail(new DialFailed({ address, reason: "no machine of this name is known" }))

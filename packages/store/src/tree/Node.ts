@@ -90,7 +90,7 @@ export const find = <K>(
   return ~low
 }
 
-/** Returns the position of the child whose range contains `key`. */
+/** Given the keys of an inner node, returns the position of the child whose range contains `key`. */
 export const childAt = <K>(
   keys: ReadonlyArray<K>,
   key: K,
@@ -129,22 +129,22 @@ export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: 
   insert(parent.children, at + 1, right)
 }
 
-/** Merges the underfull child at `at` with a sibling, and splits the result if it is too wide. */
+/** Merges the underfull child at `at` with a sibling, and halves the result if it exceeds `targetWidth`. */
 export const rebalance = <K, V>(parent: Inner<K, V>, at: number, edit: Edit): void => {
-  const left = at > 0 ? at - 1 : at
-  const joined = join(
-    parent.children[left]!,
-    parent.keys[left] as K,
-    parent.children[left + 1]!,
+  const leftAt = at > 0 ? at - 1 : at
+  const merged = merge(
+    parent.children[leftAt]!,
+    parent.keys[leftAt] as K,
+    parent.children[leftAt + 1]!,
     edit
   )
-  remove(parent.keys, left)
-  parent.children.splice(left, 2, joined)
-  const total = width(joined)
-  if (total > targetWidth) split(parent, left, total >>> 1, edit)
+  remove(parent.keys, leftAt)
+  parent.children.splice(leftAt, 2, merged)
+  const total = width(merged)
+  if (total > targetWidth) split(parent, leftAt, total >>> 1, edit)
 }
 
-const join = <K, V>(left: Node<K, V>, separator: K, right: Node<K, V>, edit: Edit): Node<K, V> =>
+const merge = <K, V>(left: Node<K, V>, separator: K, right: Node<K, V>, edit: Edit): Node<K, V> =>
   left.children === undefined
     ? leaf(edit, left.keys.concat(right.keys), left.values.concat(right.values!))
     : inner(edit, [...left.keys, separator, ...right.keys], left.children.concat(right.children!))

@@ -9,6 +9,9 @@ import type { Documents, WriteOptions } from "../Documents.ts"
 
 type Add = typeof AddDocument.Type
 
+/** A batch holds no more bytes than the largest document, so it also fits into one log entry. */
+const batchMaxBytes = documentMaxBytes
+
 /** Returns the number of added documents. Each batch is atomic, but the whole is not. */
 export const addAll = Effect.fnUntraced(function* <E, D>(
   execute: Documents<E>["execute"],
@@ -26,10 +29,10 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
     // Batching is deterministic, so a retry sends the same batch under the same key.
     const batchOptions =
       key === undefined ? options : { ...options, idempotencyKey: batchKey(key, index) }
-    yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (reason) =>
-      reason instanceof BatchRefused
-        ? documentError(added, added + reason.position, reason.reason)
-        : new AddAllFailed<E>({ added, reason })
+    yield* Effect.mapError(execute({ _tag: "Batch", operations }, batchOptions), (error) =>
+      error instanceof BatchRefused
+        ? documentError({ added, position: added + error.position, reason: error.reason })
+        : new AddAllFailed<E>({ added, reason: error })
     )
     added += operations.length
   }
@@ -51,21 +54,25 @@ const toBatches = Effect.fnUntraced(function* <D>(
   const batches: Array<Array<Add>> = []
   let batch: Array<Add> = []
   let bytes = 0
-  let position = 0
+  let documentCount = 0
   for (const document of documents) {
-    const documentIndex = position
+    const position = documentCount++
     const add = yield* Effect.mapError(toOperation(document), (reason) =>
-      documentError(0, documentIndex, reason)
+      documentError({ added: 0, position, reason })
     )
     const canonical = Canonical.of(add.document)
     if (canonical._tag === "Issue") {
       const { issue, path } = canonical
-      return yield* documentError(0, documentIndex, new InvalidDocument({ path, issue }))
+      return yield* documentError({
+        added: 0,
+        position,
+        reason: new InvalidDocument({ path, issue })
+      })
     }
     if (
       batch.length === 0 ||
       batch.length === batchMax ||
-      bytes + canonical.bytes > documentMaxBytes
+      bytes + canonical.bytes > batchMaxBytes
     ) {
       batch = []
       batches.push(batch)
@@ -73,10 +80,12 @@ const toBatches = Effect.fnUntraced(function* <D>(
     }
     batch.push(add)
     bytes += canonical.bytes
-    position += 1
   }
   return batches
 })
 
-const documentError = (added: number, position: number, reason: AddAllFailed["reason"]) =>
-  new AddAllFailed<never>({ added, position, reason })
+const documentError = (fields: {
+  readonly added: number
+  readonly position: number
+  readonly reason: AddAllFailed["reason"]
+}) => new AddAllFailed<never>(fields)

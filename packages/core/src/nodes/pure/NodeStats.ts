@@ -15,7 +15,7 @@ import * as Latency from "./Latency.ts"
 import { type NodeView, staleAfterMs } from "./NodeTable.ts"
 import * as Outlier from "./Outlier.ts"
 
-/** A load report is stale once it is older than this multiple of the service's mean handler time. */
+/** A load report is stale after this multiple of the service's mean handler time, or after `staleAfterMs`. */
 const staleAfterFactor = 5
 /** A failure counts as at least this slow, or else a node that fails quickly would look fastest. */
 const failurePenaltyMs = 1_000
@@ -65,11 +65,12 @@ export interface ServiceStats {
   /** Outlier detection, as in Envoy: placement avoids a node that keeps failing. */
   readonly outlier: Outlier.Outlier
   overloadedUntilMs: number
-  /** The mean handler time, as reported at `meanAtMs`. */
+  /** The mean handler time, as reported at `meanAtMs`; 0 until the node reports one. */
   meanMs: number
   meanAtMs: number
 }
 
+/** The statistics of one service at all nodes. */
 interface ServiceEntry {
   readonly latencies: Latency.Latencies
   readonly nodes: Map<NodeId, ServiceStats>
@@ -108,7 +109,7 @@ export const recordStart = (
   nodeLoad.ownInFlight++
   nodeLoad.usedAtMs = nowMs
   const { latencies, nodes } = ensureService(state, service)
-  const stats = ensureStats({ latencies, nodes }, node)
+  const stats = ensureStats(nodes, node)
   Outlier.recordStart(stats.outlier, nowMs)
   return { nodeLoad, stats, latencies }
 }
@@ -147,7 +148,7 @@ export const recordEnd = (
 ): void => {
   ensureLoad(state, node).ownInFlight--
   const { latencies, nodes } = ensureService(state, service)
-  const stats = ensureStats({ latencies, nodes }, node)
+  const stats = ensureStats(nodes, node)
   switch (outcome._tag) {
     case "Answered":
       Outlier.recordSuccess(stats.outlier)
@@ -172,7 +173,7 @@ export const recordLoad = (
   nodeLoad.reportedRequests = load.inFlight + load.queued
   nodeLoad.reportedAtMs = nowMs
   if (meanMs === 0) return
-  const stats = ensureStats(ensureService(state, service), node)
+  const stats = ensureStats(ensureService(state, service).nodes, node)
   stats.meanMs = meanMs
   stats.meanAtMs = nowMs
 }
@@ -211,6 +212,7 @@ export const meanMs = (state: State, { heardAtMs, info }: NodeView, service: str
 /** The expected latency of the service at the node, in ms. Meaningful only for comparing nodes. */
 export const latencyMs = (state: State, node: NodeId, service: string, nowMs: number): number => {
   const latencies = state.services.get(service)?.latencies
+  // Without records of the service, all nodes compare as equal.
   return latencies === undefined ? 1 : Latency.expectedMs(latencies, node, nowMs)
 }
 
@@ -271,7 +273,7 @@ const ensureService = (state: State, service: string): ServiceEntry => {
   return entry
 }
 
-const ensureStats = ({ nodes }: ServiceEntry, node: NodeId): ServiceStats => {
+const ensureStats = (nodes: Map<NodeId, ServiceStats>, node: NodeId): ServiceStats => {
   let stats = nodes.get(node)
   if (stats === undefined) {
     stats = {

@@ -40,7 +40,7 @@ export function* roundingIssue(
   if (large.size === 0) return undefined
   const result = yield* scan(text, (literal) => large.has(Number(literal)) && isRounded(literal))
   if (result === undefined) return undefined
-  const literal = text.slice(result.position, endOf(number, text, result.position))
+  const literal = text.slice(result.position, endOf(numberToken, text, result.position))
   const segments = result.path.map((segment) =>
     typeof segment === "number" ? `[${segment}]` : `.${segment}`
   )
@@ -57,7 +57,8 @@ export function* roundingIssue(
 const isRounded = (literal: string): boolean => {
   const [mantissa = "", exponent = "0"] = literal.split(/e/i)
   const decimals = mantissa.split(".")[1]?.length ?? 0
-  if (Number(exponent) > decimals) return false
+  const omitsIntegerDigits = Number(exponent) > decimals
+  if (omitsIntegerDigits) return false
   const sourceDigits = mantissa.replace(/^[-0.]+|\./g, "")
   const parsedDigits = Number(literal)
     .toExponential()
@@ -78,9 +79,9 @@ const excerpt = (text: string, position: number): string => {
   return `the character U+${text.codePointAt(position)!.toString(16).toUpperCase().padStart(4, "0")}`
 }
 
-const space = /[ \t\n\r]+/y
-const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
-const keyword = /true|false|null/y
+const spaceToken = /[ \t\n\r]+/y
+const numberToken = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+const keywordToken = /true|false|null/y
 /** A run of characters other than quotes, backslashes and control characters, or one escape sequence. */
 const stringSegment = /[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}/y
 
@@ -95,7 +96,7 @@ interface ScanResult {
   readonly position: number
   /** The property names and array indexes that lead to `position`. */
   readonly path: ReadonlyArray<string | number>
-  /** The valid syntax at `position`. Absent if the scan stopped at a number instead of a syntax error. */
+  /** What JSON requires at `position`. Absent if the scan stopped at a number instead of a syntax error. */
   readonly expected?: string
 }
 
@@ -112,10 +113,14 @@ function* scan(
   let position = 0
   const syntaxError = (expected: string): ScanResult => ({ position, path, expected })
   /** Advances past `token` if it is next. Returns whether the position has moved. */
-  const skip = (token: RegExp) => position < (position = endOf(token, text, position))
+  const skip = (token: RegExp) => {
+    const from = position
+    position = endOf(token, text, from)
+    return position > from
+  }
   /** Skips white space, and then `char` if it is next. Returns whether it was. */
   const consume = (char: string) => {
-    if (text.charCodeAt(position) <= 32) skip(space)
+    if (text.charCodeAt(position) <= 32) skip(spaceToken)
     const isNext = text[position] === char
     if (isNext) position++
     return isNext
@@ -142,7 +147,7 @@ function* scan(
       const close = typeof segment === "number" ? "]" : "}"
       if (!consume(close)) return syntaxError(`a comma or ${close}`)
     }
-    skip(space)
+    skip(spaceToken)
     return position < text.length ? syntaxError("the end, since a call takes one value") : undefined
   }
   const scanValue = (): ScanResult | undefined => {
@@ -150,9 +155,9 @@ function* scan(
     if (consume("[")) return consume("]") ? scanAfterValue() : void path.push(0)
     if (consume('"')) return scanRestOfString() ?? scanAfterValue()
     const from = position
-    if (skip(number))
+    if (skip(numberToken))
       return shouldStopAt(text.slice(from, position)) ? { position: from, path } : scanAfterValue()
-    return skip(keyword) ? scanAfterValue() : syntaxError("a value")
+    return skip(keywordToken) ? scanAfterValue() : syntaxError("a value")
   }
   let result = scanValue()
   for (let values = 1; result === undefined && path.length > 0; values++) {

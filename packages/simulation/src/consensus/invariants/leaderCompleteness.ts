@@ -18,7 +18,8 @@ export const leaderCompleteness: Invariant = {
     return (world, event) => {
       if (event._tag !== "Stepped" || event.node.raft === undefined) return undefined
       const { raft } = event.node
-      if (committedLog.recordCommits(event.node)) {
+      const hasNewCommits = committedLog.recordCommits(event.node)
+      if (hasNewCommits) {
         const problem = checkLaterLeaders(world, committedLog, raft.term)
         if (problem !== undefined) return problem
       }
@@ -49,10 +50,12 @@ const checkHasCommitted = (
   committedLog: CommittedLog
 ): string | undefined => {
   const { log, term: leaderTerm } = raft!
-  const lastCommitted = committedLog.lastIndexBeforeTerm(leaderTerm)
-  // By log matching, the last committed entry stands for all earlier ones. A compacted one is not checked.
-  if (lastCommitted === 0 || lastCommitted < log.firstIndex - 1) return undefined
-  const term = log.term(lastCommitted)
-  if (term === committedLog.term(lastCommitted)) return undefined
-  return `${name} leads term ${leaderTerm} without the committed entry ${lastCommitted} of term ${committedLog.term(lastCommitted)}: it has ${term === undefined ? "none" : `one of term ${term}`}`
+  const committedIndex = committedLog.lastIndexBeforeTerm(leaderTerm)
+  // By log matching, the last committed entry stands for all earlier ones.
+  // Of the compacted entries, only the one at `firstIndex - 1` still has a known term.
+  if (committedIndex === 0 || committedIndex < log.firstIndex - 1) return undefined
+  const committedTerm = committedLog.term(committedIndex)
+  const storedTerm = log.term(committedIndex)
+  if (storedTerm === committedTerm) return undefined
+  return `${name} leads term ${leaderTerm} without the committed entry ${committedIndex} of term ${committedTerm}: it has ${storedTerm === undefined ? "none" : `one of term ${storedTerm}`}`
 }

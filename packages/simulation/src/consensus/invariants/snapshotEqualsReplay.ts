@@ -21,17 +21,18 @@ export const snapshotEqualsReplay: Invariant = {
   title: "SnapshotEqualsReplay",
   on: ["Applied", "SnapshotInstalled", "Started"],
   make: () => {
-    const digests = new Map<LogIndex, number>()
-    const sessions = new Map<number, ExecutedCommands>()
+    // The first node that applies an index supplies the expected state at that index.
+    const expectedDigests = new Map<LogIndex, number>()
+    const executedBySession = new Map<number, ExecutedCommands>()
     let highestApplied: LogIndex = 0
     return (_, event) => {
       if (event._tag === "SnapshotInstalled" || event._tag === "Started") {
         const { name, stateMachine } = event.node
-        const digest = digests.get(stateMachine.appliedIndex)
+        const expectedDigest = expectedDigests.get(stateMachine.appliedIndex)
         const problem =
-          digest !== undefined && digest !== stateMachine.digest
+          expectedDigest !== undefined && expectedDigest !== stateMachine.digest
             ? "the digest differs"
-            : checkSessions(sessions, stateMachine)
+            : checkSessions(executedBySession, stateMachine)
         return problem === undefined
           ? undefined
           : `${name} restored the snapshot at ${stateMachine.appliedIndex}, and ${problem}`
@@ -39,30 +40,30 @@ export const snapshotEqualsReplay: Invariant = {
       if (event._tag !== "Applied" || event.entry.index <= highestApplied) return undefined
       const { entry, node, tookEffect } = event
       highestApplied = entry.index
-      digests.set(entry.index, node.stateMachine.digest)
-      if (tookEffect) recordCommand(sessions, entry.index, decodeCommand(entry.data))
+      expectedDigests.set(entry.index, node.stateMachine.digest)
+      if (tookEffect) recordCommand(executedBySession, entry.index, decodeCommand(entry.data))
       return undefined
     }
   }
 }
 
 const recordCommand = (
-  sessions: Map<number, ExecutedCommands>,
+  executedBySession: Map<number, ExecutedCommands>,
   index: LogIndex,
   { session, seq }: { readonly session: number; readonly seq: number }
 ): void => {
-  let commands = sessions.get(session)
-  if (commands === undefined) sessions.set(session, (commands = { indexes: [], seqs: [] }))
+  let commands = executedBySession.get(session)
+  if (commands === undefined) executedBySession.set(session, (commands = { indexes: [], seqs: [] }))
   commands.indexes.push(index)
   commands.seqs.push(seq)
 }
 
 /** Describes the first session that differs. Searches backwards, because snapshots are usually recent. */
 const checkSessions = (
-  sessions: ReadonlyMap<number, ExecutedCommands>,
+  executedBySession: ReadonlyMap<number, ExecutedCommands>,
   machine: StateMachineView
 ): string | undefined => {
-  for (const [id, { indexes, seqs }] of sessions) {
+  for (const [id, { indexes, seqs }] of executedBySession) {
     let count = indexes.length
     while (count > 0 && indexes[count - 1]! > machine.appliedIndex) count--
     const state = machine.session(id)

@@ -55,15 +55,19 @@ export class Replay {
     return { hardState: { ...hardState, commit }, snapshot, entries }
   }
 
+  /**
+   * The first head supplies the initial state, and may have entries that follow its `lastIndex`. A later head
+   * has no entries, and must agree with the replayed state on the log id and the last index.
+   */
   private applyHead(body: Uint8Array): string | undefined {
     const head = decodeHead(body)
     if (head === undefined) return "malformed record body"
-    const { state, entries } = head
+    const { state: headState, entries } = head
     if (this.state === undefined) {
-      this.baseIndex = state.lastIndex
+      this.baseIndex = headState.lastIndex
       return this.advance(
-        afterBatch(state, {
-          hardState: state.hardState,
+        afterBatch(headState, {
+          hardState: headState.hardState,
           truncateFrom: undefined,
           entries,
           snapshot: undefined
@@ -71,9 +75,10 @@ export class Replay {
         entries
       )
     }
-    const isConsistent = state.log === this.state.log && state.lastIndex === this.state.lastIndex
+    const isConsistent =
+      headState.log === this.state.log && headState.lastIndex === this.state.lastIndex
     return isConsistent
-      ? this.advance(state, entries)
+      ? this.advance(headState, entries)
       : "the head record contradicts the records before it"
   }
 
@@ -95,18 +100,20 @@ export class Replay {
       this.entries = []
       this.baseIndex = batch.snapshot.index
     } else if (batch.truncateFrom !== undefined) {
+      // The truncation may start at an entry of a deleted segment.
       this.baseIndex = Math.min(this.baseIndex, batch.truncateFrom - 1)
       this.entries.length = Math.max(0, batch.truncateFrom - 1 - this.baseIndex)
     }
     return this.advance(next, batch.entries)
   }
 
+  /** Adopts the state `next`, and appends `entries`. A string as `next` is a problem, and is passed on. */
   private advance(next: LogState | string, entries: ReadonlyArray<Entry>): string | undefined {
     if (typeof next === "string") return next
     this.state = next
     for (const entry of entries) {
-      const term = this.entries.at(-1)?.term ?? this.termBefore()
-      if (entry.term < term || entry.term > next.hardState.term) {
+      const previousTerm = this.entries.at(-1)?.term ?? this.baseTerm()
+      if (entry.term < previousTerm || entry.term > next.hardState.term) {
         return `entry ${entry.index} is of term ${entry.term}, out of order`
       }
       this.entries.push(entry)
@@ -115,8 +122,8 @@ export class Replay {
     return undefined
   }
 
-  /** The term of the entry that precedes `entries`, or 0 if it is unknown. */
-  private termBefore(): number {
+  /** The term of the entry at `baseIndex`, or 0 if it is unknown. */
+  private baseTerm(): number {
     const snapshot = this.state?.snapshot
     return snapshot?.index === this.baseIndex ? snapshot.term : 0
   }
