@@ -39,7 +39,7 @@ export const dashboard = Command.make(
     allowCalls: booleanFlag("allow-calls", "Lets the page call services. Default: read-only")
   },
   Effect.fnUntraced(function* (flags) {
-    // Fails if no node answers.
+    // Only a connectivity check: if no node answers, the command fails before it serves the page.
     yield* nodeViews
     const token = yield* (yield* SecureRandom).uuidV4()
     const url = `${yield* serveDashboard({ ...flags, token })}/#token=${token}`

@@ -48,28 +48,28 @@ class TimerWheel {
 /** A placeholder for `Waiter.slot`, until `add` sets it. */
 const noSlot = new Set<Waiter>()
 
-/** One timer per clock, because each simulated process has its own clock. */
-const timers = new WeakMap<Clock.Clock, TimerWheel>()
+/** One wheel per clock, because each simulated process has its own clock. */
+const wheels = new WeakMap<Clock.Clock, TimerWheel>()
 
 /**
- * Completes up to 500 ms after the monotonic time `dueAtMs()`. The timer calls `dueAtMs` repeatedly, so its
- * result may change during the sleep. It may always become later. If it becomes earlier, it must still be at
- * least 2.5 s in the future, because that much time can pass between two calls.
+ * Completes up to 500 ms after the monotonic time `dueAtMs()`. The wheel calls `dueAtMs` again at least
+ * every 2.5 s. So during the sleep, the caller may postpone the due time freely, but may bring it forward
+ * only to a time that is still 2.5 s or more away.
  */
 export const coarseSleepUntil = (dueAtMs: () => number): Effect.Effect<void> =>
   Effect.withFiber(({ context }) =>
     Effect.callback((resume) => {
       const clock = Context.get(context, Clock.Clock)
-      const existing = timers.get(clock)
-      const timer = existing ?? new TimerWheel()
+      const existing = wheels.get(clock)
+      const wheel = existing ?? new TimerWheel()
       const waiter = { dueAtMs, wake: () => resume(Effect.void), slot: noSlot }
-      timer.add(waiter, 1)
+      wheel.add(waiter, 1)
       if (existing === undefined) {
-        timers.set(clock, timer)
-        const end = Effect.sync(() => timers.delete(clock))
-        Effect.runForkWith(context)(Effect.ensuring(run(timer, clock), end))
+        wheels.set(clock, wheel)
+        const unregister = Effect.sync(() => wheels.delete(clock))
+        Effect.runForkWith(context)(Effect.ensuring(tickUntilEmpty(wheel, clock), unregister))
       }
-      return Effect.sync(() => timer.delete(waiter))
+      return Effect.sync(() => wheel.delete(waiter))
     })
   )
 
@@ -80,9 +80,9 @@ export const coarseSleep = (ms: number): Effect.Effect<void> =>
     return coarseSleepUntil(() => dueAtMs)
   })
 
-const run = Effect.fnUntraced(function* (timer: TimerWheel, clock: Clock.Clock) {
-  while (timer.size > 0) {
+const tickUntilEmpty = Effect.fnUntraced(function* (wheel: TimerWheel, clock: Clock.Clock) {
+  while (wheel.size > 0) {
     yield* Effect.sleep(tickMs)
-    timer.tick(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+    wheel.tick(Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
   }
 })

@@ -11,10 +11,10 @@ export const serve = () => listen((socket) => socket.pipe(socket))
 export const connect: Contender["connect"] = async (port) => {
   const socket = await dial(port)
   const pendingReplies: Array<() => void> = []
-  let receivedBytes = 0
+  let partialReplyBytes = 0
   socket.on("data", (chunk) => {
-    receivedBytes += chunk.length
-    for (; receivedBytes >= bodyBytes; receivedBytes -= bodyBytes) pendingReplies.shift()!()
+    partialReplyBytes += chunk.length
+    for (; partialReplyBytes >= bodyBytes; partialReplyBytes -= bodyBytes) pendingReplies.shift()!()
   })
   const body = new Uint8Array(bodyBytes).fill(7)
   return loopPromise(

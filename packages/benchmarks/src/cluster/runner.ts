@@ -35,7 +35,7 @@ export const Nap = Workflow.make("Nap", {
   idempotencyKey: ({ id }) => String(id)
 })
 
-const now = (name: string) =>
+const recordTime = (name: string) =>
   Activity.make({ name, success: Schema.Number, execute: Clock.currentTimeMillis })
 
 const Handlers = Layer.merge(
@@ -44,17 +44,18 @@ const Handlers = Layer.merge(
     Effect.fnUntraced(function* ({ id }) {
       // Jitter, so that the deadlines do not align with the storage's polling interval.
       const duration = 200 + ((id * 37) % 100)
-      const beforeMs = yield* now("before")
+      const beforeMs = yield* recordTime("before")
       yield* DurableClock.sleep({ name: "nap", duration, inMemoryThreshold: 0 })
-      return (yield* now("after")) - beforeMs - duration
+      return (yield* recordTime("after")) - beforeMs - duration
     })
   )
 )
 
 const host = "127.0.0.1"
 
-const onDistri = ({ port, ports }: Settings, data: string) => {
-  const options = { listen: `${host}:${port}`, seeds: ports.map((each) => `${host}:${each}`), data }
+const onDistri = ({ port, ports }: Settings, dataFolder: string) => {
+  const seeds = ports.map((each) => `${host}:${each}`)
+  const options = { listen: `${host}:${port}`, seeds, data: dataFolder }
   return ClusterDistri.layer().pipe(
     Layer.provide(CloudNode.layer(RpcGroup.make(), options)),
     Layer.provide(DistriNode.layer),
@@ -62,13 +63,13 @@ const onDistri = ({ port, ports }: Settings, data: string) => {
   )
 }
 
-const onPostgres = ({ port }: Settings, serverPort: number) => {
+const onPostgres = ({ port }: Settings, postgresPort: number) => {
   const shardingConfig = {
     runnerAddress: Option.some(RunnerAddress.make(host, port)),
     // With the default, a workflow would wake up to 10 s late.
     entityMessagePollInterval: 100
   }
-  const server = { host, port: serverPort, username: "benchmark", database: "postgres" }
+  const server = { host, port: postgresPort, username: "benchmark", database: "postgres" }
   return ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(NodeClusterSocket.layer({ shardingConfig })),
     Layer.provide(PgClient.layer({ ...server, maxConnections: 20 })),

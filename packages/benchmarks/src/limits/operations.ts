@@ -9,12 +9,12 @@ import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
 
-type Operation = Effect.Effect<unknown, unknown>
+type Action = Effect.Effect<unknown, unknown>
 /** `watchers`: additional clients, because one connection allows at most 4,096 watches. */
 export type Scenario = (
   client: Client["Service"],
   watchers: ReadonlyArray<Client["Service"]>
-) => Record<string, Operation>
+) => Record<string, Action>
 
 export const collection = "c"
 export const longTimeout = { timeout: "5 minutes" } as const
@@ -24,8 +24,11 @@ export const times = <A>(length: number, make: (n: number) => A) =>
 export const runTimes = (
   count: number,
   concurrency: number | "unbounded",
-  run: (n: number) => Operation
-) => Effect.forEach(times(count, Number), run, { concurrency, discard: true })
+  run: (n: number) => Action
+) => {
+  const indexes = times(count, (n) => n)
+  return Effect.forEach(indexes, run, { concurrency, discard: true })
+}
 export const makeFields = (count: number, name = (n: number) => `f${n.toString(36)}`): Fields =>
   Object.fromEntries(times(count, (n) => [name(n), 1]))
 /** An `$or` just below the limit on the clauses of a filter. */
@@ -37,9 +40,9 @@ export const indexOn = (...keys: ReadonlyArray<string>) => ({
   keys
 })
 
-/** Succeeds only if the node rejects `operation` with `tag`, which shows that the limit was reached. */
-export const rejected = (tag: string, operation: Operation) =>
-  Effect.matchEffect(operation, {
+/** Succeeds only if the node rejects `action` with `tag`, which shows that the limit was reached. */
+export const rejected = (tag: string, action: Action) =>
+  Effect.matchEffect(action, {
     onSuccess: () => Effect.fail(`the limit was not reached: expected ${tag}`),
     onFailure: (error) => (Predicate.isTagged(error, tag) ? Effect.void : Effect.fail(error))
   })
@@ -74,8 +77,8 @@ export const makeOperations = (
     count: (filter: Fields) => documents.count(collection, filter, longTimeout),
     read: (query: Omit<Query, "collection">) =>
       documents.read({ collection, ...query }, { ...longTimeout, limit: Limits.pageMax }),
-    /** Opens `count` watches, runs `write` after the initial event of each, and waits until all see it. */
-    watch: (count: number, filter: (n: number) => Fields, write: Operation) => {
+    /** Opens `count` watches, runs `write` once all have emitted `ready`, and waits until all see it. */
+    watch: (count: number, filter: (n: number) => Fields, write: Action) => {
       const allOpen = Latch.makeUnsafe()
       let events = 0
       const runWatch = (n: number) =>

@@ -13,6 +13,9 @@ import * as Tracing from "../rpc/Tracing.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 import type { Address } from "../transport/Address.ts"
 
+/** `ConnectionPool.connectToNode` fails with a list: each address that it could not reach. */
+type ConnectError = OpenError | ReadonlyArray<Unreachable>
+
 /** The timeout sent in each request's head. It exceeds the longest wait of any node-to-node service. */
 const timeoutMs = 30_000
 
@@ -21,7 +24,7 @@ const timeoutMs = 30_000
  * `CallFailed`, whose `started` says whether the handler may have run.
  */
 export const callNode =
-  (connect: Effect.Effect<ClientConnection, OpenError | ReadonlyArray<Unreachable>>): Caller =>
+  (connect: Effect.Effect<ClientConnection, ConnectError>): Caller =>
   (service, payload) =>
     Effect.gen(function* () {
       const connection = yield* Effect.mapError(connect, toConnectFailure)
@@ -41,9 +44,10 @@ export const callNode =
       )
     }).pipe((call) => Tracing.withCallSpan(call, service._tag)) as never
 
-const toConnectFailure = (error: OpenError | ReadonlyArray<Unreachable>) =>
+const toConnectFailure = (error: ConnectError) =>
   new CallFailed({
     started: false,
+    // "Connection refused": nothing listens at the address. Unrelated to the `refusal` in a reply.
     refused: "_tag" in error && error._tag === "DialFailed" && error.isRefused === true
   })
 

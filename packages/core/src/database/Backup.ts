@@ -83,9 +83,10 @@ export const read = Effect.fnUntraced(function* <E, R>(
   source = "the input"
 ): Effect.fn.Return<Backup, BackupError | E, R> {
   const decoder = Snapshot.makeDecoder(Sha256.make)
-  yield* Stream.runForEachWhile(bytes, (chunk) =>
-    Effect.as(Effect.yieldNow, decoder.push(chunk) === undefined)
-  )
+  yield* Stream.runForEachWhile(bytes, (chunk) => {
+    const refusal = decoder.push(chunk)
+    return Effect.as(Effect.yieldNow, refusal === undefined)
+  })
   const decoded = decoder.finish()
   if (decoded._tag === "State") return fromState(decoded.state, decoded.header.cluster)
   return yield* new BackupError({
@@ -109,13 +110,15 @@ const fromState = (state: State, cluster: string): Backup => ({
       Stream.map(([, { document }]) => document)
     )
   })).filter(({ name }) => !isSystemCollection(name)),
+  // The format requires `term` and `members`, but a restore does not read them.
   bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
   state
 })
 
 /**
- * The commands that end the sessions of the original cloud (BK4). Idempotency keys stay, because the writes
- * that they stand for are in the backup. One command deletes about `forgetMax` sessions and results.
+ * The commands with which a cloud that starts from a backup ends the sessions of the original cloud (BK4).
+ * Idempotency keys stay (`keysBefore: 0`), because the writes that they stand for are in the backup. One
+ * command deletes about `forgetMax` sessions and results.
  */
 export const expireAllSessions = ({
   language,
@@ -144,26 +147,27 @@ export const expireAllSessions = ({
  * @since 0.1.0
  */
 export const openFolder = Effect.fnUntraced(function* (directory: string) {
-  const found = yield* inspectFolder({ disk: yield* Disk, directory })
-  if (typeof found === "string") return yield* new BackupError({ issue: `${directory} ${found}` })
-  const { entries, hardState, snapshot } = found.restored
+  const folderOrIssue = yield* inspectFolder({ disk: yield* Disk, directory })
+  if (typeof folderOrIssue === "string")
+    return yield* new BackupError({ issue: `${directory} ${folderOrIssue}` })
+  const { cluster, log, node, restored, snapshot: snapshotBytes } = folderOrIssue
+  const { entries, hardState, snapshot } = restored
   const last = entries.at(-1) ?? snapshot
   const backup = Effect.gen(function* () {
     // An empty `reference` means that the snapshot has no data.
     const snapshotState =
       snapshot.reference === ""
         ? { ...empty, index: snapshot.index as LogIndex }
-        : (yield* read(found.snapshot, `the snapshot in ${directory}`)).state
-    const { issue, supported } = decodeAll(
+        : (yield* read(snapshotBytes, `the snapshot in ${directory}`)).state
+    const { issue, supported: decodedEntries } = decodeAll(
       entries
         .filter(({ index }) => index > snapshotState.index)
         .map((one) => toLogEntry(one, one.index))
     )
     if (issue !== undefined)
       return yield* new BackupError({ issue: `${directory}: ${issue}; use a newer release` })
-    return fromState(applyBatch(snapshotState, supported).state, found.cluster)
+    return fromState(applyBatch(snapshotState, decodedEntries).state, cluster)
   })
-  const { log, node } = found
   return { node, log, term: last.term, version: last.index, committed: hardState.commit, backup }
 })
 

@@ -22,11 +22,12 @@ export const waitMaxMs = 20_000
 /**
  * A poll request.
  *
- * - `after`: the `token` of a reply or an event, or the version returned by a read of this collection.
- *   Default: from now on. `log` identifies the log that the version refers to, since a cloud that lost its
- *   data starts a new log; default: the log that the caller saw last.
+ * - `after`: the `token` of a reply or an event, or `{ version }` from a read of this collection. Default:
+ *   from now on.
+ * - `after.log`: the id of the log that `version` refers to, since a cloud that lost its data starts a new
+ *   log. Default: the log that the caller saw last.
  * - `limit`: events per reply, default and at most 1,000. A reply also ends at about 768 KiB.
- * - `waitMs`: how long to wait for a change, at most 20 s. Default 0.
+ * - `waitMs`: how long to wait for a change. The node caps it at 20 s. Default 0.
  *
  * @category schemas
  * @since 0.1.0

@@ -20,9 +20,9 @@ const decodeUntypedPoll = Effect.fnUntraced(function* (
   params: ReadonlyArray<string>
 ) {
   const [collection = "", after = "", limit = "", waitMs = ""] = params
-  const filter = data.length === 0 ? {} : yield* JsonApi.inCollection("filter")(data, params)
+  const filterField = data.length === 0 ? {} : yield* JsonApi.inCollection("filter")(data, params)
   return yield* decodePoll({
-    ...filter,
+    ...filterField,
     collection,
     ...(after !== "" && { after: /^\d+$/.test(after) ? { version: Number(after) } : after }),
     ...(limit !== "" && { limit: Number(limit) }),

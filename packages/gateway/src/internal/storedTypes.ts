@@ -27,6 +27,7 @@ export const typesOf = ({ ast }: Schema.Top): Types => expand([SchemaAST.toEncod
 /** Adds, recursively, the members of unions, the elements of lists and the targets of suspended types. */
 const expand = (types: Types): Types => {
   const all = new Set(types)
+  // The loop also visits the types that it adds to the set.
   for (const type of all) for (const inner of alternatives(type)) all.add(inner)
   return Array.from(all)
 }
@@ -41,9 +42,9 @@ const alternatives = (type: SchemaAST.AST): Types => {
 export const typesAt = (types: Types, path: string): Types =>
   path
     .split(".")
-    .reduce((outer, name) => expand(outer.flatMap((type) => memberTypes(type, name))), types)
+    .reduce((outer, name) => expand(outer.flatMap((type) => childTypes(type, name))), types)
 
-const memberTypes = (type: SchemaAST.AST, name: string): Types => {
+const childTypes = (type: SchemaAST.AST, name: string): Types => {
   if (isUntyped(type) || isType(type, Schema.Json)) return [type]
   if (type._tag === "Arrays") return /^\d+$/.test(name) ? alternatives(type) : []
   if (type._tag !== "Objects") return []
@@ -64,10 +65,10 @@ export const revive = (json: Value, types: Types, onInvalid?: (issue: string) =>
   if (typeof json === "string") return reviveText(json, types, onInvalid)
   if (Array.isArray(json)) return json.map((item: Value) => revive(item, types, onInvalid))
   if (!isObject(json)) return json
-  return Record.map(json, (member, name) => {
+  return Record.map(json, (child, name) => {
     const inner = name.startsWith("$") ? [] : typesAt(types, name)
     // The operand of `$type` is the name of a type, not a value of the field.
-    return name === "$type" ? member : revive(member, inner.length > 0 ? inner : types, onInvalid)
+    return name === "$type" ? child : revive(child, inner.length > 0 ? inner : types, onInvalid)
   })
 }
 

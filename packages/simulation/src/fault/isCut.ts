@@ -19,13 +19,15 @@ export interface Partition {
 export const isCut = ({ nodes, shape }: Partition, from: string, to: string): boolean => {
   const fromIndex = nodes.indexOf(from)
   const toIndex = nodes.indexOf(to)
+  const hasFrom = fromIndex >= 0
+  const hasTo = toIndex >= 0
   switch (shape) {
     case "split":
-      return fromIndex >= 0 !== toIndex >= 0
+      return hasFrom !== hasTo
     case "oneWay":
-      return fromIndex >= 0 && toIndex < 0
+      return hasFrom && !hasTo
     case "ring": {
-      if (fromIndex < 0 || toIndex < 0) return false
+      if (!hasFrom || !hasTo) return false
       const distance = Math.abs(fromIndex - toIndex)
       return distance > 1 && distance < nodes.length - 1
     }

@@ -24,9 +24,12 @@ import type { Sort } from "./Sort.ts"
 export interface AccessPath {
   /** Undefined for the primary index, which is keyed by id. */
   readonly index: Index | undefined
-  /** For each leading path of the index, the sorted values to look up. */
+  /**
+   * For each leading field path of the index (`index.keys`), the sorted values to look up. `[]` restricts
+   * nothing, whereas `[[]]` matches nothing.
+   */
   readonly points: ReadonlyArray<ReadonlyArray<Value>>
-  /** The bounds on the first path that has no points. */
+  /** The bounds on the first field path that has no points. */
   readonly bounds: ReadonlyArray<Clauses.Interval>
   /** Whether documents come in the order of the sort. */
   readonly ordered: boolean
@@ -37,7 +40,10 @@ export interface AccessPath {
 /** @category models */
 export interface AccessPlan {
   readonly access: AccessPath
-  /** An access path in sort order, used if too many documents match to sort them in memory. */
+  /**
+   * An access path in sort order, used if too many documents match to sort them in memory. Undefined if
+   * `access` is ordered or is a lookup by id, or if no index provides the order.
+   */
   readonly fallback: AccessPath | undefined
 }
 
@@ -78,23 +84,23 @@ export const rangePrefix = ({ points }: AccessPath, at: number): ReadonlyArray<V
   return values
 }
 
-/** @category getters */
+/** Formats an access path as the `Plan` that `explain` reports. @category getters */
 export const describe = (access: AccessPath): Plan => {
   const { bounds, index, ordered: sorted, points } = access
   if (points.some((values) => values.length === 0)) return { _tag: "Nothing", bounds: [], sorted }
   const paths = index === undefined ? ["_id"] : index.keys
   if (index === undefined && points.length + bounds.length === 0)
     return { _tag: "Scan", bounds: [], sorted }
-  const ranges = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))
-  const texts = Array.from({ length: rangeCount(access) }, (_, at) => {
-    const equal = rangePrefix(access, at).map(
+  const boundTexts = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))
+  const rangeTexts = Array.from({ length: rangeCount(access) }, (_, at) => {
+    const pointTexts = rangePrefix(access, at).map(
       (value, position) => `${paths[position]} = ${Clauses.show(value)}`
     )
-    return [...equal, ...ranges].join(", ") || "all"
+    return [...pointTexts, ...boundTexts].join(", ") || "all"
   })
   return index === undefined
-    ? { _tag: "Primary", index: "_id", bounds: texts, sorted }
-    : { _tag: "Index", index: index.name, bounds: texts, sorted }
+    ? { _tag: "Primary", index: "_id", bounds: rangeTexts, sorted }
+    : { _tag: "Index", index: index.name, bounds: rangeTexts, sorted }
 }
 
 const emptyAccess: AccessPath = {
@@ -123,14 +129,15 @@ const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): Access
 
 const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): AccessPath => {
   const points: Array<ReadonlyArray<Value>> = []
-  let ranges = 1
+  let combinations = 1
   for (const path of index.keys) {
     const values = clauses.get(path)?.points
-    if (values === undefined || ranges * values.length > rangesMax) break
-    ranges *= values.length
+    if (values === undefined || combinations * values.length > rangesMax) break
+    combinations *= values.length
     points.push(values)
   }
-  const bounds = clauses.get(index.keys[points.length] ?? "")?.bounds ?? noBounds
+  const nextPath = index.keys[points.length]
+  const bounds = nextPath === undefined ? noBounds : (clauses.get(nextPath)?.bounds ?? noBounds)
   const ordered = !index.multi && providesOrder(index.keys, points, sort)
   return {
     index,

@@ -20,7 +20,7 @@ const sampleLoadEveryMs = 250
 
 type Send = (connection: ClientConnection) => Effect.Effect<void>
 
-interface SentReport {
+interface OutgoingReport {
   readonly info: UpdateInfo
   readonly atMs: number
   /** The connections that have received this report. A late send of an earlier report does not count. */
@@ -32,26 +32,26 @@ interface SentReport {
  * signals a state change to the scheduler.
  */
 export const startReporting = Effect.fnUntraced(function* (
-  report: NodeReport,
+  source: NodeReport,
   recipients: Effect.Effect<Recipients>
 ) {
   const pool = yield* ConnectionPool
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  let last: SentReport | undefined
+  let lastReport: OutgoingReport | undefined
 
-  const sendReport = (connection: ClientConnection, { info, sentTo }: SentReport) =>
+  const sendReport = (connection: ClientConnection, { info, sentTo }: OutgoingReport) =>
     Effect.ignore(
       Effect.tap(connection.sendReport(info), () => Effect.sync(() => sentTo.add(connection)))
     )
 
   /** Returns one effect for each recipient, without running it. */
   const prepareSends = (send: Send) =>
-    Effect.flatMap(recipients, (isRecipient) => {
-      if (isRecipient === "all") return prepareSendsToAll(send)
+    Effect.flatMap(recipients, (selector) => {
+      if (selector === "all") return prepareSendsToAll(send)
       const connected = Array.from(pool.connected().values())
-      return Effect.succeed(connected.filter(({ node }) => isRecipient(node)).map(send))
+      return Effect.succeed(connected.filter(({ node }) => selector(node)).map(send))
     })
 
   /** Covers every connected node, and every other known address, which is dialled first. */
@@ -70,10 +70,10 @@ export const startReporting = Effect.fnUntraced(function* (
     })
 
   const broadcast = Effect.fnUntraced(function* (info: UpdateInfo) {
-    const sent: SentReport = { info, atMs: nowMs(), sentTo: new WeakSet() }
-    last = sent
+    const report: OutgoingReport = { info, atMs: nowMs(), sentTo: new WeakSet() }
+    lastReport = report
     yield* table.report(info)
-    yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, sent)), {
+    yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, report)), {
       concurrency: "unbounded",
       discard: true
     })
@@ -81,18 +81,19 @@ export const startReporting = Effect.fnUntraced(function* (
 
   /** Sends heartbeats if the last report is still accurate. Returns false if a new report is needed. */
   const tryHeartbeat = Effect.gen(function* () {
-    if (last === undefined || nowMs() - last.atMs >= resendAfterMs) return false
-    const sent = last
-    const { info, sentTo } = sent
+    const report = lastReport
+    if (report === undefined || nowMs() - report.atMs >= resendAfterMs) return false
+    const { info, sentTo } = report
     // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
-    if (!(yield* report.isCurrent(info))) return false
+    if (!(yield* source.isCurrent(info))) return false
     // This node is in its own table, so record the heartbeat there too.
-    yield* table.heard?.(info.node) ?? Effect.void
+    const markUp = table.heard?.(info.node)
+    yield* markUp ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)
         ? Effect.ignore(connection.sendHeartbeat)
-        : sendReport(connection, sent)
+        : sendReport(connection, report)
     )
     // Forked, so that a slow node does not delay the others.
     for (const send of sends) yield* Effect.forkChild(send, { startImmediately: true })
@@ -100,12 +101,12 @@ export const startReporting = Effect.fnUntraced(function* (
   })
 
   const context = yield* Layer.build(
-    UpdateScheduler.layer({ current: report.current, broadcast, tryHeartbeat })
+    UpdateScheduler.layer({ current: source.current, broadcast, tryHeartbeat })
   )
   const scheduler = Context.get(context, UpdateScheduler)
   const isLargeCloud = () => SubscriptionRef.getUnsafe(table.nodes).size > fullMeshMax
   // Samples the load in the background, so that the scheduler can report a change early.
-  yield* Effect.flatMap(report.load, (load) =>
+  yield* Effect.flatMap(source.load, (load) =>
     Effect.andThen(
       // In a large cloud, load changes wait for the regular report, once a second.
       isLargeCloud() ? Effect.void : scheduler.signal({ _tag: "LoadChanged", load }),
@@ -113,5 +114,5 @@ export const startReporting = Effect.fnUntraced(function* (
       (load.inFlight + load.queued > 0 ? Effect.sleep : coarseSleep)(sampleLoadEveryMs)
     )
   ).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
-  return Effect.flatMap(report.state, (state) => scheduler.signal({ _tag: "StateChanged", state }))
+  return Effect.flatMap(source.state, (state) => scheduler.signal({ _tag: "StateChanged", state }))
 })

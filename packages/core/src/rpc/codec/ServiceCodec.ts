@@ -39,6 +39,7 @@ export interface EncodedRequest {
 export interface Codecs {
   /** Returns the result, or fails with the service's typed error. */
   readonly decode: (reply: Reply) => Effect.Effect<unknown, unknown>
+  /** Each is defined only if the service has a stream in that direction. */
   readonly input?: Encoder<CodecError> | undefined
   readonly output?: Decoder<CodecError> | undefined
 }
@@ -75,7 +76,10 @@ export const of = (service: Service.Any): ServiceCodec => {
     )
   const { always, repeat, waits } = Service.optionsOf(service)
   const { streamKind } = Parts.of(service)
-  /** The keys are connections to nodes whose schemas differ. A defined value rules out every call. */
+  /**
+   * The connections to nodes whose schemas differ. Each maps to a difference with which no call can succeed,
+   * or to `undefined` if none is known, in which case calls use the tolerant encoding.
+   */
   const mismatched = new WeakMap<ClientConnection, Difference | undefined>()
   const encoders: Partial<Record<BodyEncoding, ReturnType<typeof makeEncoder>>> = {}
   const modeFor = (connection: ClientConnection) =>
@@ -108,19 +112,19 @@ export const of = (service: Service.Any): ServiceCodec => {
 /** A received shape is untrusted, so a larger one is not compared. Each value is still validated. */
 const shapeBytesMax = 128 * 1024
 
-const findIncompatibility = (service: Service.Any, shape: Uint8Array) =>
-  (shape.length > shapeBytesMax ? Option.none() : Shape.decode(shape)).pipe(
+/** Finds a difference that fails all calls, whatever their values. */
+const findIncompatibility = (service: Service.Any, encodedShape: Uint8Array) =>
+  (encodedShape.length > shapeBytesMax ? Option.none() : Shape.decode(encodedShape)).pipe(
     Option.flatMap((nodeShape) => Option.liftThrowable(compare)(Shape.of(service), nodeShape)),
     Option.flatMapNullishOr((diffs) => diffs.find(({ severity }) => severity === "all"))
   )
 
 /** A reply can fail to decode even if the schema hashes are equal, because they omit refinements. */
 const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
-  const { path, readerType: caller } =
-    error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
-  const node = error._tag === "ValueMismatch" ? error.writerType : "another value"
+  const { path, readerType } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
+  const writerType = error._tag === "ValueMismatch" ? error.writerType : "another value"
   // `true`: the handler has run.
-  return schemaMismatch(_tag, { path, caller, node }, true)
+  return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, true)
 }
 
 const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {

@@ -40,7 +40,7 @@ export const tolerant = (
   part: string
 ): Codec<Schema.SchemaError | ValueMismatch> => {
   const valueCodec = schemaBinary(Value)
-  const valueSchema = asValue(schema.ast)
+  const valueSchema = toValueSchema(schema.ast)
   const [toValue, fromValue] = [Schema.encodeEffect(valueSchema), Schema.decodeEffect(valueSchema)]
   return {
     encode: (value) => Effect.flatMap(toValue(value), valueCodec.encode),
@@ -54,7 +54,7 @@ export const tolerant = (
 const schemaOf = (ast: SchemaAST.AST) => Schema.make<Schema.Codec<unknown>>(ast)
 
 /** The same schema, with a `Value` as its encoded side. */
-const asValue = (ast: SchemaAST.AST): Schema.Codec<unknown> =>
+const toValueSchema = (ast: SchemaAST.AST): Schema.Codec<unknown> =>
   schemaOf(toValueAst(SchemaAST.toEncoded(ast))).pipe(Schema.decodeTo(schemaOf(ast)))
 
 const toValueAst: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: SchemaAST.AST) => {
@@ -78,14 +78,14 @@ const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   if (link === undefined) return ast
   // Wrap the value in an object, so that a union can distinguish a URL from a string.
   const key = `@${name}`
-  const wrapper = Schema.Struct({ [key]: asValue(link.to) }).pipe(
+  const wrapperSchema = Schema.Struct({ [key]: toValueSchema(link.to) }).pipe(
     Schema.decodeTo(Schema.Unknown, {
       decode: SchemaGetter.transform((wrapper) => wrapper[key]),
       encode: SchemaGetter.transform((value) => ({ [key]: value }))
     }),
     Schema.decodeTo(schemaOf(ast), link.transformation as never)
   )
-  return (SchemaAST.isOptional(ast) ? Schema.optionalKey(wrapper) : wrapper).ast
+  return (SchemaAST.isOptional(ast) ? Schema.optionalKey(wrapperSchema) : wrapperSchema).ast
 }
 
 /** Reduces a value that has no schema type to what JSON preserves, so that it is a `Value`. */

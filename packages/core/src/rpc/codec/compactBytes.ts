@@ -15,7 +15,7 @@
  * A string is written as its length in UTF-16 units. Its characters follow after all values, in UTF-8 blocks
  * that many strings share, because encoding a block costs little more than encoding one string. The reader
  * reads blocks from the end of the message: they are stored in reverse order, and each is followed by its
- * byte length, encoded as above but with the tag last.
+ * byte length, encoded as above but always unsigned, and with the tag last.
  */
 
 const uint16Tag = 253
@@ -64,11 +64,17 @@ export const fail = (): never => {
   throw mismatch
 }
 
-/**
- * A string that starts with a low surrogate needs a new block, or it could pair with the previous string's
- * end.
- */
 const isLowSurrogate = (unit: number): boolean => (unit & 0xfc00) === 0xdc00
+
+/** Returns false, after a partial copy, if a character is not ASCII. */
+const tryWriteAscii = (text: string, bytes: Uint8Array, position: number): boolean => {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code > 127) return false
+    bytes[position + i] = code
+  }
+  return true
+}
 
 export class Writer {
   #bytes = new Uint8Array(0)
@@ -116,6 +122,7 @@ export class Writer {
     // An empty string must not start a block: `finish` writes no blocks at all if the current one is empty.
     if (value.length === 0) return
     const blockLength = this.#block.length
+    // A leading low surrogate needs a new block, or it could pair with the end of the previous string.
     if (
       blockLength > 0 &&
       (blockLength + value.length > sharedBlockLengthMax || isLowSurrogate(value.charCodeAt(0)))
@@ -157,7 +164,6 @@ export class Writer {
     this.#blocks = []
   }
 
-  /** Copies a short ASCII block in a loop. The encoder writes any other block. */
   #writeBlock(block: string): void {
     const { length } = block
     if (length > inPlaceLengthMax) {
@@ -168,17 +174,9 @@ export class Writer {
     }
     const position = this.#reserve(3 * length + blockTrailerBytesMax)
     const bytes = this.#bytes
-    // `i` ends at `length` only if the loop has copied the whole block. A long block skips the loop.
-    let i = length <= loopWriteLengthMax ? 0 : length + 1
-    for (; i < length; i++) {
-      const code = block.charCodeAt(i)
-      if (code > 127) break
-      bytes[position + i] = code
-    }
-    this.#endBlock(
-      position,
-      i === length ? length : encoder.encodeInto(block, bytes.subarray(position)).written
-    )
+    if (length <= loopWriteLengthMax && tryWriteAscii(block, bytes, position))
+      return this.#endBlock(position, length)
+    this.#endBlock(position, encoder.encodeInto(block, bytes.subarray(position)).written)
   }
 
   /** Writes the block's byte length after it, with the tag last. */
@@ -198,15 +196,15 @@ export class Writer {
     }
   }
 
-  /** Ensures capacity for `bytes` more, and returns the write position. May replace `#bytes`. */
-  #reserve(bytes: number): number {
-    if (this.#position + bytes > this.#bytes.length) this.#grow(bytes)
+  /** Ensures capacity for `size` more bytes, and returns the write position. May replace `#bytes`. */
+  #reserve(size: number): number {
+    if (this.#position + size > this.#bytes.length) this.#grow(size)
     return this.#position
   }
 
-  #grow(bytes: number): void {
+  #grow(size: number): void {
     const written = this.#bytes.subarray(this.#start, this.#position)
-    const needed = written.length + bytes
+    const needed = written.length + size
     const larger = new Uint8Array(
       needed <= slabBytes ? slabBytes : Math.max(2 * written.length, needed + slabBytes)
     )
@@ -223,8 +221,8 @@ export class Writer {
   }
 }
 
-/** Scratch space for floats. Creating a `DataView` per message would cost more than copying the bytes. */
-const float = new DataView(new ArrayBuffer(8))
+/** Creating a `DataView` per message would cost more than copying the bytes. */
+const floatScratch = new DataView(new ArrayBuffer(8))
 
 const int32At = (bytes: Uint8Array, position: number): number =>
   (bytes[position]! << 24) |
@@ -264,9 +262,9 @@ export class Reader {
     }
     if (first === int32Tag) return int32At(bytes, this.#advance(4))
     const position = this.#advance(8)
-    float.setInt32(0, int32At(bytes, position))
-    float.setInt32(4, int32At(bytes, position + 4))
-    return float.getFloat64(0)
+    floatScratch.setInt32(0, int32At(bytes, position))
+    floatScratch.setInt32(4, int32At(bytes, position + 4))
+    return floatScratch.getFloat64(0)
   }
 
   /** Reads a count of bytes, or of items of at least one byte. Fails if the message is too short for them. */
@@ -332,10 +330,10 @@ export class Reader {
     return to
   }
 
-  #advance(bytes: number): number {
+  #advance(size: number): number {
     const position = this.#position
-    if (bytes > this.#end - position) return fail()
-    this.#position = position + bytes
+    if (size > this.#end - position) return fail()
+    this.#position = position + size
     return position
   }
 }
@@ -347,11 +345,11 @@ const charCodeBuffers = Array.from({ length: loopReadBytesMax + 1 }, (_, length)
 
 /** Returns `undefined` if a byte is not ASCII. */
 const asciiText = (bytes: Uint8Array, from: number, to: number): string | undefined => {
-  const text = charCodeBuffers[to - from]!
-  for (let i = 0; i < text.length; i++) {
+  const codes = charCodeBuffers[to - from]!
+  for (let i = 0; i < codes.length; i++) {
     const code = bytes[from + i]!
     if (code > 127) return undefined
-    text[i] = code
+    codes[i] = code
   }
-  return String.fromCharCode.apply(String, text)
+  return String.fromCharCode.apply(String, codes)
 }
