@@ -1,4 +1,4 @@
-/** Constructors for the kinds of flags and arguments that many commands have. */
+/** The flags that several commands share, and constructors for the common kinds of flags and arguments. */
 import * as Argument from "effect/cli/Argument"
 import * as Flag from "effect/cli/Flag"
 import * as Duration from "effect/Duration"
@@ -67,6 +67,7 @@ const units = Object.entries({
   ms: Duration.millis
 })
 
+/** A positive duration. The caller adds the description, and makes the flag optional or gives a default. */
 export const durationFlag = (name: string) =>
   Flag.String(name).pipe(
     Flag.withMetavar("TIME"),

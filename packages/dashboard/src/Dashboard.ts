@@ -70,13 +70,15 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     token,
     ...unknownOptions
   } = options
-  const [unknown] = Object.keys(unknownOptions)
-  if (unknown !== undefined) throw new TypeError(`a dashboard has no option named ${unknown}`)
+  const [unknownName] = Object.keys(unknownOptions)
+  if (unknownName !== undefined)
+    throw new TypeError(`a dashboard has no option named ${unknownName}`)
   const intervalMs = Duration.toMillis(interval)
   if (intervalMs < 100) throw new TypeError("the option interval must be at least 100 ms")
   const address = yield* Effect.fromResult(Address.parse(listen))
   const isExposed = !Address.isLoopback(address) || hosts.length > 0
-  const issue = tokenIssue(token?.trim(), isExposed, (yield* Transport).isProven === true)
+  const hasCloudKey = (yield* Transport).isProven === true
+  const issue = findTokenIssue(token?.trim(), isExposed, hasCloudKey)
   if (issue !== undefined)
     return yield* new ListenFailed({
       address,
@@ -111,12 +113,12 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
 })
 
 /** Returns why the dashboard must not start with this token, or without one. */
-const tokenIssue = (token: string | undefined, isExposed: boolean, hasKey: boolean) => {
+const findTokenIssue = (token: string | undefined, isExposed: boolean, hasCloudKey: boolean) => {
   if (token !== undefined)
     return /^[!-~]{16,}$/.test(token)
       ? undefined
       : "the dashboard's token needs at least 16 ASCII characters, without spaces"
-  if (hasKey) return "the cloud has a key, so the dashboard needs the option token"
+  if (hasCloudKey) return "the cloud has a key, so the dashboard needs the option token"
   return isExposed
     ? "other machines could read the database, so the dashboard needs the option token"
     : undefined

@@ -20,7 +20,8 @@ const scripts: Readonly<Record<string, string>> = {
   decrement: `
     if tonumber(redis.call("GET", "stock")) < 1 then return redis.error_reply("sold out") end
     return redis.call("DECR", "stock")`,
-  // A job's score is the time at which it becomes visible, in seconds. Taking it hides it for a minute.
+  // A job's score is the time at which it becomes visible, in seconds. The script takes the job with the
+  // lowest score, even if it is not yet visible, and sets the score to a minute from now.
   take: `
     local job = redis.call("ZRANGE", "jobs", 0, 0)[1]
     local now = redis.call("TIME")

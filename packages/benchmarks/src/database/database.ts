@@ -9,8 +9,7 @@ export const usPerOperation: Metric = {
 }
 
 /** The contender's module reads `task` from its URL. */
-const contender = (name: string, file: string, task: string) =>
-  [name, contenderUrl(import.meta.url, file, { task })] as const
+const moduleUrl = (file: string, task: string) => contenderUrl(import.meta.url, file, { task })
 
 const makeComparison = (
   task: string,
@@ -22,7 +21,7 @@ const makeComparison = (
   title,
   metrics: [usPerOperation, cpu],
   loads: [1],
-  contenders: ["distri", ...otherSystems].map((system) => contender(system, system, task)),
+  contenders: ["distri", ...otherSystems].map((system) => [system, moduleUrl(system, task)]),
   ...overrides
 })
 
@@ -59,6 +58,6 @@ export const database: ReadonlyArray<Benchmark> = [
       "take",
       "updateAll",
       "transaction"
-    ].map((task) => contender(task, "growth", task))
+    ].map((task) => [task, moduleUrl("growth", task)])
   }
 ]

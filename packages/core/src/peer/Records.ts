@@ -84,6 +84,7 @@ export const ResourceRequest = Schema.Struct({
   name: ResourceName,
   views: Views,
   note: Note,
+  /** There is no state for a granted request, because the grant deletes the request. */
   state: Schema.Literals(["open", "denied"])
 })
 /** @category models @since 0.1.0 */
@@ -99,6 +100,7 @@ export const GrantStatus = Schema.Struct({
   /** The views left. 0 unless `state` is `active`. */
   remaining: Schema.Natural,
   state: Schema.Literals(["active", "exhausted", "revoked", "expired"]),
+  /** `null` if the grant never expires. */
   expires: Schema.NullOr(Schema.DateTimeUtcFromMillis)
 })
 /** @category models @since 0.1.0 */
@@ -117,7 +119,8 @@ export type ListChange<A> =
   | { readonly kind: "entered" | "changed" | "left"; readonly item: A }
 
 /**
- * Emits each item that is in a list, and then each one that enters it or changes.
+ * Emits each item that is in a list, and then each one that enters it or changes. A repeated `list` event
+ * emits all items again.
  *
  * @category combinators
  * @since 0.1.0

@@ -1,4 +1,5 @@
 /** Formats quantities and lists, for the page and for the sentences that the server writes. */
+
 type Quantity = number | null | undefined
 
 const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
@@ -6,6 +7,7 @@ const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
 const orDash = (format: (value: number) => string) => (value: Quantity) =>
   typeof value === "number" ? format(value) : "–"
 
+/** A whole number. A positive value that rounds to less than 1.0 keeps one decimal. */
 export const number = orDash((value) =>
   value > 0 && value < 0.95 ? value.toFixed(1) : integerFormat.format(value)
 )

@@ -38,12 +38,15 @@ export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions):
     tlv(
       0xa3,
       sequence(
-        // basicConstraints, keyUsage (keyCertSign or digitalSignature), both key identifiers, subjectAltName.
-        extension("551d13", isAuthority ? sequence(derTrue) : sequence(), "critical"),
-        extension("551d0f", tlv(0x03, Buffer.from(isAuthority ? [2, 4] : [7, 0x80])), "critical"),
-        extension("551d0e", octetString(keyId(subjectSpki))),
-        extension("551d23", sequence(tlv(0x80, keyId(signerSpki)))),
-        extension("551d11", sequence(tlv(0x86, Buffer.from(uri))))
+        extension(oids.basicConstraints, isAuthority ? sequence(derTrue) : sequence(), "critical"),
+        extension(
+          oids.keyUsage,
+          tlv(0x03, isAuthority ? keyCertSign : digitalSignature),
+          "critical"
+        ),
+        extension(oids.subjectKeyIdentifier, octetString(keyId(subjectSpki))),
+        extension(oids.authorityKeyIdentifier, sequence(tlv(0x80, keyId(signerSpki)))),
+        extension(oids.subjectAltName, sequence(tlv(0x86, Buffer.from(uri))))
       )
     )
   )
@@ -81,6 +84,21 @@ export const exportSpki = (key: crypto.KeyObject): Buffer =>
 export const sha256 = (...parts: ReadonlyArray<Uint8Array>): Buffer =>
   crypto.createHash("sha256").update(Buffer.concat(parts)).digest()
 
+/** Object identifiers, DER-encoded, in hexadecimal. */
+const oids = {
+  ed25519: "2b6570",
+  commonName: "550403",
+  basicConstraints: "551d13",
+  keyUsage: "551d0f",
+  subjectKeyIdentifier: "551d0e",
+  authorityKeyIdentifier: "551d23",
+  subjectAltName: "551d11"
+}
+
+// The key usages, as contents of a BIT STRING: the number of unused bits, then the bits.
+const keyCertSign = Buffer.of(2, 0x04)
+const digitalSignature = Buffer.of(7, 0x80)
+
 const keyId = (bytes: Uint8Array) => sha256(bytes).subarray(0, 20)
 
 /**
@@ -98,9 +116,9 @@ const sequence = (...parts: ReadonlyArray<Uint8Array>) => tlv(0x30, ...parts)
 const octetString = (bytes: Uint8Array) => tlv(0x04, bytes)
 const oid = (hex: string) => tlv(0x06, Buffer.from(hex, "hex"))
 const derTrue = tlv(0x01, Buffer.of(0xff))
-const ed25519Algorithm = sequence(oid("2b6570"))
+const ed25519Algorithm = sequence(oid(oids.ed25519))
 const distinguishedName = (text: string) =>
-  sequence(tlv(0x31, sequence(oid("550403"), tlv(0x0c, Buffer.from(text)))))
+  sequence(tlv(0x31, sequence(oid(oids.commonName), tlv(0x0c, Buffer.from(text)))))
 const extension = (id: string, value: Uint8Array, criticality?: "critical") =>
   sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octetString(value))
 /** Starts in 1970, because a machine without a clock battery boots with that date. */

@@ -1,4 +1,4 @@
-/** Defines the membership of a cluster, which Raft calls its configuration. */
+/** Defines the membership of a cloud, which Raft calls its configuration. */
 import { compareIds, type IncarnationId } from "../IncarnationId.ts"
 
 /**
@@ -50,7 +50,7 @@ export const withVoters = (ids: Iterable<IncarnationId>): Configuration => ({
 export const sortedIds = (ids: Iterable<IncarnationId>): ReadonlyArray<IncarnationId> =>
   [...new Set(ids)].toSorted(compareIds)
 
-/** All voters and learners, sorted. */
+/** All voters and learners, sorted. `learnersNext` is included as a part of `votersOutgoing`. */
 export const members = (configuration: Configuration): ReadonlyArray<IncarnationId> =>
   sortedIds([...configuration.voters, ...configuration.votersOutgoing, ...configuration.learners])
 
@@ -62,7 +62,7 @@ export const isJoint = (configuration: Configuration): boolean =>
 export const isVoter = (configuration: Configuration, id: IncarnationId): boolean =>
   configuration.voters.includes(id) || configuration.votersOutgoing.includes(id)
 
-/** Whether `id` alone is a quorum. */
+/** Whether `id` is the only voter and the configuration is not joint, so that `id` alone is a quorum. */
 export const isOnlyVoter = (
   { voters, votersOutgoing }: Configuration,
   id: IncarnationId

@@ -1,5 +1,5 @@
 /**
- * Builds the `Output` for all events since the last `take`, with their disk writes merged into one batch.
+ * `take` builds the `Output` for all events since its last call, with their disk writes in one batch.
  *
  * The hard state is Raft's term, vote and commit index.
  */
@@ -24,6 +24,7 @@ export const hasOutput = (state: State): boolean =>
   state.log.hasCommittedEntries(state.config.commitBeforePersist)
 
 export const take = (state: State): Output => {
+  // Started only now, so that the reads of all these events share one round of heartbeats.
   startReadRound(state)
   const { outbox } = state
   const persist = needsBatch(state) ? takeBatch(state) : undefined
@@ -41,21 +42,22 @@ export const take = (state: State): Output => {
 
 const takeBatch = (state: State): Batch => {
   const { outbox, lastOutputHardState: previous } = state
-  const batch = ++state.lastBatch
-  const { truncateFrom, entries, snapshot } = state.log.submitBatch(batch)
+  const batchNumber = ++state.lastBatch
+  const { truncateFrom, entries, snapshot } = state.log.submitBatch(batchNumber)
   const hasTermOrVoteChanged = previous.term !== state.term || previous.vote !== state.vote
   const current = state.hardState
   const dropsCommit = state.injectedBugs.dropCommitFromBatch === true && entries.length > 0
   const hardState = dropsCommit ? { ...current, commit: previous.commit } : current
   state.lastOutputHardState = hardState
   // The node's messages to itself, such as its own vote, are delivered once this batch is durable.
-  state.batchesInFlight.push({ batch, responsesToSelf: outbox.responsesToSelf.take() })
+  state.batchesInFlight.push({ batch: batchNumber, responsesToSelf: outbox.responsesToSelf.take() })
   return {
-    batch,
+    batch: batchNumber,
     hardState,
     truncateFrom,
     entries,
     snapshot,
+    // A new commit index alone needs no sync: after a crash, the node learns it again.
     mustSync: entries.length > 0 || snapshot !== undefined || hasTermOrVoteChanged,
     afterPersist: outbox.afterPersist.take()
   }

@@ -46,10 +46,13 @@ const writeIds = (writer: Writer, ids: ReadonlyArray<IncarnationId>): void => {
   for (const id of ids) writer.string(id)
 }
 
+/** Even an empty string takes one byte, for its length. */
+const idMinBytes = 1
+
 const readIds = (reader: Reader): ReadonlyArray<IncarnationId> => {
   const ids: Array<IncarnationId> = []
   for (
-    let remaining = reader.listLength(1);
+    let remaining = reader.listLength(idMinBytes);
     remaining > 0 && reader.error === undefined;
     remaining--
   ) {

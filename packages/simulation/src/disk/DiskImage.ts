@@ -8,6 +8,8 @@ import type { Random } from "../random/Random.ts"
 import { SimFile } from "./SimFile.ts"
 import { parentOf, DirectoryEntries } from "./DirectoryEntries.ts"
 
+const rootDirectory = ""
+
 /** The lifetime of one process that uses the disk. */
 export interface ProcessLifetime {
   isOver: boolean
@@ -23,7 +25,7 @@ export class DiskImage {
   /** The limit on the total size of all files. */
   capacityBytes = Number.POSITIVE_INFINITY
   private directoryEntries = new DirectoryEntries()
-  private directories = new Set([""])
+  private directories = new Set([rootDirectory])
   private lifetimes: Array<ProcessLifetime> = []
   private locks = new Map<string, ProcessLifetime>()
 
@@ -61,7 +63,7 @@ export class DiskImage {
   lose(): void {
     this.endProcesses()
     this.directoryEntries = new DirectoryEntries()
-    this.directories = new Set([""])
+    this.directories = new Set([rootDirectory])
   }
 
   /** Copies the durable contents. To simulate restoring an old backup, use the copy instead of this image. */
@@ -91,6 +93,7 @@ export class DiskImage {
     if (this.locks.get(directory) === lifetime) this.locks.delete(directory)
   }
 
+  /** Creates a directory and its ancestors. Unlike files, directories are durable at once. */
   makeDirectory(path: string): void {
     for (let ancestor = path; !this.directories.has(ancestor); ancestor = parentOf(ancestor))
       this.directories.add(ancestor)
@@ -100,9 +103,10 @@ export class DiskImage {
     return this.directories.has(path)
   }
 
+  /** The sorted names, not paths, of the files and directories in `directory`. */
   list(directory: string): ReadonlyArray<string> {
     return [...this.directoryEntries.paths(), ...this.directories]
-      .filter((path) => path !== "" && parentOf(path) === directory)
+      .filter((path) => path !== rootDirectory && parentOf(path) === directory)
       .map((path) => path.slice(directory.length + 1))
       .toSorted()
   }

@@ -34,10 +34,13 @@ const describeTrace = ({ nodes, clients, faults, lastEvents }: Report<any, any>)
 export const describeSmallest = ({ options: { rounds }, report, runs }: SmallestRun): string =>
   [
     `the smallest failing run, of ${runs} tried:`,
-    `Sim.run({ ...options, ${formatValue({ ...replayOptions(report), rounds }).slice(1, -1)} })`,
+    `Sim.run({ ...options, ${formatFields({ ...replayOptions(report), rounds })} })`,
     ...report.violations.map(({ rule, detail }) => `${rule}: ${detail}`),
     ...describeTrace(report)
   ].join("\n")
+
+/** Formats an object without its enclosing braces. */
+const formatFields = (fields: object) => formatValue(fields).slice(1, -1)
 
 const replayOptions = ({ seed, interleave, nodes, clients, faults }: Report<any, any>) => ({
   seed,

@@ -59,7 +59,7 @@ const corruption = (file: string, offset: number, problem: string): Corruption =
 interface LoadedSegment extends SealedSegment {
   /** The random seed of the checksums in this segment. */
   readonly salt: number
-  readonly bytes: Uint8Array
+  readonly contents: Uint8Array
   /** The offset after the last record. The header fills the first page, so `pageBytes` means no records. */
   readonly end: number
 }
@@ -67,13 +67,16 @@ interface LoadedSegment extends SealedSegment {
 /** The result of replaying all segments. */
 export interface Recovered {
   readonly _tag: "Recovered"
+  /** What the storage continues from: the state of the log, without its entries. */
   readonly state: LogState
+  /** What Raft restarts from, including the entries. */
   readonly restored: Restored
   /** The sequence number and checksum of the last record. */
   readonly sequence: number
   readonly checksum: number
-  /** All segments except the active one. */
+  /** The segments before the active one. */
   readonly sealed: ReadonlyArray<SealedSegment>
+  /** The last segment that has records. */
   readonly active: LoadedSegment
 }
 
@@ -107,17 +110,17 @@ export const openFolder = Effect.fnUntraced(function* (
   }
   const names = yield* folder.disk.list(folder.directory)
   const hasLogFiles = names.some((name) => isSegment(name) || isSnapshot(name))
-  let recovered: Recovered | Corruption | undefined
-  if (identity !== undefined) recovered = yield* replaySegments(folder, names, injectedBugs)
-  else if (hasLogFiles) recovered = corruption("identity", 0, "it cannot be read")
-  if (recovered?._tag === "Corruption") {
-    yield* failIfSoleVoter(folder, owner, names, recovered)
+  let outcome: Recovered | Corruption | undefined
+  if (identity !== undefined) outcome = yield* replaySegments(folder, names, injectedBugs)
+  else if (hasLogFiles) outcome = corruption("identity", 0, "it cannot be read")
+  if (outcome?._tag === "Corruption") {
+    yield* failIfSoleVoter(folder, owner, names, outcome)
     yield* Effect.logError(
-      `${pathOf(folder, recovered.file)} is damaged at byte ${recovered.offset} (${recovered.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
+      `${pathOf(folder, outcome.file)} is damaged at byte ${outcome.offset} (${outcome.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
     )
     identity = yield* quarantine(folder, owner, names)
-    recovered = undefined
   }
+  const recovered = outcome?._tag === "Recovered" ? outcome : undefined
   yield* removeLeftovers(folder, yield* folder.disk.list(folder.directory), recovered)
   const tail =
     recovered === undefined ? emptyTail : yield* rewriteActiveSegment(folder, scope, recovered)
@@ -143,13 +146,20 @@ export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
 
 const emptyTail: WalTail = { sequence: 0, checksum: 0, sealed: [], active: undefined }
 
+/** Fails if the damaged log may be the only copy, judging by the voters in its readable records (WA6). */
 const failIfSoleVoter = Effect.fnUntraced(function* (
   folder: Folder,
   { node }: Owner,
   names: ReadonlyArray<string>,
   { file, offset, problem }: Corruption
 ) {
-  if (yield* isSoleVoter(folder, names, node)) {
+  const voters = new KnownVoters()
+  for (const name of names.filter(isSegment)) {
+    const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
+    const header = decodeSegmentHeader(bytes)
+    if (header !== undefined && "salt" in header) voters.scan(bytes, header.salt)
+  }
+  if (voters.isSoleVoter(node)) {
     return yield* new LogDamaged({ file: pathOf(folder, file), offset, problem })
   }
 })
@@ -166,13 +176,13 @@ const replaySegments = Effect.fnUntraced(function* (
   let active: LoadedSegment | undefined
   for (const name of segments) {
     const isLast = name === segments.at(-1)
-    const segment = yield* readSegment(folder, name, replay, isLast, injectedBugs)
-    if (segment._tag === "Corruption") return segment
+    const outcome = yield* loadAndReplaySegment(folder, name, replay, isLast, injectedBugs)
+    if (outcome._tag === "Corruption") return outcome
     // A segment is renamed into place before its first record is written, so the last one may be empty.
-    if (segment.loaded.end === pageBytes && isLast) continue
+    if (outcome.segment.end === pageBytes && isLast) continue
     if (active !== undefined) sealed.push({ name: active.name, lastIndex: active.lastIndex })
-    active = segment.loaded
-    if (segment.isDamageSkipped) break
+    active = outcome.segment
+    if (outcome.hasInjectedBugSkippedDamage) break
   }
   if (active === undefined || replay.state === undefined) {
     // This marker file means that a restore from a backup had not yet written its first record.
@@ -187,9 +197,11 @@ const replaySegments = Effect.fnUntraced(function* (
   const restored = replay.finish()
   if (typeof restored === "string") return corruption(active.name, active.end, restored)
   const { reference } = restored.snapshot
-  const problem =
-    reference === "" ? undefined : yield* SnapshotFiles.findCorruption(folder, restored.snapshot)
-  if (problem !== undefined) return corruption(snapshotName(reference), 0, problem)
+  const hasSnapshotFile = reference !== ""
+  if (hasSnapshotFile) {
+    const problem = yield* SnapshotFiles.findCorruption(folder, restored.snapshot)
+    if (problem !== undefined) return corruption(snapshotName(reference), 0, problem)
+  }
   const { state, sequence, checksum } = replay
   return {
     _tag: "Recovered",
@@ -234,32 +246,17 @@ const rewriteActiveSegment = Effect.fnUntraced(function* (
   scope: Scope.Scope,
   { active, sealed, sequence, checksum }: Recovered
 ) {
-  const { name, salt, bytes, end, lastIndex } = active
-  const records = bytes.subarray(pageBytes, end)
-  const plan = { salt, records, bytes: bytes.length }
+  const { name, salt, contents, end, lastIndex } = active
+  const records = contents.subarray(pageBytes, end)
+  const plan = { salt, records, bytes: contents.length }
   const copy = yield* createSegment(folder, scope, `${name}.part`, plan)
   yield* folder.disk.rename(pathOf(folder, copy.name), pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
   return { sequence, checksum, sealed, active: { ...copy, name, end, lastIndex } } satisfies WalTail
 })
 
-/** Whether `node` may be the only voter, judging by the readable records of its damaged folder. */
-const isSoleVoter = Effect.fnUntraced(function* (
-  folder: Folder,
-  names: ReadonlyArray<string>,
-  node: string
-) {
-  const voters = new KnownVoters()
-  for (const name of names.filter(isSegment)) {
-    const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
-    const header = decodeSegmentHeader(bytes)
-    if (header !== undefined && "salt" in header) voters.scan(bytes, header.salt)
-  }
-  return voters.isSoleVoter(node)
-})
-
 /** Loads one segment, and applies its records to `replay`. Only the last segment may end in a torn record. */
-const readSegment = Effect.fnUntraced(function* (
+const loadAndReplaySegment = Effect.fnUntraced(function* (
   folder: Folder,
   name: string,
   replay: Replay,
@@ -274,11 +271,12 @@ const readSegment = Effect.fnUntraced(function* (
   if (header.bytes !== bytes.length % 2 ** 32)
     return corruption(name, bytes.length, "the file size differs from the segment header")
   const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
+  // Each segment has its own `lastIndex`.
   replay.highestIndex = 0
-  let yieldedAt = 0
+  let lastYieldPosition = 0
   for (const record of records) {
-    if (record.position - yieldedAt >= replayStepBytes) {
-      yieldedAt = record.position
+    if (record.position - lastYieldPosition >= replayStepBytes) {
+      lastYieldPosition = record.position
       yield* Effect.yieldNow
     }
     if (record.header.format > formatVersion)
@@ -292,14 +290,14 @@ const readSegment = Effect.fnUntraced(function* (
   const isValidEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)
   if (!isValidEnd && injectedBugs.damageSkipped !== true)
     return corruption(name, scanEnd.position, "invalid record")
-  const loaded: LoadedSegment = {
+  const segment: LoadedSegment = {
     name,
     salt: header.salt,
-    bytes,
+    contents: bytes,
     end: scanEnd.position,
     lastIndex: replay.highestIndex
   }
-  return { _tag: "Loaded", loaded, isDamageSkipped: !isValidEnd } as const
+  return { _tag: "Loaded", segment, hasInjectedBugSkippedDamage: !isValidEnd } as const
 })
 
 /** Replay yields after this many bytes: a segment can hold hundreds of thousands of entries. */

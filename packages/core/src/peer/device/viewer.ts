@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(function* (
   connections: Connections
 ) {
   const { call } = yield* Client
-  const { cloud, exchange: exchangeKey } = yield* PeerKeys
+  const { cloud: cloudName, exchange: exchangeKey } = yield* PeerKeys
   const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
   const downloadPermits = yield* Semaphore.make((yield* PeerLimits).transfersMax)
@@ -55,8 +55,8 @@ export const make = Effect.fnUntraced(function* (
     grant: Success<typeof FindGrant>,
     options: AccessOptions
   ) {
-    const { contentId, status, terms: signed } = grant
-    const terms = yield* Grant.Terms.verify(signed, owner, cloud)
+    const { contentId: publishedContentId, status, terms: signedTerms } = grant
+    const terms = yield* Grant.Terms.verify(signedTerms, owner, cloudName)
     if (terms.owner !== owner || terms.viewer !== viewer || terms.name !== name)
       return yield* new BadSignature({ kind: "grant" })
 
@@ -69,18 +69,20 @@ export const make = Effect.fnUntraced(function* (
       return yield* Effect.andThen(removeLocalFiles, Effect.fail(grantEndedError(status.state)))
 
     const cached = yield* cache.get(terms)
-    if (cached === undefined && contentId !== terms.contentId)
-      return yield* new (contentId === null ? NoSuchResource : ContentReplaced)({ resource: name })
-    const { file, path } =
+    if (cached === undefined && publishedContentId !== terms.contentId)
+      return yield* publishedContentId === null
+        ? new NoSuchResource({ resource: name })
+        : new ContentReplaced({ resource: name })
+    const { file: envelope, path: fetchedVia } =
       cached === undefined
         ? yield* downloadPermits.withPermit(
-            download({ cache, connections, signed, terms }, options)
+            download({ cache, connections, signed: signedTerms, terms }, options)
           )
         : ({ file: cached, path: "local" } as const)
 
     const { remaining, share } = yield* call(TakeView, {
       grant: terms.id,
-      nonce: pendingNonce ?? (yield* nonceFile.write)
+      nonce: pendingNonce ?? (yield* nonceFile.create)
     }).pipe(
       Effect.tapErrorTag(
         ["Exhausted", "Revoked", "Expired", "ContentReplaced", "NoSuchResource"],
@@ -88,11 +90,11 @@ export const make = Effect.fnUntraced(function* (
       )
     )
     const bytes = yield* Grant.unwrap(terms, exchangeKey, share).pipe(
-      Effect.flatMap((key) => Envelope.open(file, key)),
+      Effect.flatMap((key) => Envelope.open(envelope, key)),
       Effect.mapError(() => new GrantUnusable({ owner: status.ownerName }))
     )
     yield* remaining === 0 ? removeLocalFiles : nonceFile.remove
-    return { bytes, remaining, path } satisfies Viewed
+    return { bytes, remaining, path: fetchedVia } satisfies Viewed
   })
 
   // One view of a resource at a time: concurrent views would share the nonce and the partial download.
@@ -132,11 +134,11 @@ const withGrant = Effect.fnUntraced(function* <A, R>(
   )
 })
 
-const makeNonceFile = (folder: Folder, file: string) => ({
-  read: Effect.map(readFile(folder, file), (bytes) => {
+const makeNonceFile = (folder: Folder, fileName: string) => ({
+  read: Effect.map(readFile(folder, fileName), (bytes) => {
     const nonce = bytes && textOf(bytes)
     return Schema.is(RandomId)(nonce) ? nonce : undefined
   }),
-  write: Effect.tap(randomId, (nonce) => replaceFile(folder, file, utf8(nonce))),
-  remove: removeFile(folder, file)
+  create: Effect.tap(randomId, (nonce) => replaceFile(folder, fileName, utf8(nonce))),
+  remove: removeFile(folder, fileName)
 })

@@ -48,22 +48,22 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     body: (tx: Transaction) => unknown,
     preview: Attempts.Preview<E>
   ) {
-    const { aborted, end, tx } = begin(random, preview)
+    const { aborted, end, toBatch, tx } = begin(random, preview)
     const value = yield* Effect.ensuring(
       Effect.raceFirst(toEffect(body(tx)), aborted),
       Effect.sync(end)
     )
-    let write = end()
+    let batch = toBatch()
     // A read-only transaction needs no commit, because all its reads saw one snapshot.
-    if (write.operations.length === 0) return () => Effect.succeed(value)
-    if (hasValidator(write)) {
-      const outcome = yield* unwrapBatchError(preview({ write }))
-      yield* validate(write, outcome)
+    if (batch.operations.length === 0) return () => Effect.succeed(value)
+    if (hasValidator(batch)) {
+      const outcome = yield* unwrapBatchError(preview({ write: batch }))
+      yield* validate(batch, outcome)
       // The database refuses the batch if its outcome differs from the one that was validated.
-      write = { ...write, previewed: outcome.hash }
+      batch = { ...batch, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
-      Effect.as(unwrapBatchError(backend.execute(write, { timeout })), value)
+      Effect.as(unwrapBatchError(backend.execute(batch, { timeout })), value)
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
@@ -101,9 +101,9 @@ const checkRead = (query: Read) =>
   )
 
 /**
- * Begins one attempt. `end` returns the batch that commits it: the writes, and the reads to validate. Each
- * read records how many writes preceded it (`position`) and the `hash` of its result. The hash of a count is
- * the count itself.
+ * Begins one attempt. After `end`, any read or write of `tx` is a defect. `toBatch` returns the batch that
+ * commits the attempt: the writes, and the reads to validate. Each read records how many writes preceded it
+ * (`position`) and the `hash` of its result. The hash of a count is the count itself.
  */
 const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   const operations: Array<TransactionWrite> = []
@@ -124,16 +124,17 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     yield* ensureOpen
     const read = yield* checkRead(query)
     const position = operations.length
-    const write = { _tag: "Batch", operations: [...operations] } as const
-    const reply = yield* unwrapBatchError(preview({ write, read }))
+    const writesSoFar = { _tag: "Batch", operations: [...operations] } as const
+    const reply = yield* unwrapBatchError(preview({ write: writesSoFar, read }))
     reads.push({ ...read, position, hash: reply.hash })
     return reply
   }, orAbort)
-  const find = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
+  const findStored = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
 
   const tx: Transaction = {
-    collection: (collection) => typedCollection(collection as Any, tx, find) as never,
-    find: (query) => Effect.map(find(query), (found) => found.map(({ document }) => document)),
+    collection: (collection) => typedCollection(collection as Any, tx, findStored) as never,
+    find: (query) =>
+      Effect.map(findStored(query), (found) => found.map(({ document }) => document)),
     count: (collection, filter = {}) =>
       Effect.map(runRead({ collection, filter, count: true }), ({ hash }) => hash),
     execute: Effect.fnUntraced(function* (operation) {
@@ -144,17 +145,17 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       if (refused !== undefined) return yield* refuse(refused)
       // If the document has an older schema, first replace it with its upgraded form. The replacement needs
       // no `ifRev`, because the commit validates the read that found the document.
-      for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, find))
+      for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, findStored))
         operations.push(replacement)
       operations.push(write)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
     }, orAbort)
   }
-  const end = (): typeof Batch.Type => {
+  const end = () => {
     hasEnded = true
-    return { _tag: "Batch", operations, reads }
   }
-  return { tx, end, aborted: Deferred.await(failure) }
+  const toBatch = (): typeof Batch.Type => ({ _tag: "Batch", operations, reads })
+  return { tx, end, toBatch, aborted: Deferred.await(failure) }
 }
 
 const notByIdError: Refused = {
@@ -164,7 +165,7 @@ const notByIdError: Refused = {
     "a transaction adds, updates and deletes single documents; find the matches, and change each by its id"
 }
 
-const compile = memoize((definition: Any) => {
+const codecAndOperationsOf = memoize((definition: Any) => {
   const codec = DocumentCodec.make(definition)
   return { codec, operations: TypedOperations.make(definition, codec) }
 })
@@ -175,7 +176,7 @@ const typedCollection = (
   findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>
 ): TransactionCollection<DocumentSchema> => {
   const { collection } = definition
-  const { codec, operations } = compile(definition)
+  const { codec, operations } = codecAndOperationsOf(definition)
   const decode = (found: Found) => Effect.map(codec.decode(found), ({ document }) => document)
   const find = ({ filter = {}, ...rest }: { readonly filter?: unknown } = {}) =>
     Effect.flatMap(findStored({ ...rest, collection, filter: filter as never }), (all) =>
