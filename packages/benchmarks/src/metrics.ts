@@ -29,7 +29,7 @@ export const cpuByProcess: ReadonlyArray<Metric> = [
   { name: "broker", compute: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 
-/** The parts of `cpu`, for contenders of up to three nodes. A single server counts as the leader. */
+/** The parts of `cpu`, for contenders of up to three nodes. A lone node is shown in the leader's column. */
 export const cpuByNode: ReadonlyArray<Metric> = [
   clientCpu,
   ...["leader", "2nd node", "3rd node"].map((name, index) => ({
@@ -38,7 +38,10 @@ export const cpuByNode: ReadonlyArray<Metric> = [
   }))
 ]
 
-/** The CPU time of each node: the leader first, then the others from busiest to least busy. */
+/**
+ * The CPU time of each node, which is a child process (program) of the server: the leader first, then the
+ * others from busiest to least busy.
+ */
 export const nodesCpuUs = ({ leader, server }: MeasuredRun): ReadonlyArray<number> =>
   Object.entries(server.cpuUsByProgram)
     .toSorted(([a, aUs], [b, bUs]) => Number(b === leader) - Number(a === leader) || bUs - aUs)

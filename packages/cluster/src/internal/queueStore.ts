@@ -34,11 +34,12 @@ type Store = PersistedQueue.PersistedQueueStore["Service"]
 type TakeOptions = Parameters<Store["take"]>[0]
 
 const { collection } = Jobs
-const sort = [
+const earliestFirst = [
   ["at", 1],
   ["position", 1]
 ] as const
 const deleteBatchSize = 1000
+const pollWaitMaxMs = 5000
 
 const toQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.mapError(
@@ -68,11 +69,13 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
       const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
       const operations: Array<SingleOperation> = [
         { _tag: "AddDocument", collection, document },
+        // A separate update, so that `at` is based on the log time instead of this node's clock.
         { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
       ]
       const endedJob = { _id, state: { $ne: "pending" } }
       if (deduplicate === "untilExecuted")
         operations.unshift({ _tag: "DeleteDocuments", collection, filter: endedJob })
+      // If the queue already has a job with this id, the offer has no effect.
       yield* Effect.catchIf(
         documents.execute({ _tag: "Batch", operations }),
         (error) => reasonOf(error)._tag === "DuplicateKey",
@@ -95,21 +98,24 @@ const dueIn = (delay: Duration.Input) => ({
   currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
 })
 
+/** Once a job has ended, `at` is its end time, by which `cleanup` deletes it. */
+const endedNow = dueIn(0)
+
 /** A completed job drops its payload. The document stays, to deduplicate later offers of its id. */
-const completed = { set: { state: "completed", item: "" }, ...dueIn(0) }
-const failed = { set: { state: "failed" }, ...dueIn(0) }
+const markCompleted = { set: { state: "completed", item: "" }, ...endedNow }
+const markFailed = { set: { state: "failed" }, ...endedNow }
 
 /** The update that records how an attempt ended. An interrupted attempt does not count. */
-const outcomeOf = (
+const outcomeUpdate = (
   exit: Exit.Exit<unknown, unknown>,
   { attempts }: Job,
   { maxAttempts, retryDelay }: TakeOptions
 ): Effect.Effect<Operators> => {
-  if (exit._tag === "Success") return Effect.succeed(completed)
+  if (exit._tag === "Success") return Effect.succeed(markCompleted)
   if (Cause.hasInterruptsOnly(exit.cause))
     return Effect.succeed({ inc: { attempts: -1 }, ...dueIn(0) })
   return PersistedQueue.isDeadLetterCause(exit.cause) || attempts >= maxAttempts
-    ? Effect.succeed(failed)
+    ? Effect.succeed(markFailed)
     : Effect.map(retryDelay(attempts), dueIn)
 }
 
@@ -124,8 +130,8 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     documents
       .execute({ _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes })
       .pipe(ignoreObsolete)
-  const settle = (job: Job, outcome: Operators) =>
-    updateIfClaimed(job, { ...outcome, unset: ["claim"] }).pipe(
+  const settle = (job: Job, update: Operators) =>
+    updateIfClaimed(job, { ...update, unset: ["claim"] }).pipe(
       Effect.catch(({ message }) =>
         Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
       )
@@ -136,7 +142,8 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
       _tag: "UpdateDocuments",
       collection,
       filter: { state: "pending", queue },
-      sort,
+      sort: earliestFirst,
+      // Matches only a job whose `at` is at or before the log time.
       due: "at",
       limit: 1,
       set: { claim: yield* random.ulid },
@@ -148,9 +155,9 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     if (job === undefined) return Option.none()
     // The lease of the last allowed attempt expired without an outcome.
     if (job.attempts > options.maxAttempts)
-      return yield* Effect.as(settle(job, failed), Option.none())
+      return yield* Effect.as(settle(job, markFailed), Option.none())
     yield* Effect.addFinalizer((exit) =>
-      Effect.flatMap(outcomeOf(exit, job, options), (outcome) => settle(job, outcome))
+      Effect.flatMap(outcomeUpdate(exit, job, options), (update) => settle(job, update))
     )
     return Option.some(job)
   }, Effect.uninterruptible)
@@ -178,16 +185,20 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
 
 /** Waits without writing, until this node's replica has a job that seems due. */
 const makeAwaitDue = Effect.gen(function* () {
-  const { poll, time = Clock.currentTimeMillis } = yield* Database
+  const { poll, time: logTime = Clock.currentTimeMillis } = yield* Database
   const jobs = yield* open(Jobs)
   return Effect.fnUntraced(function* (queue: string) {
     const filter = { state: "pending", queue } as const
     while (true) {
-      const { found, version } = yield* jobs.read({ filter, sort }, { ...local, limit: 1 })
-      const nowMs = Math.max(yield* Clock.currentTimeMillis, yield* time)
+      const { found, version } = yield* jobs.read(
+        { filter, sort: earliestFirst },
+        { ...local, limit: 1 }
+      )
+      // The log time is that of the last applied entry, so it stands still while the log is idle.
+      const nowMs = Math.max(yield* Clock.currentTimeMillis, yield* logTime)
       const leftMs = (found[0]?.document.at.getTime() ?? Infinity) - nowMs
       if (leftMs <= 0) return
-      const waitMs = Math.ceil(Math.min(leftMs, 5000))
+      const waitMs = Math.ceil(Math.min(leftMs, pollWaitMaxMs))
       // A long poll: returns early if one of the queue's pending jobs changes.
       yield* poll({ collection, filter, after: { version }, limit: 1, waitMs }).pipe(
         Effect.catchTag("ResumeExpired", () => Effect.void)

@@ -9,8 +9,8 @@ import { ResumeToken } from "./Documents.ts"
  * A stored document does not fit its collection's schema, because it was written untyped or with another
  * schema. `documents.get`, `documents.read` and `documents.watch` still return it.
  *
- * `version`: the log index of its last change. `resume`: set only by a watch; a token to resume after the
- * change.
+ * `version`: the document's revision (`rev`), the log index of its last change. `resume`: set only by a
+ * watch; a token to resume after the change.
  *
  * @category errors
  * @since 0.1.0
@@ -45,6 +45,7 @@ export class AddAllFailed<E = never> extends Data.TaggedError("AddAllFailed")<{
   readonly position?: number
   readonly reason: unknown
 }> {
+  // Narrowed here, because an `extends` expression cannot refer to `E`.
   declare readonly reason: WriteError | E
 
   override get message() {

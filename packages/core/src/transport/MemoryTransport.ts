@@ -153,14 +153,16 @@ const withCloseCallback = (socket: Socket.Socket, onClose: () => void): Socket.S
   })
 
 /**
+ * A new `MemoryNetwork` and a transport in it. As in a cloud without TLS, the transport does not authenticate
+ * its connections: their proof is `Local`.
+ *
  * @category layers
  * @since 0.1.0
  */
 export const layer: Layer.Layer<Transport | MemoryNetwork> = Layer.effectContext(make)
 
 /**
- * A transport in the `MemoryNetwork` whose outgoing connections are authenticated as `proof`. With
- * `layer` alone no connection is authenticated, as in a cloud that runs without TLS.
+ * A transport in the `MemoryNetwork` whose outgoing connections are authenticated as `proof`.
  *
  * @category layers
  * @since 0.1.0

@@ -18,7 +18,7 @@ import {
   table
 } from "./widgets.ts"
 
-const callableRow = accordion((name, closed) => new CallPanel(name, closed))
+const callableRow = accordion((name, closeSignal) => new CallPanel(name, closeSignal))
 const readOnlyRow = accordion(() => ({
   view: () => [
     muted(
@@ -35,15 +35,16 @@ export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }:
     services.map(({ calls }) => calls),
     scaleMin
   )
-  const rows = services.flatMap(({ calls, isBuiltIn, name, p50Ms, p99Ms, versions }) => {
+  const rows = services.flatMap((service) => {
+    const { calls: callRates, isBuiltIn, name, p50Ms, p99Ms, versions: versionCount } = service
     const cells = [
-      cell(number(calls.at(-1))),
-      sparkline("Calls/s", calls, scale),
+      cell(number(callRates.at(-1))),
+      sparkline("Calls/s", callRates, scale),
       cell(millis(p50Ms)),
       cell(millis(p99Ms))
     ]
     if (isBuiltIn) return h("tr", { key: name, class: "built-in" }, cell(name), ...cells)
-    const note = versions > 1 && h("small", { class: "over" }, `${versions} versions`)
+    const note = versionCount > 1 && h("small", { class: "over" }, `${versionCount} versions`)
     return (allowsCalls ? callableRow : readOnlyRow)(name, note, cells)
   })
   return section(
@@ -61,18 +62,18 @@ const shownBytesMax = 100_000
 
 class CallPanel implements Panel {
   readonly #service: string
-  readonly #closed: AbortSignal
+  readonly #closeSignal: AbortSignal
   #isBusy = false
   #isRepeating = false
   #progress = ""
-  #result: View
+  #replyView: View
   #error: string | undefined
   #downloadUrl = ""
 
-  constructor(service: string, closed: AbortSignal) {
+  constructor(service: string, closeSignal: AbortSignal) {
     this.#service = service
-    this.#closed = closed
-    closed.addEventListener("abort", () => URL.revokeObjectURL(this.#downloadUrl))
+    this.#closeSignal = closeSignal
+    closeSignal.addEventListener("abort", () => URL.revokeObjectURL(this.#downloadUrl))
   }
 
   view() {
@@ -91,7 +92,7 @@ class CallPanel implements Panel {
         this.#isRepeating && button("Stop", () => (this.#isRepeating = false))
       ),
       h("p", { role: this.#isRepeating ? undefined : "status" }, this.#progress),
-      this.#result,
+      this.#replyView,
       errorMessage(this.#error)
     ]
   }
@@ -102,17 +103,18 @@ class CallPanel implements Panel {
     const body = file.name ? file : data.get("payload")!
     this.#isBusy = true
     this.#isRepeating = data.has("repeat")
-    this.#result = this.#error = undefined
+    this.#replyView = this.#error = undefined
     this.#progress = "Calling…"
     let [succeeded, failed] = [0, 0]
     do {
       const startedMs = performance.now()
       if (await this.#call(body)) succeeded++
       else failed++
-      this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(performance.now() - startedMs)}`
+      const lastCallMs = performance.now() - startedMs
+      this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(lastCallMs)}`
       redraw()
       if (this.#isRepeating) await sleep(repeatDelayMs)
-    } while (this.#isRepeating && !this.#closed.aborted)
+    } while (this.#isRepeating && !this.#closeSignal.aborted)
     this.#isBusy = false
   }
 
@@ -120,7 +122,7 @@ class CallPanel implements Panel {
   async #call(body: BodyInit) {
     try {
       const response = await request("call", { service: this.#service }, { method: "POST", body })
-      this.#result = await this.#renderReply(await response.blob())
+      this.#replyView = await this.#renderReply(await response.blob())
       return true
     } catch (error) {
       this.#error = (error as Error).message
@@ -131,8 +133,8 @@ class CallPanel implements Panel {
   /** A large or binary reply becomes a download. */
   async #renderReply(reply: Blob) {
     const text = await reply.slice(0, shownBytesMax).text()
-    if (reply.size <= shownBytesMax && !text.includes("\uFFFD") && !text.includes("\0"))
-      return text && preformatted(text)
+    const looksBinary = text.includes("\uFFFD") || text.includes("\0")
+    if (reply.size <= shownBytesMax && !looksBinary) return text && preformatted(text)
     URL.revokeObjectURL(this.#downloadUrl)
     this.#downloadUrl = URL.createObjectURL(reply)
     return h(

@@ -2,9 +2,9 @@
  * Bounds how many image jobs (calls of `Carrier.hide` and `Carrier.find`) run, how many wait, and how much
  * memory they take together (IM8).
  *
- * A job counts until its last step ends. A decoder cannot be interrupted, so this may be after the caller has
- * cancelled. Memory is reserved in two parts: the input size on admission, and the working memory once the
- * running job knows how much it needs.
+ * A job counts until its effect has ended. A decoder cannot be interrupted, so this may be after the caller
+ * has cancelled. Memory is reserved in two parts: the input size on admission, and the working memory once
+ * the running job knows how much it needs.
  */
 import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Clock from "effect/Clock"
@@ -31,16 +31,23 @@ export interface Admission {
   readonly usage: () => { readonly jobs: number; readonly bytes: number }
 }
 
-const retryMinMs = 50
-const retryMaxMs = 5000
+/** The memory that one job has reserved so far. */
+interface Reservation {
+  bytes: number
+}
+
+const retryAfterMinMs = 50
+const retryAfterMaxMs = 5000
+/** The weight of the latest job's duration in the moving average. */
+const smoothingFactor = 1 / 8
 
 export const make = (limits: Limits): Admission => {
   const permits = Semaphore.makeUnsafe(limits.concurrency)
   const jobsMax = limits.concurrency + limits.queuedMax
-  let jobs = 0
+  let jobCount = 0
   let reservedBytes = 0
   /** The exponential moving average of the job duration. */
-  let averageMs = retryMinMs
+  let averageMs = retryAfterMinMs
 
   const failOverloaded = (reason: "queue" | "memory") =>
     Effect.fail(
@@ -48,15 +55,11 @@ export const make = (limits: Limits): Admission => {
         reason,
         // Estimates when the current jobs will be done.
         retryAfterMs: Math.min(
-          retryMaxMs,
-          Math.max(retryMinMs, (averageMs * jobs) / limits.concurrency)
+          retryAfterMaxMs,
+          Math.max(retryAfterMinMs, (averageMs * jobCount) / limits.concurrency)
         )
       })
     )
-
-  interface Reservation {
-    bytes: number
-  }
 
   const reserveFor = (reservation: Reservation, extraBytes: number) =>
     Effect.suspend((): Effect.Effect<void, Overloaded | JobTooLarge> => {
@@ -72,17 +75,17 @@ export const make = (limits: Limits): Admission => {
 
   const admit = (inputBytes: number) =>
     Effect.suspend((): Effect.Effect<Reservation, Overloaded | JobTooLarge> => {
-      if (jobs >= jobsMax) return failOverloaded("queue")
+      if (jobCount >= jobsMax) return failOverloaded("queue")
       const reservation: Reservation = { bytes: 0 }
       return Effect.map(reserveFor(reservation, inputBytes), () => {
-        jobs++
+        jobCount++
         return reservation
       })
     })
 
   const release = (reservation: Reservation) =>
     Effect.sync(() => {
-      jobs--
+      jobCount--
       reservedBytes -= reservation.bytes
     })
 
@@ -91,12 +94,12 @@ export const make = (limits: Limits): Admission => {
       const start = yield* Clock.monotonicTimeNanos
       const result = yield* job
       const elapsedMs = Number((yield* Clock.monotonicTimeNanos) - start) / 1_000_000
-      averageMs += (elapsedMs - averageMs) / 8
+      averageMs += (elapsedMs - averageMs) * smoothingFactor
       return result
     })
 
   return {
-    usage: () => ({ jobs, bytes: reservedBytes }),
+    usage: () => ({ jobs: jobCount, bytes: reservedBytes }),
     run: (inputBytes, job) =>
       Effect.acquireUseRelease(
         admit(inputBytes),

@@ -17,6 +17,7 @@ export const noChange: LogChange = { truncateFrom: undefined, entries: [], snaps
 
 /** A batch that `take` has returned and `Persisted` has not yet confirmed. */
 export interface BatchInFlight {
+  /** The sequence number of the batch. */
   readonly batch: number
   /** The last entry of the current log that the disk holds when this batch is durable. */
   lastIndex: LogIndex
@@ -24,12 +25,12 @@ export interface BatchInFlight {
 }
 
 /**
- * Identifies a confirmed write by its batch number.
+ * Tracks how much of the log is on the disk. A confirmation identifies its write by batch number, and a
+ * truncation immediately lowers `durableIndex`, and `lastIndex` of every batch in flight.
  *
- * Index and term would have an ABA problem. An index can hold leader A's entry, then B's, then A's
- * again. If the first write is confirmed while B's entry is being written, index and term match the log,
- * but the disk is about to be overwritten. So a truncation immediately lowers `durableIndex`, and
- * `lastIndex` of every batch in flight.
+ * Confirming by index and term would have an ABA problem. An index can hold leader A's entry, then B's, then
+ * A's again. If the first write is confirmed while B's entry is being written, index and term match the log,
+ * but the disk is about to be overwritten.
  */
 export class Durability {
   /** The last entry that the disk is known to hold. Invariant: durableIndex <= submittedIndex. */
@@ -89,22 +90,22 @@ export class Durability {
     this.snapshot = undefined
   }
 
-  /** `batch` and all before it are durable. Returns the latest snapshot among them. */
+  /** Records that `batch` and all before it are durable. Returns the latest snapshot among them. */
   confirm(batch: number): SnapshotMeta | undefined {
     let snapshot: SnapshotMeta | undefined
     for (;;) {
-      const pending = this.inFlight.shift()
-      invariant(pending !== undefined, "RA11: only a batch that is in flight becomes durable")
+      const oldest = this.inFlight.shift()
+      invariant(oldest !== undefined, "RA11: only a batch that is in flight becomes durable")
       // `lastIndex` exceeds `submittedIndex` only with the injected bug `staleStorageAnswer`.
-      this.durableIndex = Math.min(pending.lastIndex, this.submittedIndex)
-      snapshot = pending.snapshot ?? snapshot
-      if (pending.batch === batch) return snapshot
+      this.durableIndex = Math.min(oldest.lastIndex, this.submittedIndex)
+      snapshot = oldest.snapshot ?? snapshot
+      if (oldest.batch === batch) return snapshot
     }
   }
 
   private capDurableAt(lastIndex: LogIndex): void {
     this.durableIndex = Math.min(this.durableIndex, lastIndex)
     if (this.injectedBugs.staleStorageAnswer === true) return
-    for (const pending of this.inFlight) pending.lastIndex = Math.min(pending.lastIndex, lastIndex)
+    for (const write of this.inFlight) write.lastIndex = Math.min(write.lastIndex, lastIndex)
   }
 }

@@ -23,6 +23,12 @@ export type Verdict = "linearizable" | "not linearizable" | "unknown"
 export const isOptional = (operation: Operation<unknown, unknown>): boolean =>
   operation.returned === Infinity && operation.outcome === undefined
 
+// In `Timeline`, event 2i is the call of operation i, and event 2i + 1 is its return.
+const callOf = (index: number): number => 2 * index
+const returnOf = (index: number): number => 2 * index + 1
+const operationOf = (event: number): number => event >> 1
+const isReturn = (event: number): boolean => (event & 1) === 1
+
 export class Search<State, Input, Output> {
   /** Calls of `model.step` so far. */
   steps = 0
@@ -86,16 +92,16 @@ export class Search<State, Input, Output> {
     this.placeReads()
     let event = timeline.first
     while (this.remainingCount > 0) {
-      // In `Timeline`, event 2i is the call of operation i, and event 2i + 1 is its return.
-      if ((event & 1) === 1) {
+      if (isReturn(event)) {
         this.saveIfLongest()
         const index = this.undo()
         if (index === undefined) return "not linearizable"
-        event = timeline.after(2 * index)
+        event = timeline.after(callOf(index))
       } else if (!(this.steps < maxSteps)) {
+        // Negated, so that a `maxSteps` of NaN also ends the search.
         return "unknown"
       } else {
-        event = this.tryPlace(event >> 1) ? timeline.first : timeline.after(event)
+        event = this.tryPlace(operationOf(event)) ? timeline.first : timeline.after(event)
       }
     }
     return "linearizable"
@@ -124,9 +130,9 @@ export class Search<State, Input, Output> {
     if (this.isLastRedundant(index, nextStateId)) return false
     this.place(index, nextState, nextStateId)
     this.placeReads()
-    if (this.visited.add(this.stateId)) return true
-    this.undo()
-    return false
+    const isFirstVisit = this.visited.add(this.stateId)
+    if (!isFirstVisit) this.undo()
+    return isFirstVisit
   }
 
   /**
@@ -149,8 +155,8 @@ export class Search<State, Input, Output> {
   private placeReads(): void {
     const { timeline } = this
     let event = timeline.first
-    while ((event & 1) === 0 && event !== timeline.sentinel) {
-      const isPlaced = this.placeRead(event >> 1)
+    while (!isReturn(event) && event !== timeline.sentinel) {
+      const isPlaced = this.placeRead(operationOf(event))
       event = isPlaced ? timeline.afterUnlinked(event) : timeline.after(event)
     }
   }
@@ -173,9 +179,9 @@ export class Search<State, Input, Output> {
     this.stateIdsBefore.push(this.stateId)
     this.state = nextState
     this.stateId = nextStateId
-    this.timeline.unlink(2 * index)
+    this.timeline.unlink(callOf(index))
     if (this.optionalFlags[index] === 1) return
-    this.timeline.unlink(2 * index + 1)
+    this.timeline.unlink(returnOf(index))
     this.remainingCount--
   }
 
@@ -188,10 +194,10 @@ export class Search<State, Input, Output> {
       this.stateId = this.stateIdsBefore.pop()!
       this.visited.undo(this.visitedBits[index]!)
       if (this.optionalFlags[index] === 0) {
-        this.timeline.relink(2 * index + 1)
+        this.timeline.relink(returnOf(index))
         this.remainingCount++
       }
-      this.timeline.relink(2 * index)
+      this.timeline.relink(callOf(index))
       if (this.order.length < this.commonPrefixLength) this.commonPrefixLength = this.order.length
       if (this.readOnlyFlags[index] === 0) return index
     }

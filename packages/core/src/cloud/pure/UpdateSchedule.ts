@@ -2,8 +2,8 @@
  * Decides when a node sends its report (`UpdateInfo`), and whether the report lists its collections.
  *
  * Changes are coalesced: reports are at least 50 ms apart. After one second without a change, a report or a
- * heartbeat is due. `draining` is reported immediately, because the node must reject every request that still
- * arrives. Database changes do not affect placement, so they wait for the next report.
+ * heartbeat is due. `draining` is reported immediately, because a draining node rejects the requests that are
+ * still placed on it. Database changes do not affect placement, so they wait for the next report.
  */
 import type { CollectionInfo, LoadInfo, NodeState, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
@@ -11,6 +11,8 @@ const intervalMinMs = 50
 const intervalMaxMs = 1_000
 /** A smaller relative change in load does not trigger a report. */
 const loadChangeRatioMin = 0.1
+/** If a value is below its floor, its change is measured relative to the floor, to ignore noise near zero. */
+const loadFloors = { requests: 1, eventLoopP99Ms: 10, heapRatio: 0.1 }
 
 /** A change in the node that may need a report. @category models */
 export type Signal =
@@ -20,6 +22,7 @@ export type Signal =
 
 /** @category models */
 export interface State {
+  /** When the node began to send its last report or heartbeat. */
   readonly sentAtMs: number
   readonly sentLoad: LoadInfo | undefined
   /** The list of collections that the receivers have, or `undefined` if that is unknown. */
@@ -60,7 +63,7 @@ export const dueAtMs = (state: State): number => {
 export const needsReport = ({ urgency, sentCollections }: State): boolean =>
   urgency !== "none" || sentCollections === undefined
 
-/** Records the start of a report. Later signals need another report. */
+/** Records the start of a report or heartbeat. Later signals need another report. */
 export const recordReportStart = (state: State, nowMs: number): State => ({
   ...state,
   sentAtMs: nowMs,
@@ -97,11 +100,10 @@ const urgencyOf = (state: State, signal: Signal): State["urgency"] => {
 
 /** Whether the load has changed enough to report. */
 export const loadChanged = (from: LoadInfo, to: LoadInfo): boolean =>
-  differs(from.inFlight + from.queued, to.inFlight + to.queued, 1) ||
-  differs(from.eventLoopP99Ms, to.eventLoopP99Ms, 10) ||
-  differs(from.heapRatio, to.heapRatio, 0.1)
+  differs(from.inFlight + from.queued, to.inFlight + to.queued, loadFloors.requests) ||
+  differs(from.eventLoopP99Ms, to.eventLoopP99Ms, loadFloors.eventLoopP99Ms) ||
+  differs(from.heapRatio, to.heapRatio, loadFloors.heapRatio)
 
-/** Measures the change relative to `from`, or to `floor` if that is larger, to ignore noise near zero. */
 const differs = (from: number, to: number, floor: number): boolean =>
   Math.abs(to - from) > loadChangeRatioMin * Math.max(from, floor)
 

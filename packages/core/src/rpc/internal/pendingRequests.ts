@@ -15,21 +15,25 @@ import type { ConnectionLimits } from "../Handshake.ts"
 import * as Wire from "../Wire.ts"
 
 /**
- * If no other request is in flight, a body up to this size is sent without waiting for the node's `Proceed`
- * frame, which saves a round trip. If the node rejects the request, it drops the chunks.
+ * A body larger than `Wire.inlineMaxBytes` follows its head in chunks, normally after the node's `Proceed`
+ * frame. If no other request is in flight, a body up to this size is sent without waiting, which saves a
+ * round trip. If the node rejects the request, it drops the chunks.
  */
 const eagerMaxBytes = 1024 * 1024
 
 interface Entry {
   readonly request: Request
-  readonly bytes: number
+  readonly bodyBytes: number
   /** False while the request is queued. */
   isSent: boolean
   isEagerUpload?: true
   receivedProceed?: true
+  /** Set when the first reply to a streaming call opens its stream. */
   stream?: OpenStream
   /** A reply whose body is still arriving in chunks. */
-  reply: { readonly head: Wire.ReplyHead; readonly assembler: Wire.BodyAssembler } | undefined
+  partialReply:
+    | { readonly head: Wire.ReplyHead; readonly assembler: Wire.BodyAssembler }
+    | undefined
 }
 
 /** The asynchronous work that remains after handling a frame, if any. */
@@ -41,9 +45,9 @@ export interface Options {
   /** Default: no limit. */
   readonly replyMaxBytes?: number
   readonly send: (id: number, request: Request) => void
-  /** Sends the body of a large request. */
+  /** Sends a body larger than `Wire.inlineMaxBytes`, in chunks. */
   readonly upload: (id: number, body: Uint8Array) => void
-  /** Called when the node starts the handler of a streaming call. */
+  /** Creates the stream of a streaming call, when the node has started its handler. */
   readonly open: (id: number) => OpenStream
   /** Called with each UpdateInfo that the node sends or forwards. */
   readonly onReport: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
@@ -69,7 +73,7 @@ export class PendingRequests {
    * The count and total body size of the sent, unanswered requests that count toward `limits`
    * (`countsTowardLimits`).
    */
-  #inFlight = 0
+  #inFlightCount = 0
   #inFlightBytes = 0
   #isFlushScheduled = false
   /** Opens when a request with `canRetryElsewhere` is added. */
@@ -81,7 +85,12 @@ export class PendingRequests {
 
   /** Sends the request, or queues it until there is capacity. Returns its id. */
   add(request: Request): number {
-    const entry: Entry = { request, bytes: request.body.length, isSent: false, reply: undefined }
+    const entry: Entry = {
+      request,
+      bodyBytes: request.body.length,
+      isSent: false,
+      partialReply: undefined
+    }
     const id = this.#entries.add(entry)
     if (request.canRetryElsewhere !== undefined) this.retryableAdded.openUnsafe()
     if (!request.countsTowardLimits || (this.#queue.size === 0 && this.#hasCapacity(entry)))
@@ -90,6 +99,7 @@ export class PendingRequests {
     return id
   }
 
+  /** Registers a probe, which the caller then sends. Returns its id and its future reply. */
   probe(): readonly [number, Deferred.Deferred<Wire.LoadHead, RequestLost>] {
     const probe = Deferred.makeUnsafe<Wire.LoadHead, RequestLost>()
     return [this.#probes.add(probe), probe]
@@ -104,6 +114,7 @@ export class PendingRequests {
     return this.#entries.get(id) !== undefined
   }
 
+  /** Whether a request, other than an open stream, has a `canRetryElsewhere` callback. Does not call it. */
   get hasRetryable(): boolean {
     for (const { request, stream } of this.#entries)
       if (stream === undefined && request.canRetryElsewhere !== undefined) return true
@@ -133,7 +144,7 @@ export class PendingRequests {
 
   /** Returns the buffer for the transport to read the next reply chunk into. */
   bufferForChunk(id: number, bytes: number): Uint8Array | undefined {
-    return this.#entries.get(id)?.reply?.assembler.bufferForChunk(bytes)
+    return this.#entries.get(id)?.partialReply?.assembler.bufferForChunk(bytes)
   }
 
   /** Handles one frame. Fails if the frame is malformed, or of a kind that nodes do not send. */
@@ -173,7 +184,7 @@ export class PendingRequests {
     }
   }
 
-  /** Fails the requests that can be retried elsewhere. Each stays pending until its caller cancels it. */
+  /** Fails each request whose `canRetryElsewhere` returns true. It stays pending until it is cancelled. */
   failRetryable(): void {
     for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)
@@ -212,15 +223,15 @@ export class PendingRequests {
     }
     if (head.size > (this.#options.replyMaxBytes ?? Infinity))
       return failMalformed(`a reply of ${head.size} bytes`)
-    entry.reply = { head, assembler: new Wire.BodyAssembler(head.size) }
+    entry.partialReply = { head, assembler: new Wire.BodyAssembler(head.size) }
     return body.length === 0 ? undefined : this.#onChunk(id, body)
   }
 
   #onChunk(id: number, part: Uint8Array): FollowUp {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
-    if (entry.reply === undefined) return failMalformed("a chunk before its reply")
-    const { assembler, head } = entry.reply
+    if (entry.partialReply === undefined) return failMalformed("a chunk before its reply")
+    const { assembler, head } = entry.partialReply
     const body = assembler.add(part)
     if (body === "Incomplete") return
     if (body === "WrongSize") return failMalformed("chunk has the wrong size")
@@ -236,22 +247,26 @@ export class PendingRequests {
   }
 
   /** With nothing in flight, any request fits, so that one larger than `limits.bytes` is not stuck. */
-  #hasCapacity({ bytes }: Entry): boolean {
+  #hasCapacity({ bodyBytes }: Entry): boolean {
     const { limits } = this.#options
     return (
-      this.#inFlight === 0 ||
-      (this.#inFlight < limits.requests && this.#inFlightBytes + bytes <= limits.bytes)
+      this.#inFlightCount === 0 ||
+      (this.#inFlightCount < limits.requests && this.#inFlightBytes + bodyBytes <= limits.bytes)
     )
   }
 
   #send(id: number, entry: Entry): void {
     entry.isSent = true
     if (entry.request.countsTowardLimits) {
-      this.#inFlight++
-      this.#inFlightBytes += entry.bytes
+      this.#inFlightCount++
+      this.#inFlightBytes += entry.bodyBytes
     }
     this.#options.send(id, entry.request)
-    if (this.#inFlight === 1 && entry.bytes > Wire.inlineMaxBytes && entry.bytes <= eagerMaxBytes) {
+    if (
+      this.#inFlightCount === 1 &&
+      entry.bodyBytes > Wire.inlineMaxBytes &&
+      entry.bodyBytes <= eagerMaxBytes
+    ) {
       entry.isEagerUpload = true
       this.#options.upload(id, entry.request.body)
     }
@@ -261,8 +276,8 @@ export class PendingRequests {
     this.#entries.delete(id)
     if (!entry.isSent) this.#queue.delete(id)
     else if (entry.request.countsTowardLimits) {
-      this.#inFlight--
-      this.#inFlightBytes -= entry.bytes
+      this.#inFlightCount--
+      this.#inFlightBytes -= entry.bodyBytes
     }
   }
 

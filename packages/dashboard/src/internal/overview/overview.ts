@@ -10,7 +10,7 @@ import { type Facts, verdictOf } from "./verdict.ts"
 export interface Poll {
   readonly atMs: number
   readonly samples: ReadonlyArray<Sample>
-  /** Why a node did not reply. */
+  /** The error message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
 }
 
@@ -20,7 +20,7 @@ type Digest = Pick<Stats, "digest" | "incarnation" | "node" | "version">
 export interface State {
   readonly overview: Overview
   readonly nodes: ReadonlyMap<string, TrackedNode>
-  /** When a leader was last seen, and its term. */
+  /** When a leader was last seen, and its term. Until one is seen: the first poll's time, and no term. */
   readonly lastLeader: { readonly atMs: number; readonly term?: number }
   readonly digests: ReadonlyArray<Digest>
   /** Two digests that differ at the same version, or empty. */
@@ -31,22 +31,23 @@ const eventsMax = 60
 const digestsMax = 500
 const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
 
-export const step = (before: State | undefined, { atMs, error, samples }: Poll): State => {
-  const previousOverview = before?.overview
+export const step = (previous: State | undefined, { atMs, error, samples }: Poll): State => {
+  const previousOverview = previous?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
   const [mostUpToDate] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
   const nodes = samples
     .map((sample) =>
-      track(before?.nodes.get(sample.info.node), sample, atMs, mostUpToDate?.version ?? 0)
+      track(previous?.nodes.get(sample.info.node), sample, atMs, mostUpToDate?.version ?? 0)
     )
     .toSorted((a, b) => compareNames(a.row.name, b.row.name))
   const byName = new Map(nodes.map((node) => [node.row.name, node]))
   const leader = workingLeader(nodes)
-  const lastLeader = leader ? { atMs, term: leader.term } : (before?.lastLeader ?? { atMs })
+  const lastLeader = leader ? { atMs, term: leader.term } : (previous?.lastLeader ?? { atMs })
+  // A node that has missed only one poll is not yet silent, and counts with its last reply.
   const liveStats = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
   const voters = (leader ?? mostUpToDate ?? liveStats[0])?.voters ?? []
   const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
-  const { digests, divergent } = compareDigests(before, byName)
+  const { digests, divergent } = compareDigests(previous, byName)
   const facts = {
     atMs,
     nodes,
@@ -76,7 +77,7 @@ export const step = (before: State | undefined, { atMs, error, samples }: Poll):
     nodes: nodes.map(({ row }) => row),
     services: serviceRows(previousOverview, nodes),
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
-    events: before ? eventsOf(before, facts, verdict) : []
+    events: previous ? eventsOf(previous, facts, verdict) : []
   }
   return { overview, nodes: byName, lastLeader, digests, divergent }
 }
@@ -99,34 +100,34 @@ const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
  * Detects replicas that have diverged. Under load, nodes seldom report the same version in one poll, so the
  * state keeps the digests of earlier polls. When a node restarts, its digests and its divergence are dropped.
  */
-const compareDigests = (before: State | undefined, nodes: State["nodes"]) => {
+const compareDigests = (previous: State | undefined, nodes: State["nodes"]) => {
   const isCurrent = ({ incarnation, node }: Digest) =>
     nodes.get(node)?.lastReply?.stats.incarnation === incarnation
-  const digests = before?.digests.filter(isCurrent) ?? []
-  let divergent = before?.divergent.every(isCurrent) ? before.divergent : []
+  const digests = previous?.digests.filter(isCurrent) ?? []
+  let divergent = previous?.divergent.every(isCurrent) ? previous.divergent : []
   for (const { reply } of nodes.values()) {
     if (reply?.stats.state !== "ready") continue
     const { digest, incarnation, node, version } = reply.stats
-    const own = { digest, incarnation, node, version }
+    const reported = { digest, incarnation, node, version }
     const other = digests.find((known) => known.version === version)
-    if (other === undefined) digests.push(own)
-    else if (other.digest !== digest && divergent.length === 0) divergent = [other, own]
+    if (other === undefined) digests.push(reported)
+    else if (other.digest !== digest && divergent.length === 0) divergent = [other, reported]
   }
   return { digests: digests.slice(-digestsMax), divergent }
 }
 
 const eventsOf = (
-  before: State,
+  previous: State,
   { atMs, divergent, leader, nodes }: Facts,
   { level, summary }: Verdict
 ) => {
-  const events: Array<CloudEvent> = [...nodeEvents(before.nodes, nodes)]
-  if (leader && leader.term !== before.lastLeader.term)
+  const events: Array<CloudEvent> = [...nodeEvents(previous.nodes, nodes)]
+  if (leader && leader.term !== previous.lastLeader.term)
     events.push({ atMs, level: "ok", text: `${leader.node} became leader, term ${leader.term}.` })
-  const becameCritical = level === "critical" && before.overview.verdict.level !== level
-  if (becameCritical || divergent.length > before.divergent.length)
+  const becameCritical = level === "critical" && previous.overview.verdict.level !== level
+  if (becameCritical || divergent.length > previous.divergent.length)
     events.push({ atMs, level, text: summary })
-  return [...events.toReversed(), ...before.overview.events]
+  return [...events.toReversed(), ...previous.overview.events]
     .toSorted((a, b) => b.atMs - a.atMs)
     .slice(0, eventsMax)
 }

@@ -45,12 +45,12 @@ const tokensOf = <Token>(log: Log<Token>): Array<Token> => {
 }
 
 const append = <Token>(log: Log<Token>, token: Token): Log<Token> => {
-  let extended = log.longer.get(token)
-  if (extended === undefined) {
-    extended = { ...log, length: log.length + 1, token, before: log, longer: new Map() }
-    log.longer.set(token, extended)
+  let child = log.longer.get(token)
+  if (child === undefined) {
+    child = { ...log, length: log.length + 1, token, before: log, longer: new Map() }
+    log.longer.set(token, child)
   }
-  return extended
+  return child
 }
 
 const equalsList = <Token>(log: Log<Token>, list: ReadonlyArray<Token>): boolean => {
@@ -74,7 +74,7 @@ const longestRead = <Token>(
  * Tokens are compared with `===`; give each append a unique token.
  *
  * Because the log only grows, the longest read fixes the position of each of its tokens, and appending a
- * different token at that position is impossible. The logs that the checker tries form a tree, so an append
+ * different token at that position is impossible. The logs that the checker tries form a trie, so an append
  * is one lookup and logs are compared by identity.
  *
  * @category constructors
@@ -94,8 +94,9 @@ export const model = <Token extends string | number>(): Model<
   }),
   step: (log, input, outcome) => {
     if (input.kind === "append") {
-      const isNext = log.length >= log.longest.length || log.longest[log.length] === input.token
-      return isNext ? append(log, input.token) : impossible
+      const fitsLongestRead =
+        log.length >= log.longest.length || log.longest[log.length] === input.token
+      return fitsLongestRead ? append(log, input.token) : impossible
     }
     // The read got no reply, so it fits any state.
     if (outcome === undefined) return log

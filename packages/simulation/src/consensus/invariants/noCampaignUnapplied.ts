@@ -24,11 +24,11 @@ export const noCampaignUnapplied: Invariant = {
       const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
       const previous = (previousByNode[nodeIndex] ??= { role: raft.role, term: raft.term })
-      const isCampaigning =
-        raft.role !== "follower" && (raft.role !== previous.role || raft.term !== previous.term)
+      const hasNewRoleOrTerm = raft.role !== previous.role || raft.term !== previous.term
       previous.role = raft.role
       previous.term = raft.term
-      const changeIndex = isCampaigning ? findUnappliedChange(raft.log) : undefined
+      if (raft.role === "follower" || !hasNewRoleOrTerm) return undefined
+      const changeIndex = findUnappliedChange(raft.log)
       return changeIndex === undefined
         ? undefined
         : `${name} is ${raft.role} of term ${raft.term} and has not applied the change at ${changeIndex}`

@@ -42,20 +42,20 @@ export class KnownVoters {
     if (configuration === undefined) return true
     const { voters, votersOutgoing } = configuration
     const all = [...voters, ...votersOutgoing]
-    // A voter's id is its node's name, a slash and a random suffix.
+    // A voter's id is its node's name, a slash and its incarnation.
     return all.length > 0 && all.every((id) => id.startsWith(`${node}/`))
   }
 
   private latestConfiguration(): Configuration | undefined {
     if (this.snapshot === undefined) return undefined
     let { configuration } = this.snapshot
-    for (const { index, data } of [...this.changes.values()].toSorted(
-      (a, b) => a.index - b.index
-    )) {
-      const change = index > this.snapshot.index ? decodeChange(data) : undefined
-      const result = change === undefined ? configuration : applyChange(configuration, change)
-      // A string is a `ConfChangeError`.
-      if (typeof result !== "string") configuration = result
+    const inLogOrder = [...this.changes.values()].toSorted((a, b) => a.index - b.index)
+    for (const { index, data } of inLogOrder) {
+      if (index <= this.snapshot.index) continue
+      const change = decodeChange(data)
+      if (change === undefined) continue
+      const nextOrError = applyChange(configuration, change)
+      if (typeof nextOrError !== "string") configuration = nextOrError
     }
     return configuration
   }
@@ -63,8 +63,8 @@ export class KnownVoters {
   private readRecord({ kind }: Header, body: Uint8Array): void {
     if (kind === "compact") return this.collect(decodeCompaction(body)?.snapshot, [])
     if (kind === "head") {
-      const head = decodeHead(body)
-      return this.collect(head?.state.snapshot, head?.entries ?? [])
+      const segmentHead = decodeHead(body)
+      return this.collect(segmentHead?.state.snapshot, segmentHead?.entries ?? [])
     }
     for (const { snapshot, entries } of decodeBatches(body) ?? []) this.collect(snapshot, entries)
   }
