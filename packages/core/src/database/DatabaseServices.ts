@@ -16,11 +16,10 @@ import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import {
-  CreateCollection as Create,
+  CreateCollection as CreateCollectionCommand,
   FieldsSchema,
   FilterSchema,
-  UserOperation,
-  type UserOperation as Operation
+  UserOperation
 } from "@distri/store/command/Command"
 import { Found, Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
@@ -54,7 +53,7 @@ const commandsMax = 1024
 /** The most ids in one `GetDocuments`. */
 const idsMax = 1024
 
-const { _tag: _, ...createFields } = Create.fields
+const { _tag: _, ...createFields } = CreateCollectionCommand.fields
 const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
 const DeleteRequest = Schema.Struct({
   collection: Schema.String,
@@ -64,7 +63,7 @@ const DeleteRequest = Schema.Struct({
 
 const VersionReply = Schema.Struct({ version: LogIndex })
 const IdReply = Schema.Struct({ _id: Schema.String, version: LogIndex })
-const CountReply = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
+const ModifiedReply = Schema.Struct({ modified: Schema.Natural, version: LogIndex })
 
 /**
  * By name: data is the collection's name, bare or as JSON, or a definition such as
@@ -123,7 +122,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
 export class DeleteDocument extends Service.make("DeleteDocument", {
   ...writeOptions,
   payload: packed(DeleteRequest),
-  success: CountReply,
+  success: ModifiedReply,
   bytes: { decode: JsonApi.inCollection("filter") }
 }) {}
 
@@ -134,8 +133,8 @@ export class OpenSession extends Service.make("OpenSession", {
 }) {}
 
 /**
- * Rejects operations of language 2: a node of an earlier release would silently drop their new fields. Those
- * operations use the services of `DatabaseServicesV2.ts`.
+ * Rejects operations that require language 2, the latest: a node of an earlier release would silently drop
+ * their new fields. Those operations use the services of `DatabaseServicesV2.ts`.
  */
 const OperationV1 = UserOperation.check(
   Schema.makeFilter((operation) => !requiresLatest(operation) || "send this with documents.execute")
@@ -186,7 +185,8 @@ export class ReadCollection extends Service.make("ReadCollection", {
 }) {}
 
 /**
- * Whether a caller may see the list of collections: true for nodes and for callers with read access.
+ * Whether a caller may see the list of collections: true for nodes, and for callers that `mayCall` (the
+ * node's access check) allows to use `ReadCollection`.
  *
  * @category predicates
  */
@@ -259,7 +259,7 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   bytes: { decode: JsonApi.decodeName }
 }) {}
 
-const writes = [
+const writeServicesV1 = [
   CreateCollection,
   DeleteCollection,
   AddDocument,
@@ -275,7 +275,7 @@ const writes = [
  * @since 0.1.0
  */
 export class DatabaseServices extends RpcGroup.make(
-  ...writes,
+  ...writeServicesV1,
   ReadCollection,
   GetDocument,
   GetDocuments,
@@ -291,7 +291,7 @@ export class DatabaseServices extends RpcGroup.make(
       const { documents, getAll, getNow, poll } = database
       const { execute, executeAll, openSession } = makeWriteHandlers(database)
 
-      const executeForId = (operation: Operation) =>
+      const executeForId = (operation: UserOperation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
       return DatabaseServices.of({
         ...makeHandlersV2(database),
@@ -311,12 +311,12 @@ export class DatabaseServices extends RpcGroup.make(
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
           // Fast path: `getNow` answers synchronously, unless the read has to wait.
           const immediate = request && getNow?.(collection, id, options, request)
-          if (immediate !== undefined) return Effect.mapEager(immediate, toFound)
+          if (immediate !== undefined) return Effect.mapEager(immediate, toGetDocumentReply)
           return Effect.map(
             serveRead((timeoutOption) =>
               documents.get(collection, id, { ...options, ...timeoutOption })
             ),
-            toFound
+            toGetDocumentReply
           )
         },
         "distri/GetDocuments": ({ collection, ids, ...options }) =>
@@ -327,6 +327,7 @@ export class DatabaseServices extends RpcGroup.make(
           ),
         ExplainQuery: ({ query, ...options }) =>
           serveRead((timeoutOption) => documents.explain(query, { ...options, ...timeoutOption })),
+        // `describe` is optional in `Documents`, but `hideSystemCollections` always defines it.
         "distri/DescribeCollection": ({ collection }) =>
           serveRead((timeoutOption) => documents.describe!(collection, timeoutOption)),
         Watch: (request) => Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable)
@@ -335,12 +336,12 @@ export class DatabaseServices extends RpcGroup.make(
   )
 }
 
-const writeServices: ReadonlySet<string> = new Set(
-  [...writes, ExecuteV2, ExecuteAllV2].map(({ _tag }) => _tag)
+const writeServiceNames: ReadonlySet<string> = new Set(
+  [...writeServicesV1, ExecuteV2, ExecuteAllV2].map(({ _tag }) => _tag)
 )
 
 /** Whether the service of that name writes into the database, and does nothing else. */
-export const isWrite = (service: string): boolean => writeServices.has(service)
+export const isWrite = (service: string): boolean => writeServiceNames.has(service)
 
-const toFound = (found: Option.Option<typeof Found.Type>) =>
+const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}

@@ -15,7 +15,7 @@ import type { ReadOptions } from "./Documents.ts"
 import type { Aggregated, LiveError, WindowOptions } from "./Queries.ts"
 import type { FieldPath, FieldValue, PathTo } from "./TypedPath.ts"
 
-/** @category models */
+/** `E` is the errors that an implementation adds, such as a client's `CallError`. @category models */
 export interface TypedQueries<S extends DocumentSchema, E = never> {
   /**
    * Groups the matching documents and computes fields for each group, all at one version.
@@ -37,7 +37,7 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
     path: Path,
     filter?: FilterOf<S["Encoded"]>,
     options?: WindowOptions
-  ) => Effect.Effect<ReadonlyArray<Unwound<ValueAt<S["Encoded"], Path>>>, ReadError | E>
+  ) => Effect.Effect<ReadonlyArray<ElementOrSelf<ValueAt<S["Encoded"], Path>>>, ReadError | E>
 
   /**
    * Emits the result of a query, and again whenever it has changed. A result never shows a partly applied
@@ -53,7 +53,10 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
 export interface AggregationOf<Encoded, By, Computed> {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
-  /** A path, or up to four. A group's `_id` is the value there, or the list of values. Default: one group. */
+  /**
+   * A path, or a list of up to four paths. A group's `_id` is the value there, or the list of values.
+   * Default: one group.
+   */
   readonly groupBy?: By
   /** What to compute for each group, by name. */
   readonly fields?: Computed
@@ -90,6 +93,7 @@ type IdOf<Encoded, By> =
     ? { readonly [At in keyof By]: ValueOrNull<Encoded, By[At]> }
     : ValueOrNull<Encoded, By>
 
+/** For a group without values, `$avg`, `$min` and `$max` are null, but `$sum` is 0. */
 type ResultOf<Encoded, Accumulator> = Accumulator extends { readonly $avg: infer Path }
   ? number | Extract<ValueOrNull<Encoded, Path>, null>
   : Accumulator extends { readonly $min: infer Path } | { readonly $max: infer Path }
@@ -102,8 +106,9 @@ type ValueOrNull<Encoded, Path> = Path extends string
     | ([Encoded] extends [WithRequiredPath<Path>] ? never : null)
   : null
 
+/** An object whose value at `Path` is neither missing nor null. */
 type WithRequiredPath<Path extends string> = Path extends `${infer Name}.${infer Rest}`
   ? Readonly<Record<Name, WithRequiredPath<Rest>>>
   : Readonly<Record<Path, {}>>
 
-type Unwound<V> = V extends ReadonlyArray<infer Item> ? Item : V
+type ElementOrSelf<V> = V extends ReadonlyArray<infer Item> ? Item : V

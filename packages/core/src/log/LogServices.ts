@@ -2,12 +2,12 @@
  * The internal RPC services through which other nodes use this node's log. The handlers call `LogMember`.
  *
  * Each request carries the cloud's name (`cluster`) and, once the caller knows it, the random id that the
- * log got when the cloud was bootstrapped (`log`). Replies carry the log id too. A node therefore never
- * mistakes the log of another cloud, or of a recreated cloud, for its own.
+ * log got when the cloud was bootstrapped (`log`). Replies with data carry the log id too. A node
+ * therefore never mistakes the log of another cloud, or of a recreated cloud, for its own.
  *
  * The names of the services and of their fields are a wire format.
  */
-import { next, start } from "@distri/store/value/LogIndex"
+import { next as nextIndex, start as startIndex } from "@distri/store/value/LogIndex"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -59,8 +59,10 @@ export type JoinRequest = typeof JoinRequest.Type
 /**
  * The reply of `JoinLog`: what the responding node knows about the log.
  *
+ * - `id`, `durability`: the responder's own.
  * - `log`: absent if the responder has not joined a log yet.
  * - `holds`: whether the responder holds any data of that log. Absent means true.
+ * - `leader`: the leader's node name. Absent if the responder knows no leader.
  * - `members`: the voters and learners, as far as the responder knows.
  * - `wanted`: whether the caller is a member or will become one. Only the leader sets it.
  *
@@ -104,6 +106,7 @@ export class LeaveLog extends Service.make("LeaveLog", {
   payload: Schema.Struct({ ...logIdentity, node: Schema.String }),
   error: Schema.Union(commonErrors),
   access: "internal",
+  // Not a read, but equally safe to retry: removing a node is idempotent.
   repeat: "read"
 }) {}
 
@@ -159,8 +162,8 @@ export class ReadEntries extends Service.make("ReadEntries", {
 }) {}
 
 /**
- * Without `snapshot`, returns a reference to the latest snapshot. With `snapshot`, returns up to 256 KiB of
- * it, starting at `offset`.
+ * Without `snapshot`, returns a reference to the latest snapshot in `latest`, if there is one. With
+ * `snapshot`, returns up to 256 KiB of it in `data`, starting at `offset`.
  *
  * @category protocols
  * @since 0.1.0
@@ -219,22 +222,23 @@ export class LogServices extends RpcGroup.make(
         yield* checkCluster(request)
         const logId = yield* local.identity
         if (request.log === undefined || request.log === logId) return logId
-        return yield* new LogRegressed({ index: start, expected: request.log, found: logId })
+        return yield* new LogRegressed({ index: startIndex, expected: request.log, found: logId })
       })
 
       return LogServices.of({
-        AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs, id, ...request }) {
+        AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs: timeoutMs, id, ...request }) {
           const logId = yield* checkLog(request)
-          return { log: logId, index: yield* local.append(data, { id, deadline: deadlineMs }) }
+          // The option `deadline` is a timeout too.
+          return { log: logId, index: yield* local.append(data, { id, deadline: timeoutMs }) }
         }),
         LogBarrier: Effect.fnUntraced(function* (request) {
           return { log: yield* checkLog(request), index: yield* local.barrier }
         }),
         ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
           const logId = yield* checkLog(request)
-          // `start` is the index before the first entry, so a read from `start` begins at the first entry.
+          // `startIndex` precedes the first entry, so a read from there begins at the first entry.
           const batch = yield* Stream.runHead(
-            Stream.chunks(local.entries(from > start ? from : next(start)))
+            Stream.chunks(local.entries(from > startIndex ? from : nextIndex(startIndex)))
           ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))
           const entries = Option.getOrElse(Option.flatten(batch), () => [])
           // During the wait, this node may have abandoned the log and joined another.
@@ -274,9 +278,9 @@ const chunkMaxBytes = 256 * 1024
 /** The longest prefix of `entries` that fits into `maxBytes`, but at least one entry. */
 const takeUpToBytes = (entries: ReadonlyArray<LogEntry>, maxBytes: number) => {
   let bytes = 0
-  const firstExcess = entries.findIndex((entry, at) => {
+  const firstExcess = entries.findIndex((entry, position) => {
     bytes += entryBytes(entry.data)
-    return at > 0 && bytes > maxBytes
+    return position > 0 && bytes > maxBytes
   })
   return firstExcess === -1 ? entries : entries.slice(0, firstExcess)
 }

@@ -12,9 +12,14 @@ import { InvalidPayload } from "./codec/JsonCodec.ts"
 /**
  * The node has no capacity for this request now. The handler did not start.
  *
- * `retryAfterMs`: when to try this node again, 50 ms to 5 s. `reason`: which limit was reached. The reason
- * `deadline` means that the request would time out while it waits, `eventLoop` that the event loop lags, and
- * `log` that the replicated log accepts no more entries for now.
+ * `retryAfterMs` says when to try this node again, 50 ms to 5 s. `reason` names the limit:
+ *
+ * - `queue`: too many requests are waiting.
+ * - `deadline`: the request would time out while it waits.
+ * - `connection`: this connection has too many requests, or too many bytes, in flight.
+ * - `memory`: the heap, or a memory budget, is nearly full.
+ * - `eventLoop`: the event loop lags.
+ * - `log`: the replicated log accepts no more entries for now.
  *
  * @category errors
  * @since 0.1.0
@@ -98,9 +103,9 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 }
 
 /**
- * The two sides are incompatible. `what` names the difference: the protocol, the cloud name, or a path in a
- * service's schemas. If `started` is true, the handler ran, and a result, error or stream item did not match
- * the reader's schema.
+ * The two sides are incompatible. `what` names the difference: the protocol, the cloud name, the kind of a
+ * service (whether and which way it streams), or a path in its schemas. If `started` is true, the handler
+ * ran, and a result, error or stream item did not match the schema of the side that received it.
  *
  * @category errors
  * @since 0.1.0
@@ -143,8 +148,8 @@ export class BodyTooLarge extends Schema.TaggedError<BodyTooLarge>()("BodyTooLar
 }
 
 /**
- * The call timed out. If `started` is false, no handler ran. If the call had an `idempotencyKey`, retry with
- * that key to get the result.
+ * The call timed out. If `started` is false, no handler ran. If `idempotencyKey` is set, retry with that key
+ * to get the result. The key is the caller's own, or one that the client generated for the call.
  *
  * @category errors
  * @since 0.1.0

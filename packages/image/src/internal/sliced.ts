@@ -16,7 +16,7 @@ export const run: <A>(work: Generator<void, A>) => Effect.Effect<A> = Effect.fnU
   }
 })
 
-/** Runs the work synchronously. For small pictures only. */
+/** Runs all slices at once, which blocks the event loop. For short work only. */
 export const runSync = <A>(work: Generator<void, A>): A => {
   for (;;) {
     const step = work.next()

@@ -34,7 +34,7 @@ interface TemporaryFault extends ScheduledFault {
 export interface Partition extends TemporaryFault {
   readonly kind: "partition"
   readonly shape: PartitionShape
-  /** Node names. A `split` with a single name isolates that node. */
+  /** Node names: one side of a `split`, the senders that `oneWay` cuts off, or the `ring` in order. */
   readonly nodes: ReadonlyArray<string>
 }
 
@@ -110,9 +110,12 @@ export interface Flood extends ScheduledFault {
 }
 
 /**
- * A membership change that `Operator` carries out in several steps. `add` and `demote` make `node` a learner.
- * `replace` removes `node` and makes another node, `peer`, a voter. `jointReplace` does both in one change by
- * joint consensus, and `jointDemote` also keeps `node` as a learner.
+ * A membership change that `Operator` carries out, in one or more steps.
+ *
+ * - `add` and `demote` both make `node` a learner. `promote` makes it a learner and then a voter.
+ * - `remove` removes `node`.
+ * - `replace` removes `node` and makes `peer` a voter. `jointReplace` does both in one change by joint
+ *   consensus. `jointDemote` is like `jointReplace`, but keeps `node` as a learner.
  */
 export interface MembershipChange extends ScheduledFault {
   readonly kind:
@@ -124,6 +127,7 @@ export interface MembershipChange extends ScheduledFault {
     | "jointReplace"
     | "jointDemote"
   readonly node: string
+  /** The successor of `node`. Only `replace`, `jointReplace` and `jointDemote` change its role. */
   readonly peer: string
 }
 

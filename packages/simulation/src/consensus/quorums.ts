@@ -21,7 +21,7 @@ export const hasQuorum = (
 ): boolean =>
   hasMajority(configuration.voters, isAlive) && hasMajority(configuration.votersOutgoing, isAlive)
 
-/** The node in the leader role with the highest term. */
+/** The newest leader: the node in the leader role with the highest term. */
 export const leaderOf = (cloud: Cloud): Process | undefined => {
   let leader: Process | undefined
   for (const node of cloud.nodes) {
@@ -59,11 +59,14 @@ export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
   return (
     configuration !== undefined &&
     configuration.voters.length > 0 &&
-    cloud.nodes.every((node) => !node.isProvisioned || hasNoPendingChange(node)) &&
+    cloud.nodes.every((node) => isUnusedSpare(node) || hasNoPendingChange(node)) &&
     hasQuorum(configuration, (id) => id !== process.id && cloud.node(id) !== undefined)
   )
 }
 
+const isUnusedSpare = (node: Process): boolean => !node.isProvisioned
+
+/** Whether every membership change on the node's disk is committed, and `hasAppliedChanges` holds too. */
 const hasNoPendingChange = (node: Process): boolean => {
   const { disk } = node
   for (let index = disk.hardState.commit + 1; index <= disk.lastIndex; index++) {
@@ -72,7 +75,7 @@ const hasNoPendingChange = (node: Process): boolean => {
   return hasAppliedChanges(node)
 }
 
-/** Whether the process has applied every membership change in its log. */
+/** Whether the process has applied every membership change in its log. True for a process that is down. */
 export const hasAppliedChanges = ({ raft }: Process): boolean => {
   if (raft === undefined) return true
   for (let index = raft.log.applied + 1; index <= raft.log.lastIndex; index++) {

@@ -49,13 +49,16 @@ export class DirectoryEntries {
     const requiredPaths = new Set<string>()
     const stillUnsynced: Array<Change> = []
     const persisted: Array<Change> = []
+    // Newest first, because a persisted change requires the earlier changes to its paths.
     for (const change of this.unsyncedChanges.toReversed()) {
       const paths = pathsOf(change)
-      const isPersisted = paths.some(
+      const mustPersist = paths.some(
         (path) => parentOf(path) === directory || requiredPaths.has(path)
       )
-      if (isPersisted) for (const path of paths) requiredPaths.add(path)
-      ;(isPersisted ? persisted : stillUnsynced).push(change)
+      if (mustPersist) {
+        for (const path of paths) requiredPaths.add(path)
+        persisted.push(change)
+      } else stillUnsynced.push(change)
     }
     for (const change of persisted.toReversed()) apply(this.durable, change)
     this.unsyncedChanges = stillUnsynced.toReversed()
@@ -82,10 +85,10 @@ export class DirectoryEntries {
   /** Copies the durable entries and their files. */
   copy(): DirectoryEntries {
     const copy = new DirectoryEntries()
-    const files = new Map<SimFile, SimFile>()
+    const fileCopies = new Map<SimFile, SimFile>()
     for (const [path, file] of this.durable) {
-      if (!files.has(file)) files.set(file, file.copy())
-      copy.durable.set(path, files.get(file)!)
+      if (!fileCopies.has(file)) fileCopies.set(file, file.copy())
+      copy.durable.set(path, fileCopies.get(file)!)
     }
     copy.visible = new Map(copy.durable)
     return copy

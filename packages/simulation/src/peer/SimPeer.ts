@@ -13,7 +13,8 @@
  * ```
  *
  * Instead of a certificate, the first frame in each direction carries the sender's identity (`Proof`). Every
- * process of the run therefore needs one of these layers. A peer's keys are derived from its name.
+ * process of the run therefore needs `layerNode`, `layer` or `layerKeys`. A peer's keys are derived from its
+ * name.
  */
 import { Client } from "@distri/core/client/Client"
 import type { Disk } from "@distri/core/log/storage/Disk"
@@ -47,7 +48,7 @@ import * as SimCryptography from "./cryptography.ts"
 
 type TransportAndCryptography = Transport | Exclude<Cryptography, SecureRandom>
 
-const secretOf = (text: string) => Redacted.make(new Uint8Array(hash("sha256", text, "buffer")))
+const deriveSecret = (text: string) => Redacted.make(new Uint8Array(hash("sha256", text, "buffer")))
 
 /**
  * Provides the transport, keys and cryptography of a CloudNode. All nodes share one fixed secret key.
@@ -62,7 +63,8 @@ export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport |
       Effect.map(Transport, (unauthenticated) => withProof(unauthenticated, { _tag: "Node" }))
     ),
     Layer.succeed(CloudKeys, {
-      sealing: [secretOf("cloud")],
+      sealing: [deriveSecret("cloud")],
+      // Stubs: the simulator has no invites and no certificates.
       readInvite: () => undefined,
       certify: () => ""
     }),
@@ -88,8 +90,9 @@ export const layerKeys = (
       const keys = {
         name,
         cloud,
-        signing: secretOf(`${name} signs`),
-        exchange: secretOf(name),
+        signing: deriveSecret(`${name} signs`),
+        exchange: deriveSecret(name),
+        // There is no certificate to renew.
         renewed: () => Effect.void
       }
       const proof: Proof = { _tag: "Client", id: signerOf(yield* cardOf(keys)), name }
@@ -145,8 +148,8 @@ const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   })
 
 /**
- * Exchanges proofs. The caller sends first, as in the protocol that follows, so `receive` never returns a
- * later frame together with the proof.
+ * Exchanges proofs. `connection.receive` can return several frames, and this function keeps only the first.
+ * None is lost, because the sides take turns: the caller sends first, here and in the protocol that follows.
  */
 const exchangeProofs = (connection: Connection, localProof: Proof, side: "caller" | "callee") => {
   const send = connection.send(new TextEncoder().encode(JSON.stringify(localProof)))

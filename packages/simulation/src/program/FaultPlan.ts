@@ -23,8 +23,8 @@ export interface FaultPlan {
   /** Connection resets in the middle of a message, seen by one or both sides. */
   readonly resets?: boolean
   /**
-   * Crashes of one node's process or machine. Use `Program.canLose` to exclude those that the program cannot
-   * survive.
+   * Crashes of one node's process or machine. To skip a crash that the program cannot survive, return false
+   * from `Program.canLose`.
    */
   readonly crashes?: boolean
   /** Simultaneous power loss on all nodes or on a majority. */
@@ -52,14 +52,17 @@ interface Names {
 /** `at` is the start of the fault, in simulated ms. `Fault.ts` explains the other fields. */
 type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
 
-const split: FaultGenerator = (random, at, { all, nodes }) => {
-  const side = random.sample(random.chance(0.7) ? nodes : all, 1 + random.below(nodes.length))
+const bipartition: FaultGenerator = (random, at, { all, nodes }) => {
+  const [first, ...rest] = random.sample(
+    random.chance(0.7) ? nodes : all,
+    1 + random.below(nodes.length)
+  )
   return {
     kind: "partition",
     at,
     forMs: random.integer(300, 12_000),
     shape: random.pick(["split", "split", "oneWay"] as const),
-    nodes: [side[0]!, ...side.slice(1)]
+    nodes: [first!, ...rest]
   }
 }
 
@@ -198,7 +201,7 @@ const clockJump: FaultGenerator = (random, at, { all }) => ({
 
 /** A generator that is listed several times is drawn more often. */
 const allowedGenerators = (plan: FaultPlan, nodeCount: number): ReadonlyArray<FaultGenerator> => [
-  ...(plan.partitions === true ? [split, isolation, ...(nodeCount > 3 ? [ring] : [])] : []),
+  ...(plan.partitions === true ? [bipartition, isolation, ...(nodeCount > 3 ? [ring] : [])] : []),
   ...(plan.slowness === true ? [slowLink, storm] : []),
   ...(plan.resets === true ? [reset, reset] : []),
   ...(plan.crashes === true ? [crash(false), crash(false)] : []),
@@ -221,28 +224,28 @@ export const drawFaults = (
   const generators = allowedGenerators(plan, names.nodes.length)
   if (generators.length === 0) return []
   let weights: ReadonlyArray<number>
-  let total: number
+  let totalWeight: number
   // Each generator takes part in this run with probability 0.6. Repeats until at least one does.
   do {
     weights = generators.map(() => (random.chance(0.6) ? random.next() : 0))
-    total = weights.reduce((sum, weight) => sum + weight, 0)
-  } while (total === 0)
-  const intervalMs = random.pick([500, 1_500, 4_000])
+    totalWeight = weights.reduce((sum, weight) => sum + weight, 0)
+  } while (totalWeight === 0)
+  const meanIntervalMs = random.pick([500, 1_500, 4_000])
   const faults: Array<Fault> = []
-  let faultCount = 0
+  let drawCount = 0
   const { fromMs = 0 } = plan
   for (
     let at = fromMs + random.next() * 1_000;
     at < durationMs;
-    at += 2 * intervalMs * random.next()
+    at += 2 * meanIntervalMs * random.next()
   ) {
-    let roll = random.next() * total
-    const generatorIndex = weights.findIndex((weight) => (roll -= weight) < 0)
+    let roll = random.next() * totalWeight
+    const drawnIndex = weights.findIndex((weight) => (roll -= weight) < 0)
+    // Rounding errors can make `findIndex` return -1.
+    const generate = generators[Math.max(drawnIndex, 0)]!
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const faultRandom = new Random(seed, `faults/${faultCount++}`)
-    faults.push(
-      ...[generators[Math.max(generatorIndex, 0)]!(faultRandom, Math.round(at), names)].flat()
-    )
+    const faultRandom = new Random(seed, `faults/${drawCount++}`)
+    faults.push(...[generate(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

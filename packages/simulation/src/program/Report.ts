@@ -26,6 +26,7 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly seed: number
   /** The seed that chose the order of ready fibers and timers. */
   readonly interleave: number
+  /** The numbers of nodes and of clients. */
   readonly nodes: number
   readonly clients: number
   /** Empty if the run passed. */
@@ -34,7 +35,7 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly broken: ReadonlyArray<Violation>
   /** The hash of what happened in the run, in order. Runs with equal hashes are considered identical. */
   readonly hash: string
-  /** The number of scheduler callbacks and timers that were dispatched. */
+  /** The number of scheduler callbacks and timers that were dispatched. Unrelated to `lastEvents`. */
   readonly events: number
   readonly simulatedMs: number
   /** The highest number of rounds (iterations of `SimClient.untilEnd`) that any client started. */

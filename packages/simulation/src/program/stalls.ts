@@ -24,7 +24,8 @@ const describeNodeStall = ({ fiber, name, services }: Machine): string | undefin
 
 const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
-  if (fiber === undefined || process === undefined) return undefined
+  const isDown = fiber === undefined || process === undefined
+  if (isDown) return undefined
   const location = `in ${innermostName(fiber)}`
   const pending = [...recorder.pendingCalls].findLast((call) => call.client === name)
   if (pending !== undefined) {
@@ -36,6 +37,7 @@ const describeClientStall = ({ kernel, recorder }: World, client: Machine): stri
   return `${name} waits for something outside of the simulation, ${location}`
 }
 
+/** Every fiber has `children` at run time, but Effect's public type omits it. */
 interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
   readonly children: () => Iterable<ParentFiber>
 }

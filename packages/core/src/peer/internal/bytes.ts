@@ -42,6 +42,7 @@ export const seal = Effect.fnUntraced(function* (
   return concat([nonce, yield* encrypt(yield* Aead.key(Aead.aes256Gcm, key), secret, options)])
 }, Effect.orDie)
 
+/** Decrypts the result of `seal`. Fails if `key` or `label` differs, or if `sealed` was altered. */
 export const unseal = Effect.fnUntraced(function* (
   key: Uint8Array,
   label: string,

@@ -23,7 +23,10 @@ export class Writer {
     disk.write(batch)
     const areEarlierConfirmed = this.lastConfirmedBatch === this.lastWrittenBatch
     this.lastWrittenBatch = batch.batch
-    if (injectedBugs.answerBeforeSync === true && !this.process.sendAll(batch.afterPersist)) return
+    if (injectedBugs.answerBeforeSync === true) {
+      const isStillUp = this.process.sendAll(batch.afterPersist)
+      if (!isStillUp) return
+    }
     if ((!batch.mustSync && areEarlierConfirmed) || injectedBugs.persistedBeforeSync === true) {
       this.confirm(batch)
     } else this.startSync()
@@ -49,28 +52,29 @@ export class Writer {
       if (batch.batch > this.lastConfirmedBatch) syncedBatches.push(batch)
     }
     if (process.crashIfDue("afterSync")) return
-    if (process.cloud.profile.mergesBatches) this.confirmAll(syncedBatches)
+    if (process.cloud.profile.mergesBatches) this.confirmMerged(syncedBatches)
     else for (const batch of syncedBatches) if (!this.confirm(batch)) return
     if (this.lastWrittenBatch > this.lastConfirmedBatch) this.startSync()
   }
 
-  /** Reports only the last batch, because `Persisted` covers all earlier batches. */
-  private confirmAll(batches: ReadonlyArray<Batch>): void {
-    for (const batch of batches) if (!this.completeBatch(batch)) return
+  /** Confirms `batches` with one event for the last, because `Persisted` covers all earlier batches. */
+  private confirmMerged(batches: ReadonlyArray<Batch>): void {
+    for (const batch of batches) if (!this.confirmWithoutEvent(batch)) return
     const last = batches.at(-1)
     if (last !== undefined) this.process.step({ _tag: "Persisted", batch: last.batch })
   }
 
   /** Returns whether the process is still up. */
   private confirm(batch: Batch): boolean {
-    if (!this.completeBatch(batch)) return false
+    if (!this.confirmWithoutEvent(batch)) return false
     return this.process.step({ _tag: "Persisted", batch: batch.batch })
   }
 
   /**
-   * Installs the batch's snapshot, if any, and sends its messages. Returns whether the process is still up.
+   * Marks the batch as confirmed, installs its snapshot, if any, and sends its messages. Returns whether the
+   * process is still up.
    */
-  private completeBatch(batch: Batch): boolean {
+  private confirmWithoutEvent(batch: Batch): boolean {
     this.lastConfirmedBatch = batch.batch
     if (batch.snapshot !== undefined) this.process.applier.install(batch.snapshot)
     if (this.process.injectedBugs.answerBeforeSync === true) return true

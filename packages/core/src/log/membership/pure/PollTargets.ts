@@ -1,10 +1,10 @@
 /**
  * Chooses which nodes to poll, that is, to ask with `JoinLog` what they know about the log. There are three
- * stages: the leader, a subset, all nodes. A round stops at the first stage with sufficient replies, so
- * traffic grows linearly with the number of nodes.
+ * stages: the leader, a `subset`, all nodes. A round stops at the first stage with sufficient replies
+ * (`areRepliesSufficient`), so traffic grows linearly with the number of nodes.
  *
- * The replies of an early stage suffice only if they rule out bootstrapping a cloud and abandoning a log. Those
- * two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
+ * The replies of an early stage suffice only if they rule out bootstrapping a cloud and abandoning a log.
+ * Those two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
  */
 import type { JoinResponse } from "../../LogServices.ts"
 import { nodeOf } from "./VoterPolicy.ts"
@@ -12,31 +12,32 @@ import { nodeOf } from "./VoterPolicy.ts"
 /** In a cloud of up to this many nodes, each node keeps a connection to every other. */
 export const fullMeshMax = 7
 /**
- * Every node polls this many of the addresses that sort first, so nodes with the same address list find each
- * other.
+ * The subset includes this many of the addresses that sort first, so nodes with the same address list find
+ * each other.
  */
 const rendezvousCount = 3
 /**
- * The subset may be unreachable or outdated. So while there is no leader, it also includes `perRotation`
- * other addresses, and moves on to the next ones after each interval of this length. Polling all of them at
- * once would add load to nodes that may be silent from overload.
+ * The subset may be unreachable or outdated. So while there is no leader, it also includes this many other
+ * addresses, in rotation. Polling all of them at once would add load to nodes that may be silent from
+ * overload.
  */
+const addressesPerRotation = 2
+/** How often the rotation moves on while the replies are insufficient. */
 const rotationMs = 3000
-const perRotation = 2
 /**
- * The longer interval, used while the subset replies: its nodes are probably about to elect a leader or
- * bootstrap the cloud.
+ * The longer interval, used while the replies are sufficient: the responders are probably about to elect a
+ * leader or bootstrap the cloud.
  */
 const slowRotationMs = 20_000
 
 export interface PollState {
   /** This node's member id. `nodeOf` extracts the node name from such an id. */
   readonly id: string
-  /** The log that this node has joined. */
+  /** The id of the log that this node has joined. Undefined until it has joined one. */
   readonly log: string | undefined
   /** Maps the address of each other node to its name, or to the address itself if the name is unknown. */
   readonly nodeByAddress: ReadonlyMap<string, string>
-  /** Undefined if the leader is unknown, or if the poll must reach the other members too. */
+  /** The leader's node name. Undefined if it is unknown, or if the poll must reach the other members too. */
   readonly leader: string | undefined
   /** The ids of the members according to this node's own log. */
   readonly members: ReadonlyArray<string>
@@ -69,14 +70,15 @@ export const leaderAddresses = ({ nodeByAddress, leader, log }: PollState): Read
  */
 export const subset = (state: PollState): ReadonlyArray<string> => {
   const { replies, nodeByAddress, members } = state
-  if (nodeByAddress.size < fullMeshMax) return []
-  const ids = [...members, ...replies.flatMap((reply) => reply.members)]
-  const bootstrapNode = replies
+  const nodeCount = nodeByAddress.size + 1
+  if (nodeCount <= fullMeshMax) return []
+  const memberIds = [...members, ...replies.flatMap((reply) => reply.members)]
+  const bootstrapNodeIfAny = replies
     .map(({ id }) => nodeOf(id))
     .toSorted()
     .slice(0, 1)
   const sorted = Array.from(nodeByAddress.keys()).toSorted()
-  const likely = addressesOf(nodeByAddress, [...ids.map(nodeOf), ...bootstrapNode])
+  const likely = addressesOf(nodeByAddress, [...memberIds.map(nodeOf), ...bootstrapNodeIfAny])
   return [
     ...new Set([
       ...likely,
@@ -95,8 +97,8 @@ const addressesInRotation = (
   // The first interval adds no addresses.
   if (rotation < 0) return []
   const offset = Array.from(nodeByAddress.values()).filter((node) => node < nodeOf(id)).length
-  const from = (offset + rotation * perRotation) % sorted.length
-  return [...sorted, ...sorted].slice(from, from + perRotation)
+  const from = (offset + rotation * addressesPerRotation) % sorted.length
+  return [...sorted, ...sorted].slice(from, from + addressesPerRotation)
 }
 
 /**
