@@ -12,8 +12,10 @@ import {
 import * as tls from "node:tls"
 
 /** Issues TLS credentials under the cloud key. One PEM holds both the private key and its certificate. */
-const makeCredentials = async (key: string) => {
-  const cloudKey = (await Effect.runPromise(KeyFile.read(key, "DISTRI_KEY"))) as KeyFile.CloudKey
+const makeCredentials = async (pathOrContents: string) => {
+  const cloudKey = (await Effect.runPromise(
+    KeyFile.read(pathOrContents, "DISTRI_KEY")
+  )) as KeyFile.CloudKey
   const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloudKey))
   return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloudKey.signers[0]) }
 }
@@ -54,6 +56,7 @@ export const dial = async (
     ca,
     cert,
     key,
+    // The server's certificate names no host. Its signature is still verified.
     checkServerIdentity: () => undefined
   })
   await once(socket, "secureConnect")

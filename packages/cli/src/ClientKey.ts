@@ -16,8 +16,7 @@ export const client = Command.make(
   "client",
   { name },
   Effect.fnUntraced(function* ({ name }) {
-    const key = yield* cloudKey
-    const clientKey = yield* KeyFile.makeClient(name, key)
+    const clientKey = yield* KeyFile.makeClient(name, yield* cloudKey)
     yield* report({ name, key: clientKey }, clientKey.trimEnd())
   })
 ).pipe(

@@ -6,18 +6,19 @@ import type { Configuration } from "./membership/Configuration.ts"
  * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an empty
  * application state at index 1 and term 1 (`founding` in `Restored.ts`).
  *
- * `reference` locates the snapshot's data, and is empty if there is none. `bytes` is the length of the data,
- * and `digest` its hash.
- *
  * @category models
  * @since 0.1.0
  */
 export interface SnapshotMeta {
+  /** The last entry that the snapshot replaces. `term` and `time` are those of that entry. */
   readonly index: LogIndex
   readonly term: Term
   readonly time: LogTime
   readonly configuration: Configuration
+  /** Locates the snapshot's data. Empty if there is none. */
   readonly reference: string
+  /** The length of the data. */
   readonly bytes: number
+  /** The hash of the data. */
   readonly digest: string
 }

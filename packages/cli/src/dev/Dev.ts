@@ -37,16 +37,16 @@ export const dev = Command.make(
     const main = yield* findProgram(file)
     if (listen !== undefined)
       yield* Effect.flatMap(Effect.fromResult(Address.parse(listen)), requireLoopback)
-    const addresses = yield* freeAddresses(count)
+    const addresses = yield* chooseAddresses(count)
     const dataFolder = yield* makeDataFolder(addresses.length)
     const log = yield* makeLog
-    const platform = yield* Effect.context<Layer.Success<typeof DistriNode.layer>>()
+    const context = yield* Effect.context<Layer.Success<typeof DistriNode.layer>>()
     const cloud = new LocalCloud({
       main,
       addresses,
       dataFolder: resolve(dataFolder),
       scope: yield* Effect.scope,
-      awaitReady: (address) => Effect.provide(awaitReady(address), platform),
+      awaitReady: (address) => Effect.provide(pollUntilReady(address), context),
       log
     })
     yield* Effect.addFinalizer(() =>
@@ -90,19 +90,19 @@ const requireLoopback = (address: Address.Address) =>
     : failCommand(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
 
 /** One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. */
-const freeAddresses = Effect.fnUntraced(function* (count: number | undefined) {
+const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   const { isProven: hasKey, listen } = yield* Transport
   if (hasKey) return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
   const given = yield* Effect.fromResult(Address.list((yield* AddressFlag) ?? "127.0.0.1:7400"))
-  const length = count ?? (given.length > 1 ? given.length : 3)
-  if (length > nodesMax)
+  const nodeCount = count ?? (given.length > 1 ? given.length : 3)
+  if (nodeCount > nodesMax)
     return yield* failCommand(`--nodes takes at most ${nodesMax}, because each is a process`)
   const last = given.at(-1)!
   const { port } = Address.parts(last)
-  if (port === 0 || port + length > 65_536)
-    return yield* failCommand(`--address needs a port from 1 to ${65_536 - length}`)
+  if (port === 0 || port + nodeCount > 65_536)
+    return yield* failCommand(`--address needs a port from 1 to ${65_536 - nodeCount}`)
   const addresses = Array.from(
-    { length },
+    { length: nodeCount },
     (_, index) => given[index] ?? Address.withPort(last, port + index - given.length + 1)
   )
   for (const address of addresses) {
@@ -142,8 +142,8 @@ const makeLog = Effect.gen(function* () {
     )
 })
 
-/** Polls until the node is ready. Each poll has a new client, because a client backs off after failures. */
-const awaitReady = (node: Address.Address) =>
+/** Each poll has a new client, because a client backs off after failures. */
+const pollUntilReady = (node: Address.Address) =>
   Effect.flatMap(Client, ({ call }) =>
     call(StatsService, undefined, { node, timeout: "2 seconds" })
   ).pipe(

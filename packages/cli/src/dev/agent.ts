@@ -29,8 +29,8 @@ const reportImports = () => {
 }
 
 /**
- * Destroys outgoing connections to the ports that the supervisor sends. That partitions the nodes, because
- * one node dials the other. Connections from clients are incoming, so they stay open.
+ * Destroys outgoing connections to the ports that the supervisor sends. The supervisor sends each side of a
+ * partition the ports of the other side. Connections from clients are incoming, so they stay open.
  */
 const blockOutgoingConnections = () => {
   const sockets = new Set<Socket>()

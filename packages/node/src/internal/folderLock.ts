@@ -6,9 +6,9 @@
  * 1. `fcntl` on the empty file `lock`, through SQLite. This lock is always taken. POSIX drops it when
  *    the process closes any descriptor of that file, for example to copy the folder, so it is retaken every
  *    second.
- * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until lock 1 is
+ * 2. `flock` on the folder itself. It belongs to one descriptor, so it covers the time until `fcntl` is
  *    retaken. Node.js has no call for it, so the program `flock` locks an inherited descriptor and exits.
- *    Where that program is missing, only lock 1 is taken.
+ *    Where that program is missing, only the `fcntl` lock is taken.
  */
 import { DiskFailed } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
@@ -17,7 +17,7 @@ import * as fs from "node:fs"
 
 const renewInterval = "1 second"
 
-/** Holds lock 1 until the scope closes. */
+/** Holds the `fcntl` lock until the scope closes. */
 export const lockFile = Effect.fnUntraced(function* (directory: string) {
   // Loaded lazily, because older Node.js releases warn that the module is experimental.
   const sqlite = process.getBuiltinModule("node:sqlite")
@@ -35,7 +35,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
   // On a read-only file SQLite takes just a shared lock, and fails only at the first write. This write
   // detects that case, and is never committed.
   yield* execute("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
-  // An open query holds a shared lock, which keeps the file locked between two transactions.
+  // An open query holds a shared lock, which keeps the file locked between the two statements of `renew`.
   const query = yield* Effect.acquireRelease(
     trySqlite(() => database.prepare("SELECT count(*) FROM sqlite_schema").iterate()),
     (rows) => Effect.sync(() => rows.return?.())
@@ -49,7 +49,7 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
   yield* renew.pipe(Effect.delay(renewInterval), Effect.forever, Effect.forkScoped)
 })
 
-/** Holds lock 2 until `descriptor`, an open descriptor of the folder, is closed. */
+/** Holds the `flock` lock until `descriptor`, an open descriptor of the folder, is closed. */
 export const lockDescriptor = (directory: string, descriptor: number) =>
   Effect.try(() =>
     // The child inherits `descriptor` as its descriptor 3. With `-n` it fails instead of waiting.
@@ -57,7 +57,7 @@ export const lockDescriptor = (directory: string, descriptor: number) =>
       stdio: ["ignore", "ignore", "pipe", descriptor]
     })
   ).pipe(
-    // `flock` prints a message for every failure except a lock conflict.
+    // Only a lock conflict is an error here. It is the one failure for which `flock` prints no message.
     Effect.match({
       onSuccess: ({ status, stderr }) => status === 1 && stderr.length === 0,
       onFailure: () => false

@@ -16,19 +16,19 @@ export const isPromotable = (state: State): boolean => {
 }
 
 /**
- * Starts an election if this node is eligible. `transfer` means that the current leader asked for the
+ * Starts an election if this node is eligible. `isTransfer` means that the current leader asked for the
  * election: there is no pre-vote, and voters respond although that leader is alive.
  */
-export const campaign = (state: State, transfer: boolean): void => {
+export const campaign = (state: State, isTransfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
   // RA16: until a committed membership change is applied, this node would ask the wrong voters.
   if (state.log.hasUnappliedConfChange() && state.injectedBugs.campaignUnapplied !== true) return
-  if (state.config.preVote && !transfer) {
+  if (state.config.preVote && !isTransfer) {
     becomePreCandidate(state)
-    requestVotes(state, "PreVote", false)
+    requestVotes(state, "PreVote")
   } else {
     becomeCandidate(state)
-    requestVotes(state, "Vote", transfer)
+    requestVotes(state, "Vote", isTransfer)
   }
 }
 
@@ -37,7 +37,7 @@ export const campaign = (state: State, transfer: boolean): void => {
  * Otherwise a crash could lose both, and a late grant could elect the restarted node in the same term with
  * a shorter log. A pre-vote is not binding and is sent immediately.
  */
-const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean): void => {
+const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer = false): void => {
   const { id: from, log, outbox } = state
   const { lastIndex, lastTerm } = log
   const term = tag === "PreVote" ? state.term + 1 : state.term
@@ -54,6 +54,7 @@ const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer: boolean):
         to,
         term,
         granted: true,
+        // A granted vote needs no commit position.
         commit: 0,
         commitTerm: 0
       })
@@ -76,7 +77,7 @@ export const onVoteResponse = (state: State, message: VoteResp): void => {
   if (result !== "won") return
   if (state.role === "preCandidate") {
     becomeCandidate(state)
-    requestVotes(state, "Vote", false)
+    requestVotes(state, "Vote")
   } else {
     becomeLeader(state)
     broadcastAppend(state)

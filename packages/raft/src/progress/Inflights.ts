@@ -3,8 +3,7 @@
  * sliding window holds the last index of each message. An acknowledgement frees all messages up to its
  * index.
  *
- * The byte limit is soft: the message that crosses it is sent, the next one is not. The two ring buffers
- * grow on demand, because most followers have only a few messages in flight.
+ * The byte limit is soft: the message that crosses it is sent, the next one is not.
  */
 import { invariant } from "../invariant.ts"
 import type { LogIndex } from "../LogIndex.ts"
@@ -15,6 +14,8 @@ const initialCapacity = 8
 export class Inflights {
   readonly #maxCount: number
   readonly #maxBytes: number
+  // Two parallel ring buffers, whose length is their capacity. They grow on demand, because most followers
+  // have only a few messages in flight.
   #lastIndexes: Array<LogIndex> = []
   #sizes: Array<number> = []
   /** The position of the oldest message in the rings. */

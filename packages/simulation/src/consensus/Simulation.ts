@@ -64,15 +64,12 @@ export const run = (options: RunOptions): Report => {
     injectedBugs: options.injectedBugs ?? {},
     journal
   })
-  const runRecordingExceptions = (body: () => void) => {
-    try {
-      body()
-    } catch (cause) {
-      recordException(cloud, journal, cause)
-    }
-  }
   const clients = options.clients ?? profile.clients
-  runRecordingExceptions(() => runPhases(cloud, journal, clients, faults, durationMs))
+  try {
+    runPhases(cloud, journal, clients, faults, durationMs)
+  } catch (cause) {
+    recordException(cloud, journal, cause)
+  }
   const { network } = cloud
   return {
     seed,
@@ -126,10 +123,8 @@ const runPhases = (
   advance(cloud, journal, settleMs)
   if (isRecoverable) {
     // A follower that is sent one message at a time catches up slowly, so wait while there is progress.
-    for (
-      let previousSum = -1;
-      checkConverged(cloud) !== undefined && sumAppliedIndexes(cloud) > previousSum;
-    ) {
+    let previousSum = -1
+    while (checkConverged(cloud) !== undefined && sumAppliedIndexes(cloud) > previousSum) {
       previousSum = sumAppliedIndexes(cloud)
       advance(cloud, journal, settleMs)
     }
@@ -157,10 +152,10 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
       journal.stats.lateElections++
       advance(cloud, journal, ms)
     }
-    recordLiveness(problem())
+    recordIfRecoverable(problem())
   }
   // Check `canRecover` again: after a membership change, a majority of the voters may have lost disks.
-  const recordLiveness = (problem: string | undefined): void => {
+  const recordIfRecoverable = (problem: string | undefined): void => {
     if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
   }
   // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
@@ -168,22 +163,22 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   const partitionsMinority = random.chance(0.6)
   if (partitionsMinority) advance(cloud, journal, random.between(0, 2_000))
   const minority = partitionsMinority ? drawMinority(cloud, random) : undefined
-  /** The term that the leader must keep, if `expectsStableLeader`. */
-  let stableTerm = 0
+  let majorityTerm = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
     expectRecoveryWithin(tenTimeoutsMs, () => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
-    stableTerm = leaderOf(cloud)?.raft?.term ?? 0
+    majorityTerm = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minorityPartitions++
   }
   expectRecoveryWithin(tenTimeoutsMs, () => checkLeader(cloud))
   if (minority !== undefined && expectsStableLeader)
-    recordLiveness(checkLeaderStable(cloud, stableTerm))
-  stableTerm = leaderOf(cloud)?.raft?.term ?? 0
+    recordIfRecoverable(checkLeaderStable(cloud, majorityTerm))
+  const termBeforeStalls = leaderOf(cloud)?.raft?.term ?? 0
   sendDisruptiveVotes(cloud, random)
-  advance(cloud, journal, scheduleStalls(cloud))
-  if (expectsStableLeader) recordLiveness(checkLeaderStable(cloud, stableTerm))
+  const stallsDurationMs = scheduleStalls(cloud)
+  advance(cloud, journal, stallsDurationMs)
+  if (expectsStableLeader) recordIfRecoverable(checkLeaderStable(cloud, termBeforeStalls))
   if (canRecover(cloud)) journal.stats.livenessChecks++
 }
 

@@ -69,14 +69,14 @@ export function* encode(
   }
   yield encodeAndHash([Records.header(header, state)])
   let records: Array<Value> = []
-  let bytes = 0
-  for (const next of Records.contents(state)) {
-    records.push(next.record)
-    bytes += next.bytes
-    if (bytes < Chunks.chunkBytes) continue
+  let pendingBytes = 0
+  for (const { record, bytes } of Records.contents(state)) {
+    records.push(record)
+    pendingBytes += bytes
+    if (pendingBytes < Chunks.chunkBytes) continue
     yield encodeAndHash(records)
     records = []
-    bytes = 0
+    pendingBytes = 0
   }
   if (records.length > 0) yield encodeAndHash(records)
   yield Chunks.writeHeader(
@@ -86,8 +86,8 @@ export function* encode(
 
 /** @category decoding */
 export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decoder => {
-  const contents = makeContentDecoder(makeHash())
-  const reader = Chunks.makeReader(contents.decodeChunk)
+  const contentDecoder = makeContentDecoder(makeHash())
+  const reader = Chunks.makeReader(contentDecoder.decodeChunk)
   let refused: SnapshotRefused | undefined
   const refuse = (issue: string): SnapshotRefused =>
     (refused = { _tag: "SnapshotRefused", where: reader.where(), issue })
@@ -99,7 +99,7 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
     pushInSteps,
     finish: () => {
       if (refused !== undefined) return refused
-      const loaded = contents.loaded()
+      const loaded = contentDecoder.loaded()
       if (loaded === undefined) return refuse("the snapshot ends before its footer")
       return reader.isAtBoundary() ? loaded : refuse("unexpected data after the footer")
     }
@@ -108,7 +108,8 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
 
 /** Decodes the content of each chunk. `decodeChunk` returns an error message for invalid content. */
 const makeContentDecoder = (hash: Sha256.Sha256) => {
-  let loading: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
+  /** Undefined until the header has been read. */
+  let partial: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
   let loaded: Loaded | undefined
 
   function* verifyAndFinish(footer: Value): Work.Steps<string | undefined> {
@@ -116,11 +117,11 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
     if (decoded._tag === "Failure") return decoded.failure.message
     const { sha256: expectedHash, digest: expectedDigest, ...counts } = decoded.success[1]
     if (!equals(hash.digest(), expectedHash)) return "the SHA-256 differs"
-    const state = yield* loading!.builder.finish()
+    const state = yield* partial!.builder.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
-    loaded = { _tag: "State", state, header: loading!.header }
+    loaded = { _tag: "State", state, header: partial!.header }
     return
   }
 
@@ -131,16 +132,17 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
     if (decoded._tag === "Issue") return `${decoded.path} ${decoded.issue}`
     const records = decoded.value
     if (!Array.isArray(records)) return "the chunk is not a list of records"
-    if (loading !== undefined && isFooter(records)) return yield* verifyAndFinish(records[0])
+    if (partial !== undefined && isFooter(records)) return yield* verifyAndFinish(records[0])
     hash.update(content)
-    if (loading === undefined) {
-      const started = readHeader(records)
-      if (typeof started === "string") return started
-      loading = started
+    if (partial === undefined) {
+      const partialOrIssue = readHeader(records)
+      if (typeof partialOrIssue === "string") return partialOrIssue
+      partial = partialOrIssue
       return
     }
     for (const record of records) {
-      const added = loading.builder.add(record)
+      const added = partial.builder.add(record)
+      // `isReady` saves a generator per record.
       const issue = Work.isReady(added) ? added : yield* Work.wait(added)
       if (issue !== undefined) return issue
     }

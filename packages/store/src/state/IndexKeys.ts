@@ -91,22 +91,23 @@ export const keysOf = (
     else keyEnd += KeyText.of(value ?? null)
   }
   keyEnd += id
-  // Every key repeats the values of the other paths, so check all sizes before building any key.
   if (arrayAt < 0)
     return keyStart.length + keyEnd.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, "")
       : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false }
-  const indexed = indexedValuesAt(document, paths[arrayAt]!)
-  if (indexed === undefined) return refuseLongText(definition.name, paths[arrayAt]!)
-  const all = encodeElements(indexed)
-  if (all.length > Limits.indexEntriesMax)
-    return refuseKeyCount(definition.name, paths[arrayAt]!, all.length)
-  const { bytes, longest } = measure(keyStart, keyEnd, all)
+  const arrayPath = paths[arrayAt]!
+  const reached = expandPath(document, arrayPath)
+  if (reached === undefined) return refuseLongText(definition.name, arrayPath)
+  const elements = encodeElements(reached)
+  if (elements.length > Limits.indexEntriesMax)
+    return refuseKeyCount(definition.name, arrayPath, elements.length)
+  // Every key repeats the values of the other paths, so check all sizes before building any key.
+  const { bytes, longest } = measure(keyStart, keyEnd, elements)
   if (keyStart.length + longest.length + keyEnd.length > Limits.indexKeyMax)
     return refuseKeyLength(definition, document, longest)
   if (bytes > Limits.indexEntriesMaxBytes)
-    return refuseTotalBytes(definition.name, paths[arrayAt]!, bytes)
-  return { _tag: "Keys", keys: all.map((each) => keyStart + each + keyEnd), multi: true }
+    return refuseTotalBytes(definition.name, arrayPath, bytes)
+  return { _tag: "Keys", keys: elements.map((each) => keyStart + each + keyEnd), multi: true }
 }
 
 /** Unlike `+`, `join` creates a contiguous string, which comparisons read without following a pointer. */
@@ -140,8 +141,8 @@ const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof 
   return path.kind === "$folded" && value !== multiValued ? TextIndex.foldValue(value) : value
 }
 
-/** Returns undefined if the text at `path` is too long for `$suffixes`. */
-const indexedValuesAt = (document: Document, path: IndexPath) => {
+/** The values to index for a `multiValued` path. Undefined if the text is too long for `$suffixes`. */
+const expandPath = (document: Document, path: IndexPath) => {
   const reached = values(document, path)
   if (path.kind === undefined) return reached
   const items = reached.flat()
@@ -191,22 +192,22 @@ const measure = (keyStart: string, keyEnd: string, elements: ReadonlyArray<strin
   return { bytes, longest }
 }
 
-const refuseTwoArrays = (index: string, one: IndexPath, other: IndexPath): OperationRefused => {
+const refuseTwoArrays = (indexName: string, one: IndexPath, other: IndexPath): OperationRefused => {
   if (one.kind === "$suffixes" || other.kind === "$suffixes") {
     const { text } = one.kind === "$suffixes" ? other : one
-    return invalidDocument(text, `the index "${index}" cannot combine an array with $suffixes`)
+    return invalidDocument(text, `the index "${indexName}" cannot combine an array with $suffixes`)
   }
-  const message = `an array, as under ${Issue.quoteName(one.text)}: the index "${index}" takes one of them`
+  const message = `an array, as under ${Issue.quoteName(one.text)}: the index "${indexName}" takes one of them`
   return invalidDocument(other.text, message)
 }
 
-const refuseKeyCount = (index: string, { text }: Path, count: number): OperationRefused => {
-  const message = `${count} different elements: the index "${index}" takes ${Limits.indexEntriesMax}`
+const refuseKeyCount = (indexName: string, { text }: Path, count: number): OperationRefused => {
+  const message = `${count} different elements: the index "${indexName}" takes ${Limits.indexEntriesMax}`
   return invalidDocument(text, message)
 }
 
-const refuseLongText = (index: string, { text }: Path): OperationRefused => {
-  const message = `the index "${index}" on $suffixes takes at most ${Limits.indexEntriesMax} characters; search longer texts without it`
+const refuseLongText = (indexName: string, { text }: Path): OperationRefused => {
+  const message = `the index "${indexName}" on $suffixes takes at most ${Limits.indexEntriesMax} characters; search longer texts without it`
   return invalidDocument(text, message)
 }
 
@@ -221,22 +222,25 @@ const refuseKeyLength = (
     return value === multiValued ? longest.length : KeyText.of(value ?? null).length
   })
   const length = lengths.reduce((sum, each) => sum + each, idOf(document).length)
-  const text = keys[lengths.indexOf(Math.max(...lengths))]!
+  const errorPath = keys[lengths.indexOf(Math.max(...lengths))]!
   const max = Limits.indexKeyMax
-  return invalidDocument(text, `a key of ${length} characters: the index "${name}" takes ${max}`)
+  return invalidDocument(
+    errorPath,
+    `a key of ${length} characters: the index "${name}" takes ${max}`
+  )
 }
 
-const refuseTotalBytes = (index: string, { text }: Path, bytes: number): OperationRefused => {
+const refuseTotalBytes = (indexName: string, { text }: Path, bytes: number): OperationRefused => {
   const max = Limits.indexEntriesMaxBytes
   return invalidDocument(
     text,
-    `keys of ${bytes} bytes: the index "${index}" takes ${max} of a document`
+    `keys of ${bytes} bytes: the index "${indexName}" takes ${max} of a document`
   )
 }
 
 const idOf = ({ _id }: Document) => _id
 
-/** Truncates long paths, because the refusal is stored in the state. */
+/** `Issue.inField` truncates a long path, because the refusal is stored in the state. */
 const invalidDocument = (errorPath: string, message: string): OperationRefused => {
   const { issue, path } = Issue.inField(Issue.make(message), errorPath)
   return { _tag: "InvalidDocument", path, issue }

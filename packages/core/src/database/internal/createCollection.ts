@@ -22,9 +22,10 @@ export const create = Effect.fnUntraced(function* <E>(
   const { collection, indexes } = definition
   const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
   const creation = execute({ _tag: "CreateCollection", ...storedDefinition(definition) })
-  if (!(yield* failsWith("CollectionExists", creation))) return
+  const alreadyExists = yield* failsWith("CollectionExists", creation)
+  if (!alreadyExists) return
 
-  // Creating an identical index again succeeds, so `IndexExists` means that the definitions conflict.
+  // Creates the missing indexes. Creating an identical index again succeeds, so `IndexExists` is a conflict.
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
     failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
   )
@@ -41,8 +42,8 @@ export const create = Effect.fnUntraced(function* <E>(
         `"${collection}" keeps the index "${index.name}" ${formatIndex(index)}, which its definition does not name; \`alter\` removes it`
       )
 
-  const optionConflicts = stored === undefined ? [] : optionDifferences(stored, definition)
-  const indexConflicts = conflictingIndexes.map((index) => indexDifference(stored, index))
+  const optionConflicts = stored === undefined ? [] : describeOptionConflicts(stored, definition)
+  const indexConflicts = conflictingIndexes.map((index) => describeIndexConflict(stored, index))
   const issue = `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}. To apply the new definition, run \`alter\` of the collection once`
   if (optionConflicts.length > 0) return yield* new InvalidCommand({ path: "", issue })
   if (conflictingIndexes.length === 0) return
@@ -58,7 +59,7 @@ const failsWith = <A, E>(tag: string, write: Effect.Effect<A, E>): Effect.Effect
       Predicate.isTagged(error, tag) ? Effect.succeed(true) : Effect.fail(error)
   })
 
-const optionDifferences = (stored: Description, defined: Description) =>
+const describeOptionConflicts = (stored: Description, defined: Description) =>
   optionNames
     .filter((name) => stored[name] !== defined[name])
     .map((name) => {
@@ -68,7 +69,7 @@ const optionDifferences = (stored: Description, defined: Description) =>
       return `${name} is ${actual} in the database and ${expected} in the definition`
     })
 
-const indexDifference = (stored: Description | undefined, index: Index) => {
+const describeIndexConflict = (stored: Description | undefined, index: Index) => {
   const actual = stored?.indexes.find(({ name }) => name === index.name)
   return `the index "${index.name}" is ${actual ? formatIndex(actual) : "defined differently"} in the database and ${formatIndex(index)} in the definition`
 }

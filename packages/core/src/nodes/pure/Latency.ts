@@ -17,13 +17,14 @@ const decayMs = 10_000
 const decaySamples = 100
 /** The estimate while no node has a sample. */
 const defaultMs = 100
-const sortEveryMs = 100
+const medianMaxAgeMs = 100
 /** Placement's score multiplies load by latency, so a latency of zero would hide the load. */
 const sampleMinMs = 0.01
 /** An estimate is capped at this multiple of the other nodes' median. */
 const peakRatioMax = 10
 
 interface Entry {
+  /** The moving average at `sampledAtMs`. `estimate` caps it, and decays it towards the median. */
   valueMs: number
   sampledAtMs: number
   /** The value of `Latencies.sampleCount` at this node's last sample. */
@@ -72,9 +73,9 @@ export const recordSample = (
     latencies.entries.set(node, { valueMs: sampleMs, sampledAtMs: nowMs, atSample, rank: -1 })
     return
   }
-  const current = estimate(latencies, entry, nowMs)
+  const estimateMs = estimate(latencies, entry, nowMs)
   const averageMs = sampleMs + (entry.valueMs - sampleMs) * remainingWeight(latencies, entry, nowMs)
-  entry.valueMs = sampleMs >= current ? sampleMs : Math.min(current, averageMs)
+  entry.valueMs = sampleMs >= estimateMs ? sampleMs : Math.min(estimateMs, averageMs)
   entry.sampledAtMs = nowMs
   entry.atSample = atSample
 }
@@ -85,7 +86,7 @@ export const remove = (latencies: Latencies, node: string): void => {
   latencies.sortedAtMs = Number.NEGATIVE_INFINITY
 }
 
-/** The remaining weight of a sample: 1 at first, decaying towards 0. */
+/** The weight of `entry.valueMs`: 1 right after the node's last sample, then decaying towards 0. */
 const remainingWeight = ({ sampleCount, entries }: Latencies, entry: Entry, nowMs: number) =>
   Math.exp(
     -Math.max(
@@ -109,8 +110,8 @@ const decayTowardsMedian = (
   nowMs: number
 ): number => {
   if (othersMedianMs === undefined) return entry.valueMs
-  const valueMs = Math.min(entry.valueMs, peakRatioMax * othersMedianMs)
-  return othersMedianMs + (valueMs - othersMedianMs) * remainingWeight(latencies, entry, nowMs)
+  const cappedMs = Math.min(entry.valueMs, peakRatioMax * othersMedianMs)
+  return othersMedianMs + (cappedMs - othersMedianMs) * remainingWeight(latencies, entry, nowMs)
 }
 
 /** The median estimate of all nodes except `entry`. Of two middle values, takes the lower. */
@@ -124,7 +125,7 @@ const medianOfOthers = ({ sorted }: Latencies, entry: Entry | undefined): number
 /** Sorts the decayed estimates, not the raw samples, so that old samples do not skew the median. */
 const sortIfStale = (latencies: Latencies, nowMs: number): void => {
   const { entries, sorted, sortedAtMs } = latencies
-  if (sorted.length === entries.size && nowMs - sortedAtMs < sortEveryMs) return
+  if (sorted.length === entries.size && nowMs - sortedAtMs < medianMaxAgeMs) return
   const byValue = Array.from(entries.values(), (entry) => {
     const othersMedianMs = entry.rank < 0 ? undefined : medianOfOthers(latencies, entry)
     return { entry, valueMs: decayTowardsMedian(latencies, entry, othersMedianMs, nowMs) }

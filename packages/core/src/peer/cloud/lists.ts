@@ -40,11 +40,11 @@ export const listCatalog = Effect.fnUntraced(function* (
 }, retryOnConflict)
 
 const toPageReply = <D extends { readonly _id: string }, A>(
-  { found, next }: Page<D>,
+  { found, next: cursor }: Page<D>,
   toItem: (document: D) => A
 ) => ({
   items: found.map(({ document }) => toItem(document)),
-  next: next && found.at(-1)?.document._id
+  next: cursor && found.at(-1)?.document._id
 })
 
 type FollowPayload = Payload<typeof Protocol.FollowGrants>
@@ -89,9 +89,10 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   const { documents, poll } = yield* Database
   const { appliedTimeMs } = yield* Directory
   const decode = Schema.decodeUnknownSync(document)
-  const itemOf = (fields: Fields | undefined) =>
+  const decodeItem = (fields: Fields | undefined) =>
     Effect.map(appliedTimeMs, (ms) => toItem(decode(fields), ms))
-  // This linearizable read makes a partitioned node redirect the peer, instead of reporting no changes.
+  // A partitioned node must not report "no changes". This linearizable read fails there, and
+  // `retryOnConflict` then redirects the peer to another node.
   yield* documents.count(collection)
 
   const reply =
@@ -105,7 +106,7 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   const changes: Array<ListChange<A>> = []
   if (reply) {
     for (const event of reply.events)
-      changes.push({ kind: event.kind, item: yield* itemOf(event.after ?? event.before) })
+      changes.push({ kind: event.kind, item: yield* decodeItem(event.after ?? event.before) })
     return { changes, token: reply.token }
   }
 
@@ -114,7 +115,7 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   const initial = events.filter((event) => event.kind === "initial")
   changes.push({
     kind: "list",
-    items: yield* Effect.forEach(initial, (event) => itemOf(event.document))
+    items: yield* Effect.forEach(initial, (event) => decodeItem(event.document))
   })
   return { changes, token: events.find((event) => event.kind === "ready")!.token }
 })
