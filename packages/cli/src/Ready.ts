@@ -8,7 +8,7 @@ import { optionalArgument } from "./Flags.ts"
 import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
-const address = optionalArgument(
+const addressArgument = optionalArgument(
   "ADDRESS",
   "Where the node listens. Default: the node of this machine in DISTRI_NODES"
 )
@@ -20,12 +20,13 @@ const localNodeAddress = Effect.tryPromise({
 
 export const ready = Command.make(
   "ready",
-  { address },
+  { address: addressArgument },
   Effect.fnUntraced(function* ({ address }) {
-    const given = address ?? (yield* AddressFlag)
-    const target = yield* given === undefined
+    // The argument takes precedence over the global flag `--address`.
+    const addressText = address ?? (yield* AddressFlag)
+    const target = yield* addressText === undefined
       ? localNodeAddress
-      : Effect.fromResult(Address.parse(given))
+      : Effect.fromResult(Address.parse(addressText))
     const { state } = yield* Effect.flatMap(Client, ({ call }) =>
       call(StatsService, undefined, { node: target, timeout: "4 seconds" })
     ).pipe(Effect.provide(Client.layer({ seeds: [target] })))

@@ -48,10 +48,10 @@ export const view = Command.make(
       bytes,
       path: route,
       remaining
-    } = yield* Effect.flatMap(Progress.line, (show) =>
+    } = yield* Effect.flatMap(Progress.line, (showProgress) =>
       peer.accessResource(owner.id, name, {
-        onProgress: ({ path, received, total }) =>
-          show(`${formatBytes(received)} of ${formatBytes(total)}, ${path}`)
+        onProgress: ({ path: route, received, total }) =>
+          showProgress(`${formatBytes(received)} of ${formatBytes(total)}, ${route}`)
       })
     ).pipe(
       Effect.scoped,
@@ -65,6 +65,7 @@ export const view = Command.make(
         failCommand(`a view was used up, but the download could not be written: ${message}`)
       )
     )
+    // `warn` prints the result to stderr, because stdout may carry the file.
     yield* report(
       { name, owner: owner.id, bytes: bytes.length, route, remaining },
       `${name} of ${owner.name}: ${formatBytes(bytes.length)}, ${route}, ${formatViews(remaining)} left`,

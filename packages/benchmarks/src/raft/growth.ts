@@ -22,12 +22,11 @@ const clusterFactories: Readonly<Record<string, (size: number) => Cluster>> = {
 }
 
 export const connect = async () => {
-  const make = clusterFactories[new URL(import.meta.url).searchParams.get("by") ?? ""]!
+  const makeCluster = clusterFactories[new URL(import.meta.url).searchParams.get("by") ?? ""]!
   let cached: { readonly size: number; readonly cluster: Cluster } | undefined
   return (load: Load): Promise<Run> => {
-    if (cached?.size !== load.inFlight) {
-      cached = { size: load.inFlight, cluster: make(load.inFlight) }
-    }
+    const size = load.inFlight
+    if (cached?.size !== size) cached = { size, cluster: makeCluster(size) }
     const { cluster } = cached
     return measureProposals({ ...load, inFlight: batchSize }, (batch) => cluster.propose(batch))
   }

@@ -1,5 +1,6 @@
 /**
- * Measures the cost of telemetry on the echo service of `distri.ts`. `mode` is one of:
+ * Measures the cost of telemetry on the echo service of `distri.ts`. The parameter `mode` of this module's
+ * URL is one of:
  *
  * - `span`: calls have a parent span, but no tracer is installed.
  * - `tracer`: client and node also have a tracer, which builds spans and exports none.
@@ -24,9 +25,10 @@ export const serve = () => {
 }
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await CloudOfOne.connect(port, mode === "timeCalls")
+  const timeCalls = mode === "timeCalls"
+  const client = await CloudOfOne.connect(port, timeCalls)
   const call = client.call(Echo, messageOf(import.meta.url).value)
-  if (mode === "timeCalls") return loopEffect(call)
+  if (timeCalls) return loopEffect(call)
   const inSpan = Effect.withParentSpan(call, parent)
   return loopEffect(mode === "tracer" ? Effect.withTracer(inSpan, tracer) : inSpan)
 }

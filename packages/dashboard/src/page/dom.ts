@@ -21,7 +21,10 @@ export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<Vie
   children
 })
 
-/** The key by which `patch` matches a DOM node to a view: its tag with its `key` prop, or its position. */
+/**
+ * The key by which `patchChildren` matches a DOM node to a view. An element's key is its tag and its `key`
+ * prop, which defaults to its position. A text node's key is its position.
+ */
 const keys = new WeakMap<Node, string>()
 
 const create = (tag: string) =>
@@ -29,7 +32,7 @@ const create = (tag: string) =>
     ? document.createElementNS("http://www.w3.org/2000/svg", tag)
     : document.createElement(tag)
 
-const update = (element: Element, { children, props }: VirtualElement) => {
+const patchElement = (element: Element, { children, props }: VirtualElement) => {
   for (const name of element.getAttributeNames())
     if (props[name] === undefined) element.removeAttribute(name)
   for (const [name, value] of Object.entries(props)) {
@@ -38,11 +41,11 @@ const update = (element: Element, { children, props }: VirtualElement) => {
     else if (value !== undefined && element.getAttribute(name) !== String(value))
       element.setAttribute(name, String(value))
   }
-  patch(element, children)
+  patchChildren(element, children)
 }
 
 /** Makes the children of `parent` match `views`. Reuses the nodes whose keys match. */
-const patch = (parent: Element, views: ReadonlyArray<View>) => {
+const patchChildren = (parent: Element, views: ReadonlyArray<View>) => {
   const unused = new Map(Array.from(parent.childNodes, (node) => [keys.get(node), node]))
   const nodes = views.flatMap((view, index) => {
     if (!view) return []
@@ -53,7 +56,7 @@ const patch = (parent: Element, views: ReadonlyArray<View>) => {
     const node = unused.get(key) ?? (typeof view === "string" ? new Text() : create(view.tag))
     unused.delete(key)
     keys.set(node, key)
-    if (typeof view !== "string") update(node as Element, view)
+    if (typeof view !== "string") patchElement(node as Element, view)
     else if (node.textContent !== view) node.textContent = view
     return node
   })
@@ -65,12 +68,12 @@ const patch = (parent: Element, views: ReadonlyArray<View>) => {
   }
 }
 
-let root: () => ReadonlyArray<View>
+let renderPage: () => ReadonlyArray<View>
 
-export const redraw = () => patch(document.body, root())
+export const redraw = () => patchChildren(document.body, renderPage())
 
-export const mount = (view: typeof root) => {
-  root = view
+export const mount = (render: typeof renderPage) => {
+  renderPage = render
   document.body.replaceChildren()
   redraw()
 }

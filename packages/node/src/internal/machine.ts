@@ -6,7 +6,7 @@ import * as Context from "effect/Context"
 import * as dns from "node:dns"
 import * as os from "node:os"
 
-/** The variables that the process was started with. */
+/** The environment variables of this process. */
 export const Environment = Context.Reference<Readonly<Record<string, string | undefined>>>(
   "@distri/node/internal/machine/Environment",
   { defaultValue: () => process.env }

@@ -38,6 +38,7 @@ export const onVoteRequest = (state: State, message: Vote): void => {
   respondToVote(state, message, granted ? message.term : state.term, granted)
 }
 
+/** The response waits until the term and vote are persisted, so that a restart cannot undo them (RA8). */
 export const respondToVote = (state: State, message: Vote, term: Term, granted: boolean): void => {
   const response: VoteResp = {
     _tag: message._tag === "PreVote" ? "PreVoteResp" : "VoteResp",
@@ -65,9 +66,9 @@ export const commitPosition = ({
 /**
  * Advances the commit index from a vote message (as `maybe_commit_by_vote` in tikv/raft-rs).
  *
- * A removed leader may be the only node that knows its removal is committed. The other nodes still need its
- * vote, and it rejects them because its log is longer. The commit index in the rejection ends this deadlock:
- * they apply the removal, and no longer need that vote.
+ * A removed leader may be the only node that knows its removal is committed. The other nodes have not applied
+ * the removal, so they may still need its vote, and it rejects them because its log is longer. The commit
+ * index in the rejection ends this deadlock: they apply the removal, and no longer need that vote.
  */
 export const maybeCommitByVote = (state: State, { commit, commitTerm }: Vote | VoteResp): void => {
   if (state.role === "leader" || !state.log.maybeCommit(commit, commitTerm)) return

@@ -11,7 +11,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import type { Message } from "@distri/raft/Message"
 import type { Output } from "@distri/raft/Output"
-import { encode, hasOutput, make, type Raft, step, take, view } from "@distri/raft/Raft"
+import * as Raft from "@distri/raft/Raft"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
 import { joining, type Restored } from "@distri/raft/Restored"
@@ -50,7 +50,7 @@ export class Process implements SimNode {
 
   /** The second part of `id`. It increases when the disk is lost. */
   private incarnation = 1
-  private core: Raft | undefined = undefined
+  private core: Raft.Raft | undefined = undefined
   private writer: Writer
   private pendingCrash: Crash | undefined = undefined
   /**
@@ -64,6 +64,7 @@ export class Process implements SimNode {
   private isFlushScheduled = false
   private env = { random: () => 0 }
 
+  /** `restored` is the initial content of the disk. It is undefined for a spare node. */
   constructor(cloud: Cloud, nodeIndex: number, restored: Restored | undefined) {
     this.cloud = cloud
     this.nodeIndex = nodeIndex
@@ -85,7 +86,7 @@ export class Process implements SimNode {
   }
 
   encodeState(): Uint8Array | undefined {
-    return this.core === undefined ? undefined : encode(this.core)
+    return this.core === undefined ? undefined : Raft.encode(this.core)
   }
 
   /** The wall clock of this node. */
@@ -109,8 +110,8 @@ export class Process implements SimNode {
     this.isFlushScheduled = false
     this.missedTicks = 0
     cloud.currentNode = this
-    this.core = make(this.config, disk.restore())
-    this.raft = view(this.core)
+    this.core = Raft.make(this.config, disk.restore())
+    this.raft = Raft.view(this.core)
     cloud.emit({ _tag: "Started", node: this })
     this.scheduleTick(this.timing.firstTickMs())
     this.scheduleFlush()
@@ -178,10 +179,7 @@ export class Process implements SimNode {
   }
 
   receive(message: Message): void {
-    if (this.core === undefined) return
-    if (this.pauses.size > 0)
-      this.bufferedTasks.push(() => this.step({ _tag: "Received", message }))
-    else this.step({ _tag: "Received", message })
+    this.run(() => this.step({ _tag: "Received", message }))
   }
 
   /** Runs a task now. Buffers the task if the process is paused, and drops it if the process is down. */
@@ -191,12 +189,15 @@ export class Process implements SimNode {
     else task()
   }
 
-  /** Passes an event to the Raft core and schedules its output. Returns whether the process is still up. */
+  /**
+   * Passes an event to the Raft core, and schedules a flush of its output. Returns whether the process is
+   * still up.
+   */
   step(event: Event): boolean {
     const { core, cloud, generation } = this
     if (core === undefined) return false
     cloud.currentNode = this
-    step(core, event, this.env)
+    Raft.step(core, event, this.env)
     cloud.emit({ _tag: "Stepped", node: this, event })
     this.scheduleFlush()
     return generation === this.generation
@@ -212,7 +213,7 @@ export class Process implements SimNode {
   }
 
   private loseDisk(): void {
-    const { id, disk, cloud } = this
+    const { id: oldId, disk: lostDisk, cloud } = this
     const keepsId = this.injectedBugs.memoryKeepsId === true
     if (!keepsId) {
       this.incarnation++
@@ -221,8 +222,8 @@ export class Process implements SimNode {
     }
     this.disk = this.makeDisk(keepsId ? cloud.bootstrapState : undefined)
     this.stateMachine = new StateMachine(emptySnapshotData(this.disk.snapshot.index))
-    cloud.updateId(this, keepsId ? undefined : id)
-    cloud.emit({ _tag: "DiskLost", node: this, id, disk })
+    cloud.updateId(this, keepsId ? undefined : oldId)
+    cloud.emit({ _tag: "DiskLost", node: this, id: oldId, disk: lostDisk })
   }
 
   private makeDisk(restored: Restored | undefined): Disk {
@@ -254,7 +255,7 @@ export class Process implements SimNode {
     const { core, generation } = this
     if (core === undefined) return
     this.isFlushing = true
-    while (generation === this.generation && hasOutput(core)) this.execute(take(core))
+    while (generation === this.generation && Raft.hasOutput(core)) this.execute(Raft.take(core))
     if (generation === this.generation) this.isFlushing = false
   }
 

@@ -52,7 +52,7 @@ const tryCrypto = (
 const tagBytes = 16
 const noBytes = new Uint8Array()
 
-const aesKey = (key: Aead.Key) =>
+const aesKeyBytes = (key: Aead.Key) =>
   key.algorithm.name === "aes256Gcm" ? Aead.toBytes(key) : dieUnsupported(key.algorithm.name)
 
 const aead = (random: SecureRandom["Service"]) =>
@@ -62,20 +62,23 @@ const aead = (random: SecureRandom["Service"]) =>
         Aead.key(algorithm, bytes)
       ),
     encrypt: (key, plaintext, { aad = noBytes, nonce }) =>
-      Effect.flatMap(aesKey(key), (bytes) =>
+      Effect.flatMap(aesKeyBytes(key), (bytes) =>
         tryCrypto("Aead", "encrypt", () => {
           const cipher = crypto.createCipheriv("aes-256-gcm", bytes, nonce).setAAD(aad)
           return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()])
         })
       ),
     decrypt: (key, ciphertext, { aad = noBytes, nonce }) =>
-      Effect.flatMap(aesKey(key), (bytes) =>
+      Effect.flatMap(aesKeyBytes(key), (bytes) =>
         tryCrypto("Aead", "decrypt", () => {
-          const cipher = crypto.createDecipheriv("aes-256-gcm", bytes, nonce, {
+          const decipher = crypto.createDecipheriv("aes-256-gcm", bytes, nonce, {
             authTagLength: tagBytes
           })
-          cipher.setAAD(aad).setAuthTag(ciphertext.subarray(-tagBytes))
-          return Buffer.concat([cipher.update(ciphertext.subarray(0, -tagBytes)), cipher.final()])
+          decipher.setAAD(aad).setAuthTag(ciphertext.subarray(-tagBytes))
+          return Buffer.concat([
+            decipher.update(ciphertext.subarray(0, -tagBytes)),
+            decipher.final()
+          ])
         })
       )
   })
@@ -90,7 +93,7 @@ const kdf = Kdf.of({
 })
 
 /** The last byte of the object identifier of each curve (RFC 8410). */
-const curves: Record<string, string | undefined> = { x25519: "6e", ed25519: "70" }
+const oidSuffixes: Record<string, string | undefined> = { x25519: "6e", ed25519: "70" }
 
 type Key =
   | Signature.PrivateKey
@@ -100,18 +103,21 @@ type Key =
 
 /** Converts a raw key for `node:crypto`, by prepending the fixed DER header of its format. */
 const importKey = Effect.fnUntraced(function* (key: Key) {
-  const curve = curves[key.algorithm.name] ?? (yield* dieUnsupported(key.algorithm.name))
+  const oidSuffix = oidSuffixes[key.algorithm.name] ?? (yield* dieUnsupported(key.algorithm.name))
   const bytes = yield* Signature.isPrivateKey(key) || Signature.isPublicKey(key)
     ? Signature.toBytes(key)
     : KeyAgreement.toBytes(key)
   const der = (headerHex: string) =>
     ({ key: Buffer.concat([Buffer.from(headerHex, "hex"), bytes]), format: "der" }) as const
   return Signature.isPrivateKey(key) || KeyAgreement.isPrivateKey(key)
-    ? crypto.createPrivateKey({ ...der(`302e020100300506032b65${curve}04220420`), type: "pkcs8" })
-    : crypto.createPublicKey({ ...der(`302a300506032b65${curve}032100`), type: "spki" })
+    ? crypto.createPrivateKey({
+        ...der(`302e020100300506032b65${oidSuffix}04220420`),
+        type: "pkcs8"
+      })
+    : crypto.createPublicKey({ ...der(`302a300506032b65${oidSuffix}032100`), type: "spki" })
 })
 
-const publicBytes = (key: Key) =>
+const publicKeyBytesOf = (key: Key) =>
   Effect.map(importKey(key), (keyObject) =>
     Buffer.from(keyObject.export({ format: "jwk" }).x!, "base64url")
   )
@@ -126,7 +132,9 @@ const signature = Signature.Signature.of({
   verify: (key, signatureBytes, data) =>
     Effect.map(importKey(key), (publicKey) => crypto.verify(null, data, publicKey, signatureBytes)),
   publicKeyOf: (key) =>
-    Effect.flatMap(publicBytes(key), (bytes) => Signature.publicKey(key.algorithm as never, bytes))
+    Effect.flatMap(publicKeyBytesOf(key), (bytes) =>
+      Signature.publicKey(key.algorithm as never, bytes)
+    )
 })
 
 const keyAgreement = KeyAgreement.KeyAgreement.of({
@@ -137,5 +145,5 @@ const keyAgreement = KeyAgreement.KeyAgreement.of({
       (keys) => tryCrypto("KeyAgreement", "deriveSharedSecret", () => crypto.diffieHellman(keys))
     ),
   publicKeyOf: (key) =>
-    Effect.flatMap(publicBytes(key), (bytes) => KeyAgreement.publicKey(key.algorithm, bytes))
+    Effect.flatMap(publicKeyBytesOf(key), (bytes) => KeyAgreement.publicKey(key.algorithm, bytes))
 })

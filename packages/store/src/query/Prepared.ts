@@ -20,6 +20,7 @@ export interface Prepared {
   readonly clauses: Clauses.Clauses | undefined
   readonly matcher: Matcher.Matcher
   readonly sort: Sort.Sort
+  /** Undefined if the query returns whole documents. */
   readonly project: ((document: Fields) => Fields) | undefined
   /** Hashes the query, to bind a cursor to it. Lazy, because most reads need no cursor. */
   readonly fingerprint: () => number
@@ -33,7 +34,7 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
   if (sort._tag !== "Sort") return sort
   const projection = query.projection === undefined ? undefined : Projection.parse(query.projection)
   if (projection?._tag === "InvalidQuery") return projection
-  const hashedParts = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
+  const filterSortProjection = [filter?.text ?? "{}", query.sort ?? [], query.projection ?? null]
   return {
     _tag: "Prepared",
     collection: query.collection,
@@ -43,6 +44,6 @@ export const prepare = (query: Query): Prepared | ReadRefused => {
     project: projection?.project,
     // A cursor identifies its collection by the log index at which the collection was created. Collections
     // created in one batch share that index, so the hash also includes the name.
-    fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...hashedParts]))
+    fingerprint: () => Fingerprint.of(JSON.stringify([query.collection, ...filterSortProjection]))
   }
 }

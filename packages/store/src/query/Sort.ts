@@ -38,7 +38,7 @@ export interface Sort {
   readonly idSign: Direction
 }
 
-/** The maximum number of sort paths. An index covers at most four. */
+/** The maximum number of sort paths. */
 const keysMax = 8
 
 /** @category constructors */
@@ -75,7 +75,8 @@ export const positionOf = (
 }
 
 /**
- * Fast path of `positionOf`. Returns undefined unless every sort value is a short scalar.
+ * Fast path of `positionOf`. Returns undefined unless every sort value is a short scalar, which is cheap
+ * enough to compare without pausing.
  *
  * @category getters
  */
@@ -102,7 +103,7 @@ export const compare = ({ idSign, keys }: Sort, a: Position, b: Position): numbe
 }
 
 /**
- * Like `compare`, but charges `bytes` per path to the work budget, and can pause between paths (`Work.ts`).
+ * Like `compare`, but charges `costPerPath` to the work budget, and can pause between paths (`Work.ts`).
  *
  * @category comparing
  */
@@ -110,16 +111,17 @@ export const compareInSteps = (
   sort: Sort,
   a: Position,
   b: Position,
-  bytes: number
+  costPerPath: number
 ): Work.Work<number> => {
   const byValues = Work.reduce(sort.keys, 0, (order, { sign }, at) => {
     if (order !== 0) return order
-    Work.spend(bytes)
+    Work.spend(costPerPath)
     return compareValues(a.values[at], b.values[at]) * sign
   })
   return Work.andThen(byValues, (order) => order || compare(byId, a, b) * sort.idSign)
 }
 
+/** The smallest value at `path` if the key is ascending, else the largest. A missing value counts as null. */
 const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
   let best: Value | undefined
   /**

@@ -32,11 +32,11 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   const { collection } = search
   const hasFilter = prepared.clauses !== undefined
   if (!hasFilter) {
-    let resume = () => countUnexpired(collection, state)
+    let runStep = () => countUnexpired(collection, state)
     const next = (): More | Counted => {
-      const counted = resume()
-      if (!Work.isPaused(counted)) return { _tag: "Counted", count: counted }
-      resume = counted.resume
+      const work = runStep()
+      if (!Work.isPaused(work)) return { _tag: "Counted", count: work }
+      runStep = work.resume
       return more
     }
     return { _tag: "Reader", next }
@@ -54,7 +54,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
 /**
  * Runs the query, and returns its plan with the numbers of documents scanned and matched.
  *
- * If the plan is not `sorted` and more than `sortMax` documents match, a read of the query is refused.
+ * If the plan needs an in-memory sort (`sorted` is false) and more than `sortMax` documents match, `explain`
+ * still succeeds, but a read of the query is refused with `SortTooLarge`.
  *
  * @category constructors
  */
@@ -72,7 +73,7 @@ export const explain = (
   }))
 }
 
-interface Total {
+interface ScanStats {
   readonly access: AccessPath
   readonly scanned: number
   readonly matched: number
@@ -84,7 +85,7 @@ class CountingReader<A> implements Reader<A> {
 
   private readonly search: Search
   private readonly sort: Sort.Sort
-  private readonly finish: (total: Total) => A
+  private readonly finish: (stats: ScanStats) => A
   private readonly fallback: AccessPath | undefined
   private access: AccessPath
   private matches: Matches
@@ -94,7 +95,7 @@ class CountingReader<A> implements Reader<A> {
     search: Search,
     { access, fallback }: AccessPlan,
     sort: Sort.Sort,
-    finish: (total: Total) => A
+    finish: (stats: ScanStats) => A
   ) {
     this.search = search
     this.sort = sort

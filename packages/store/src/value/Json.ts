@@ -53,7 +53,7 @@ export const fromJson = (json: unknown): Decoded | Issue.Issue =>
  * @category models
  */
 export interface DecodeOptions {
-  /** False if the strings are known to contain no lone surrogates. */
+  /** Whether to check strings and field names for lone surrogates. False if they are known to have none. */
   readonly checkTexts: boolean
   /** Decodes the operand of `$bytes`. Returns undefined if it is invalid. */
   readonly bytes: (operand: unknown) => Uint8Array | undefined
@@ -61,7 +61,10 @@ export interface DecodeOptions {
   readonly bytesExpected: string
   /** Whether decoding may mutate the input instead of copying the parts that change. */
   readonly inPlace: boolean
-  /** Whether an object can also be `{"$fields": [[name, value], ...]}`. */
+  /**
+   * Whether an object can also be `{"$fields": [[name, value], ...]}`. `Packed.ts` uses this form for field
+   * names that need escaping.
+   */
   readonly pairs: boolean
 }
 
@@ -154,7 +157,7 @@ const readTagged = (reader: Reader, fields: Fields, depth: number): Value => {
   const isOnlyField = Object.keys(fields).length === 1
   if (Object.hasOwn(fields, "$date")) {
     const ms = fields["$date"]
-    if (isOnlyField && isTime(ms)) return date(ms)
+    if (isOnlyField && isTimestamp(ms)) return date(ms)
     return refuse(reader, 'a date is {"$date": ms}, in whole milliseconds, and no other field')
   }
   if (Object.hasOwn(fields, "$bytes")) {
@@ -184,7 +187,7 @@ const pairsExpected = "fields in pairs are a list of names with values, and no o
 /** The furthest from 1970 that a date can be. */
 const dateMaxMs = 8.64e15
 
-const isTime = (ms: unknown): ms is number =>
+const isTimestamp = (ms: unknown): ms is number =>
   typeof ms === "number" && Number.isInteger(ms) && Math.abs(ms) <= dateMaxMs
 
 /** @deprecated Use `DecodeOptions`. */

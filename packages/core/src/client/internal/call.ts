@@ -81,7 +81,7 @@ export type RunCall = <A, E>(
 export const makeRunCall = Effect.gen(function* () {
   const pool = yield* ConnectionPool
   const { nodes } = yield* NodeTable
-  const random = yield* SecureRandom.SecureRandom
+  const secureRandom = yield* SecureRandom.SecureRandom
   const prng = yield* Random.Random
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -94,7 +94,7 @@ export const makeRunCall = Effect.gen(function* () {
     seen: SeenVersion.initial
   }
   // A random prefix per client plus a counter is as unique as a random key per call.
-  const keyPrefix = yield* random.uuidV7()
+  const keyPrefix = yield* secureRandom.uuidV7()
   let keyCounter = 0
 
   const reportedRepeat = (service: string) => repeatOf(SubscriptionRef.getUnsafe(nodes), service)
@@ -115,7 +115,7 @@ export const makeRunCall = Effect.gen(function* () {
     Effect.callback((resume) => {
       // Inside a handler, the deadline of the request being handled also limits the call.
       const { deadlineMs } = Context.get(context, CurrentRequest)
-      const params = {
+      const callParams = {
         service: spec.request.target.service,
         repeat,
         call: spec,
@@ -127,7 +127,7 @@ export const makeRunCall = Effect.gen(function* () {
         startMs,
         deadlineMs: Math.min(startMs + timeoutMs, deadlineMs)
       }
-      const call = new Call(shared, params, context, decode, resume)
+      const call = new Call(shared, callParams, context, decode, resume)
       call.start()
       return Effect.sync(() => call.interrupt())
     })
@@ -164,7 +164,7 @@ const withSpans =
           spec.request.target.service
         )
 
-/** Records the duration of each call that counts toward a node's limits, so not of streams or long polls. */
+/** Records the duration of each call that counts toward a node's limits. Streams and long polls do not. */
 export const withDurations =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
   (context, spec, options, decode) => {
@@ -172,9 +172,11 @@ export const withDurations =
     if (!spec.countsTowardLimits) return result
     const { service } = spec.request.target
     // The name in an untyped call may be user input, so only a known service gets its own metric label.
-    return timed(result, () =>
-      (spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)) ? service : Tracing.other
-    )
+    return timed(result, () => {
+      const repeat = spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)
+      const isKnownService = repeat !== undefined
+      return isKnownService ? service : Tracing.other
+    })
   }
 
 const noOptions: Options = {}
@@ -211,7 +213,7 @@ const checkHead = (
  * The errors of a write that apply to one attempt only. The database stores any other result, and returns it
  * to every retry.
  */
-const attemptErrors: ReadonlyArray<string> = [
+const attemptErrorTags: ReadonlyArray<string> = [
   "Unavailable",
   "Overloaded",
   "DatabaseFull",
@@ -231,7 +233,7 @@ export const resolveUnknownOutcome = <E>(
   error: E
 ): E | CallError => {
   const { _tag: tag } = (error ?? {}) as { readonly _tag?: string }
-  const isAttemptError = tag !== undefined && attemptErrors.includes(tag) && isWrite(service)
+  const isAttemptError = tag !== undefined && attemptErrorTags.includes(tag) && isWrite(service)
   return unknownOutcome !== undefined && isAttemptError ? unknownOutcome : error
 }
 
@@ -266,6 +268,7 @@ export const makeDeadlines = Effect.fnUntraced(function* (nowMs: () => number) {
     entry.timerIndex = -1
   }
 
+  /** Returns the milliseconds until the next deadline, or `Infinity` if there is none. */
   const expireDue = () => {
     const now = nowMs()
     wakeAtMs = Infinity

@@ -13,8 +13,8 @@ const floatBytes = new Uint8Array(floatScratch.buffer)
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** The shared output buffer. Large enough for the frame prefix (`Wire.ts`) and the largest head. */
-export const buffer = new Uint8Array(0x10000 + 0x20000)
+/** The shared output buffer. Larger than the frame prefix (`Wire.ts`) plus the largest head (64 KiB). */
+export const buffer = new Uint8Array(192 * 1024)
 
 export const writeNumber = (offset: number, value: number): number => {
   floatScratch[0] = value
@@ -75,30 +75,30 @@ export const issueOf = (error: unknown): string => {
   throw error
 }
 
-/** The input. The unread range is `position` to `end`. */
-let bytes: Uint8Array = buffer
+/** The unread range of `input` is `position` to `end`. */
+let input: Uint8Array = buffer
 let position = 0
 let end = 0
 
-export const setInput = (from: Uint8Array, start: number, stop: number): void => {
-  bytes = from
+export const setInput = (bytes: Uint8Array, start: number, stop: number): void => {
+  input = bytes
   position = start
   end = stop
 }
 
 export const readByte = (): number =>
-  position < end ? bytes[position++]! : throwMalformed("head is truncated")
+  position < end ? input[position++]! : throwMalformed("head is truncated")
 
 /** Skips the next byte if it is `tag`, which marks an optional field. */
 export const readTag = (tag: number): boolean => {
-  const isPresent = position < end && bytes[position] === tag
+  const isPresent = position < end && input[position] === tag
   if (isPresent) position++
   return isPresent
 }
 
 export const readLength = (): number => {
   if (position + 2 > end) throwMalformed("head is truncated")
-  const length = (bytes[position]! << 8) | bytes[position + 1]!
+  const length = (input[position]! << 8) | input[position + 1]!
   position += 2
   return length
 }
@@ -106,13 +106,13 @@ export const readLength = (): number => {
 /** Reads the next length without advancing. */
 export const peekLength = (): number => {
   if (position + 2 > end) throwMalformed("head is truncated")
-  return (bytes[position]! << 8) | bytes[position + 1]!
+  return (input[position]! << 8) | input[position + 1]!
 }
 
 const noBytes = new Uint8Array()
 
 /** The unread bytes, as a view. */
-export const remaining = (): Uint8Array => bytes.subarray(position, end)
+export const remaining = (): Uint8Array => input.subarray(position, end)
 
 /** Reads length-prefixed bytes, as a view. */
 export const readPrefixed = (): Uint8Array => {
@@ -120,7 +120,7 @@ export const readPrefixed = (): Uint8Array => {
   if (length === 0) return noBytes
   if (position + length > end) throwMalformed("head is truncated")
   position += length
-  return bytes.subarray(position - length, position)
+  return input.subarray(position - length, position)
 }
 
 export const writeBytes = (offset: number, source: Uint8Array): number => {
@@ -149,23 +149,24 @@ const numberMax = Number.MAX_SAFE_INTEGER
 /** Reads a number, which must be between 0 and `Number.MAX_SAFE_INTEGER`. */
 export const readNumber = (): number => {
   if (position + 8 > end) throwMalformed("head is truncated")
-  floatBytes[0] = bytes[position]!
-  floatBytes[1] = bytes[position + 1]!
-  floatBytes[2] = bytes[position + 2]!
-  floatBytes[3] = bytes[position + 3]!
-  floatBytes[4] = bytes[position + 4]!
-  floatBytes[5] = bytes[position + 5]!
-  floatBytes[6] = bytes[position + 6]!
-  floatBytes[7] = bytes[position + 7]!
+  floatBytes[0] = input[position]!
+  floatBytes[1] = input[position + 1]!
+  floatBytes[2] = input[position + 2]!
+  floatBytes[3] = input[position + 3]!
+  floatBytes[4] = input[position + 4]!
+  floatBytes[5] = input[position + 5]!
+  floatBytes[6] = input[position + 6]!
+  floatBytes[7] = input[position + 7]!
   position += 8
   const value = floatScratch[0]!
   return value >= 0 && value <= numberMax ? value : throwMalformed("a number is out of range")
 }
 
+/** `maxLength` limits the length of the decoded string, not its bytes. */
 export const readText = (maxLength: number): string => {
   const length = readLength()
   if (position + length > end) throwMalformed("head is truncated")
-  const text = length === 0 ? "" : decoder.decode(bytes.subarray(position, position + length))
+  const text = length === 0 ? "" : decoder.decode(input.subarray(position, position + length))
   position += length
   return text.length <= maxLength ? text : throwMalformed("a string is too long")
 }
@@ -175,13 +176,19 @@ interface CacheEntry<A> {
   readonly value: A
 }
 
+/** A power of two, so that a bit mask selects the slot. */
+const cacheSlots = 64
+
 /** A small cache of decoded values, keyed by their bytes. A collision evicts the older entry. */
 export class DecodeCache<A> {
-  readonly #cached: Array<CacheEntry<A> | undefined> = Array.from({ length: 64 }, () => undefined)
-  readonly #read: () => A
+  readonly #slots: Array<CacheEntry<A> | undefined> = Array.from(
+    { length: cacheSlots },
+    () => undefined
+  )
+  readonly #decode: () => A
 
-  constructor(read: () => A) {
-    this.#read = read
+  constructor(decode: () => A) {
+    this.#decode = decode
   }
 
   /** Decodes the next `length` bytes, or returns their cached value. */
@@ -190,17 +197,17 @@ export class DecodeCache<A> {
     if (start + length > end) throwMalformed("head is truncated")
     let hash = length
     // Sample the whole range, because the cached service names often share a prefix.
-    for (let i = start; i < start + length; i += 3) hash = (hash * 31 + bytes[i]!) | 0
-    const slot = hash & 63
-    const cached = this.#cached[slot]
+    for (let i = start; i < start + length; i += 3) hash = (hash * 31 + input[i]!) | 0
+    const slot = hash & (cacheSlots - 1)
+    const cached = this.#slots[slot]
     if (cached !== undefined && inputEquals(cached.bytes, start, length)) {
       position = start + length
       return cached.value
     }
     const outerEnd = end
     end = start + length
-    const value = this.#read()
-    this.#cached[slot] = { bytes: new Uint8Array(bytes.subarray(start, start + length)), value }
+    const value = this.#decode()
+    this.#slots[slot] = { bytes: new Uint8Array(input.subarray(start, start + length)), value }
     position = start + length
     end = outerEnd
     return value
@@ -209,6 +216,6 @@ export class DecodeCache<A> {
 
 const inputEquals = (cached: Uint8Array, start: number, length: number): boolean => {
   if (cached.length !== length) return false
-  for (let i = 0; i < length; i++) if (cached[i] !== bytes[start + i]) return false
+  for (let i = 0; i < length; i++) if (cached[i] !== input[start + i]) return false
   return true
 }
