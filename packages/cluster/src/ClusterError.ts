@@ -1,7 +1,7 @@
 /** The errors that Distri's storage and transport add to those of Effect Cluster. */
 import * as Schema from "effect/Schema"
 
-/** A payload, result or queue element exceeds the size limit. @category errors */
+/** A payload, result or queue element is too large to store or send. `what` names it. @category errors */
 export class MessageTooLarge extends Schema.TaggedError<MessageTooLarge>()("MessageTooLarge", {
   what: Schema.String,
   bytes: Schema.Natural,

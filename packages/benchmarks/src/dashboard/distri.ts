@@ -1,6 +1,6 @@
 /**
- * The request benchmark, against a node that also serves a dashboard. With the URL parameter `page`, the
- * client polls the dashboard like an open page. A real browser would compete for CPU.
+ * The request benchmark, against a node that also serves a dashboard. If this module's URL has the
+ * parameter `page`, the client polls the dashboard like an open page. A real browser would compete for CPU.
  */
 import { Client } from "@distri/core/client/Client"
 import { Dashboard } from "@distri/dashboard"
@@ -11,9 +11,10 @@ import type { Contender } from "../Benchmark.ts"
 import * as Request from "../request/distri.ts"
 
 export const serve = async () => {
-  const client = Client.layer({ seeds: [`127.0.0.1:${await Request.serve()}`] })
-  const layer = Layer.provide(Dashboard.layer({ listen: "127.0.0.1:0" }), client)
-  const { url } = await ManagedRuntime.make(Layer.provide(layer, DistriNode.layer)).runPromise(
+  const nodePort = await Request.serve()
+  const client = Client.layer({ seeds: [`127.0.0.1:${nodePort}`] })
+  const dashboard = Layer.provide(Dashboard.layer({ listen: "127.0.0.1:0" }), client)
+  const { url } = await ManagedRuntime.make(Layer.provide(dashboard, DistriNode.layer)).runPromise(
     Dashboard
   )
   return Number(new URL(url).port)

@@ -44,18 +44,17 @@ const counts = { connections: 0, frames: 0, bytes: 0 }
 const countFrame = (bytes: number) => {
   counts.frames++
   counts.bytes += bytes
-  return true
 }
 
 const instrumentConnection = (connection: Connection): Connection => ({
   ...connection,
   send: (head, body) =>
-    Effect.map(
-      connection.send(head, body),
-      () => void countFrame(head.length + (body?.length ?? 0))
-    ),
-  offer: (head, headBytes, body, flush) =>
-    connection.offer?.(head, headBytes, body, flush) === true && countFrame(headBytes + body.length)
+    Effect.map(connection.send(head, body), () => countFrame(head.length + (body?.length ?? 0))),
+  offer: (head, headBytes, body, flush) => {
+    const isAccepted = connection.offer?.(head, headBytes, body, flush) === true
+    if (isAccepted) countFrame(headBytes + body.length)
+    return isAccepted
+  }
 })
 
 const countWhileOpen = Effect.acquireRelease(
@@ -79,8 +78,8 @@ const countReachableNodes = (seed: string) =>
     Effect.provide(Client.layer({ seeds: [seed] }))
   )
 
-const measure = Effect.fnUntraced(function* (nodes: number) {
-  const ports = yield* Effect.promise(() => freePorts(nodes))
+const measure = Effect.fnUntraced(function* (nodeCount: number) {
+  const ports = yield* Effect.promise(() => freePorts(nodeCount))
   const seeds = ports.map((port) => `127.0.0.1:${port}`).toSorted()
   const start = (listen: string) => Layer.build(CloudNode.layer(RpcGroup.make(), { listen, seeds }))
   const startMs = performance.now()
@@ -91,12 +90,18 @@ const measure = Effect.fnUntraced(function* (nodes: number) {
   const before = { ...counts, cpu: process.cpuUsage() }
   yield* Effect.sleep(windowSeconds * 1000)
   const { system, user } = process.cpuUsage(before.cpu)
-  const cpuMs = (system + user) / 1000 / windowSeconds
-  const frames = (counts.frames - before.frames) / windowSeconds
-  const kilobytes = (counts.bytes - before.bytes) / 1000 / windowSeconds
-  const rates = [frames, frames / nodes, kilobytes, cpuMs, cpuMs / nodes]
+  const cpuMsPerSecond = (system + user) / 1000 / windowSeconds
+  const framesPerSecond = (counts.frames - before.frames) / windowSeconds
+  const kilobytesPerSecond = (counts.bytes - before.bytes) / 1000 / windowSeconds
+  const rates = [
+    framesPerSecond,
+    framesPerSecond / nodeCount,
+    kilobytesPerSecond,
+    cpuMsPerSecond,
+    cpuMsPerSecond / nodeCount
+  ]
   print([
-    nodes,
+    nodeCount,
     readySeconds.toFixed(1),
     counts.connections,
     ...rates.map((rate) => rate.toFixed(1)),
@@ -117,8 +122,8 @@ if (args[0] === "--child") {
   )
 } else if (args.every((arg) => /^[1-9]\d*$/.test(arg))) {
   print(columns)
-  for (const nodes of args.length > 0 ? args : ["3", "7", "10", "30", "100"]) {
-    const childArgs = [...process.execArgv, import.meta.filename, "--child", nodes]
+  for (const nodeCount of args.length > 0 ? args : ["3", "7", "10", "30", "100"]) {
+    const childArgs = [...process.execArgv, import.meta.filename, "--child", nodeCount]
     if (spawnSync(process.execPath, childArgs, { stdio: "inherit" }).status !== 0) process.exit(1)
   }
 } else {

@@ -26,7 +26,7 @@ const moduleUrl = (file: string, options: Readonly<Record<string, string>>) =>
   contenderUrl(import.meta.url, file, options)
 
 /** By default JetStream acknowledges writes before it syncs them, so both settings are measured. */
-const jetStream: Readonly<Record<Storage, Benchmark["contenders"]>> = {
+const jetStreamContenders: Readonly<Record<Storage, Benchmark["contenders"]>> = {
   disk: [
     ["JetStream, syncs every 2 min", moduleUrl("nats", { storage: "disk" })],
     ["JetStream, syncs each write", moduleUrl("nats", { storage: "disk", sync: "always" })]
@@ -44,7 +44,7 @@ const writeBenchmark = (storage: Storage, title: string): Benchmark => ({
     ["distri, 3 nodes", moduleUrl("distri", { storage })],
     ["minimal Node.js, 3 nodes", moduleUrl("minimal", { storage })],
     ["etcd, 3 nodes", moduleUrl("etcd", { storage })],
-    ...jetStream[storage],
+    ...jetStreamContenders[storage],
     ["Redis, one server", moduleUrl("redis", { storage })],
     ["PostgreSQL, one server", moduleUrl("postgres", { storage })]
   ]

@@ -66,36 +66,38 @@ export const importCommand = Command.make(
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
     const isPipe = (yield* Files.sizeOf(file)) === undefined
-    const { start: prefix, text } = yield* openText(
+    const { start: firstChunk, text } = yield* openText(
       isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
       encoding
     )
     // A failed command earlier in a pipe must not look like a successful import.
-    if (prefix.trim() === "") return yield* failCommand(`${Files.nameOf(file)} is empty`)
-    if (prefix.trimStart().startsWith("```"))
+    if (firstChunk.trim() === "") return yield* failCommand(`${Files.nameOf(file)} is empty`)
+    if (firstChunk.trimStart().startsWith("```"))
       return yield* failCommand("the input is a Markdown code block; remove the lines with ```")
-    const isCsv = format ? format === "csv" : looksLikeCsv(file, prefix)
-    if (
-      !isCsv &&
-      Object.values(csv)
-        .flat()
-        .some((flag) => flag !== undefined)
-    )
+    const isCsv = format ? format === "csv" : looksLikeCsv(file, firstChunk)
+    const hasCsvFlags = Object.values(csv)
+      .flat()
+      .some((flag) => flag !== undefined)
+    if (!isCsv && hasCsvFlags)
       return yield* failCommand(
         "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
       )
-    const parsed = isCsv ? yield* fromCsv(text, prefix, csv, idField) : fromJson(text)
+    const parsed = isCsv ? yield* fromCsv(text, firstChunk, csv, idField) : fromJson(text)
     const records = Stream.mapArrayEffect(parsed, (batch) =>
       Effect.forEach(batch, (record) => withId(record, idField))
     )
-    const checked = yield* check(records, onConflict === "fail")
-    if (checked.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
-    if (onConflict !== "fail" && checked.total > 0 && checked.withoutId === checked.total)
+    const inputCounts = yield* validateAndCount(records, onConflict === "fail")
+    if (inputCounts.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
+    if (
+      onConflict !== "fail" &&
+      inputCounts.total > 0 &&
+      inputCounts.withoutId === inputCounts.total
+    )
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
-    const counts = yield* load(collection, records, checked, onConflict)
+    const counts = yield* load(collection, records, inputCounts, onConflict)
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
     yield* report({ collection, ...counts }, `${collection}: ${parts.join(", ")}`)
   }, Effect.scoped)
@@ -110,9 +112,9 @@ export const importCommand = Command.make(
 )
 
 /** The extension decides. Without a known one, input that begins with `[`, `{` or a comment is JSON. */
-const looksLikeCsv = (file: string, prefix: string) =>
+const looksLikeCsv = (file: string, firstChunk: string) =>
   /\.[ct]sv(\.gz)?$/i.test(file) ||
-  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(prefix))
+  !(/\.(nd)?jsonl?(\.gz)?$/i.test(file) || /^\s*([[{]|\/[/*])/.test(firstChunk))
 
 const documentsOf = (records: Records) => Stream.map(records, ({ document }) => document)
 
@@ -130,7 +132,7 @@ const withId = (record: Located, field: string | undefined): Effect.Effect<Locat
 }
 
 /** Validates every document as a node would, and counts them. */
-const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
+const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
   const lineOfId = new Map<unknown, number>()
   const counts = { total: 0, withoutId: 0 }
   yield* Stream.runForEach(Progress.ofItems(records, "checking"), ({ document, line }) => {
@@ -159,12 +161,12 @@ const check = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boo
 /** Rejects a file such as `{"items": [...]}`: it could be one document, or a wrapper around many. */
 const rejectWrapper = (records: Records) =>
   Stream.runForEach(documentsOf(records), (document) => {
-    const [list] =
+    const [listField] =
       Object.entries(document).find(([, value]) => Array.isArray(value) && isObject(value[0])) ?? []
-    return list === undefined || "_id" in document
+    return listField === undefined || "_id" in document
       ? Effect.void
       : failCommand(
-          `the input is one object with a list "${list}"; to import the list, extract it first, for example with jq; to import the object, add --format jsonl`
+          `the input is one object with a list "${listField}"; to import the list, extract it first, for example with jq; to import the object, add --format jsonl`
         )
   })
 
@@ -172,7 +174,7 @@ const load = Effect.fnUntraced(
   function* (
     collection: string,
     records: Records,
-    { total, withoutId }: Effect.Success<ReturnType<typeof check>>,
+    { total, withoutId }: Effect.Success<ReturnType<typeof validateAndCount>>,
     onConflict: LoadOptions["onConflict"]
   ) {
     const { documents } = yield* Client
@@ -195,12 +197,12 @@ const load = Effect.fnUntraced(
         "AddAllFailed",
         Effect.fnUntraced(function* ({ added, position, reason }) {
           const where = position === undefined ? "" : `line ${yield* lineAt(position)}: `
-          const done = `imported ${formatNumber(added)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
-          const next =
+          const progress = `imported ${formatNumber(added)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
+          const advice =
             withoutId > 0
               ? `the rest begins in line ${yield* lineAt(added)}`
               : `to continue, repeat the import with --on-conflict ${onConflict === "fail" ? "keep or replace" : onConflict}`
-          return yield* failCommand(`${where}${reason.message}\n${done}; ${next}`)
+          return yield* failCommand(`${where}${reason.message}\n${progress}; ${advice}`)
         })
       )
     )

@@ -20,7 +20,7 @@ export const validateHistory = (
     if (called < lastReturn) {
       return `client ${client} calls at ${called}, before its last call returned at ${lastReturn}`
     }
-    // A client that gave up may call again, although its operation may still take effect.
+    // If the client gave up, `returned` is Infinity. It may call again while that operation is pending.
     if (returned < Infinity) busyUntil.set(client, returned)
   }
   return undefined

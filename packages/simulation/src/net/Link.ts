@@ -44,7 +44,7 @@ export class Link {
     if (this.partitionCount++ === 0) this.cutSinceMs = nowMs
   }
 
-  /** Ends one cut. If no other cut remains, waiting senders retransmit after a backoff. */
+  /** Ends one cut. If no other cut remains, the blocked senders retransmit after a backoff. */
   restore(nowMs: number): void {
     if (--this.partitionCount > 0) return
     const senders = [...this.blockedSenders]
@@ -60,6 +60,7 @@ export class Link {
     this.blockedSenders.add(sender)
   }
 
+  /** After a change of the bandwidth, new packets do not queue behind earlier ones. */
   limitBandwidth(bytesPerMs: number, nowMs: number): void {
     if (bytesPerMs === this.bytesPerMs) return
     this.bytesPerMs = bytesPerMs

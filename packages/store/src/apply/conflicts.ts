@@ -71,8 +71,8 @@ const emptyHash = Fingerprint.of("")
 const addToHash = (hash: number, draft: Draft.Draft, collection: string, stored: Stored) => {
   Work.spend(4 * Work.entryCost)
   const { _id: id } = stored.document
-  const rev =
-    stored.rev === draft.state.index ? previousRevision(draft, collection, id) : stored.rev
+  const isWrittenByDraft = stored.rev === draft.state.index
+  const rev = isWrittenByDraft ? previousRevision(draft, collection, id) : stored.rev
   return Fingerprint.of(`${hash} ${rev} ${id}`)
 }
 

@@ -65,16 +65,17 @@ export const ofTests = (
   tests: ReadonlyArray<Test>
 ): Check.Predicate => {
   const checks: Array<Check.Check> = []
+  /** The tests that cannot share the lookup of `checks`. */
   const others: Array<Check.Predicate> = []
   for (const test of tests) {
     if (test._tag === "Not") others.push(not(ofTests(segments, test.tests)))
     else if (test._tag === "Exists" && !test.exists)
-      others.push(not(checkPath(segments, [Check.exists])))
+      others.push(not(compileChecks(segments, [Check.exists])))
     else if (test._tag === "All" && test.values.length > separateTraversalsMax)
       others.push(containsAll(segments, test.values))
     else checks.push(...checksOf(test))
   }
-  return all(checks.length === 0 ? others : [checkPath(segments, checks), ...others])
+  return all(checks.length === 0 ? others : [compileChecks(segments, checks), ...others])
 }
 
 /** Up to this many `$all` values, one traversal per value is faster than a single traversal with a set. */
@@ -139,21 +140,21 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
 }
 
 /** Returns a predicate that is true if each check passes for some value at `segments`. */
-const checkPath = (
+const compileChecks = (
   segments: ReadonlyArray<Segment>,
   checks: ReadonlyArray<Check.Check>
 ): Check.Predicate => {
-  const testNonArray = all(mergeRanges(checks).map(({ test }) => test))
-  const testArray = all(
+  const matchesNonArray = all(mergeRanges(checks).map(({ test }) => test))
+  const matchesArray = all(
     checks.map(
       (check): Check.Predicate =>
         (value) =>
           Check.testArray(check, value as ReadonlyArray<Value>)
     )
   )
-  const testValue: Check.Predicate = (value) =>
-    Array.isArray(value) ? testArray(value) : testNonArray(value)
-  if (segments.length === 0) return testValue
+  const matchesValue: Check.Predicate = (value) =>
+    Array.isArray(value) ? matchesArray(value) : matchesNonArray(value)
+  if (segments.length === 0) return matchesValue
   const [first] = segments as [Segment]
   const { inherited, name } = first
   if (segments.length === 1)
@@ -161,10 +162,10 @@ const checkPath = (
       // `inherited`: a prototype has a property of this name, which the lookup must not return.
       const value = inherited ? own(document as Fields, name) : (document as Fields)[name]
       return typeof value === "object" && Array.isArray(value)
-        ? testArray(value)
-        : testNonArray(value)
+        ? matchesArray(value)
+        : matchesNonArray(value)
     }
-  const testThroughArray = all(
+  const matchesThroughArray = all(
     checks.map((check): Check.Predicate => {
       const predicate: Check.Predicate = (value) =>
         Array.isArray(value) ? Check.testArray(check, value) : check.test(value)
@@ -176,14 +177,17 @@ const checkPath = (
     for (let at = 1; at < segments.length; at += 1) {
       const segment = segments[at]!
       // If a segment that is not an array index meets an array, the path continues in every element.
-      if (segment.index < 0 && Array.isArray(value)) return testThroughArray(document)
+      if (segment.index < 0 && Array.isArray(value)) return matchesThroughArray(document)
       value = step(value, segment)
     }
-    return Array.isArray(value) ? testArray(value) : testNonArray(value)
+    return Array.isArray(value) ? matchesArray(value) : matchesNonArray(value)
   }
 }
 
-/** Merges all range checks into one interval. Valid only for a single non-array value. */
+/**
+ * Merges all range checks into one interval, unless their bounds have different types. Valid only for a
+ * single non-array value.
+ */
 const mergeRanges = (checks: ReadonlyArray<Check.Check>): ReadonlyArray<Check.Check> => {
   if (checks.length === 1) return checks
   const ranges = checks.filter(({ interval }) => interval !== undefined)

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Metric from "effect/Metric"
 import * as Tracer from "effect/Tracer"
-import { boundaries } from "../../rpc/Instruments.ts"
+import { boundaries as durationBuckets } from "../../rpc/Instruments.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import type { CallError } from "../CallError.ts"
 
@@ -31,20 +31,20 @@ export const recordFailedAttempt = (
 const callDuration = Metric.histogram("rpc.client.call.duration", {
   description: "Time from a call to its result, including retries.",
   attributes: { unit: "s" },
-  boundaries
+  boundaries: durationBuckets
 })
 
 /**
- * Records the duration of `call`. `service` returns the label of the series. It runs after the call, when the
- * client knows which services exist.
+ * Records the duration of `call`. `serviceLabel` is evaluated after the call, when the client knows which
+ * services exist.
  */
-export const timed = <A, E>(call: Effect.Effect<A, E>, service: () => string) =>
+export const timed = <A, E>(call: Effect.Effect<A, E>, serviceLabel: () => string) =>
   Effect.clockWith((clock) => {
     const start = clock.monotonicTimeNanosUnsafe()
     return Effect.onExit(call, (exit) => {
       const errorType = Exit.isFailure(exit) ? Tracing.errorTypeOf(exit.cause) : undefined
       return Metric.update(
-        Metric.withAttributes(callDuration, Tracing.rpcAttributes(service(), errorType)),
+        Metric.withAttributes(callDuration, Tracing.rpcAttributes(serviceLabel(), errorType)),
         Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
       )
     })

@@ -17,6 +17,14 @@ export const writeOptions = {
   bodyBytesMax
 } as const
 
+/**
+ * The idempotency key as the caller sent it. If the server has prefixed `idempotencyKey` with the caller's
+ * identity, `sent` holds the original.
+ */
+const unprefixedKey = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
+  sent === undefined ? idempotencyKey : sent.key
+)
+
 export const makeWriteHandlers = ({
   executeAll,
   executeForRemoteCaller,
@@ -36,8 +44,11 @@ export const makeWriteHandlers = ({
     )
   }),
   openSession: () =>
-    Effect.flatMap(Effect.all([unprefixedKey, timeLeft]), (args) => openSession(...args)).pipe(
+    Effect.flatMap(Effect.all([unprefixedKey, timeLeft]), ([sessionId, timeout]) =>
+      openSession(sessionId, timeout)
+    ).pipe(
       Effect.tapErrorTag("Unavailable", redirectUnavailable),
+      // Without a session id, a retry at worst leaves an unused session.
       Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
     ),
   executeAll: Effect.fnUntraced(
@@ -46,19 +57,13 @@ export const makeWriteHandlers = ({
       const outcomes = results.map(Result.merge)
       const unavailable = outcomes.find((outcome) => outcome._tag === "Unavailable")
       // A redirect makes the client retry on another node, which deduplicates the writes that ran here.
-      const started = outcomes.some(({ _tag }) => _tag === "Written" || _tag === "Ambiguous")
-      if (unavailable !== undefined) yield* redirectUnavailable(unavailable, started)
+      const mayHaveTakenEffect = outcomes.some(
+        ({ _tag }) => _tag === "Written" || _tag === "Ambiguous"
+      )
+      if (unavailable !== undefined) yield* redirectUnavailable(unavailable, mayHaveTakenEffect)
       if (outcomes.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
       return outcomes
     },
     Effect.tapErrorTag("Unavailable", redirectUnavailable)
   )
 })
-
-/**
- * The idempotency key as the caller sent it (`sent`), without the prefix that the server adds for each
- * caller. `OpenSession` uses it as the session id.
- */
-const unprefixedKey = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
-  sent === undefined ? idempotencyKey : sent.key
-)

@@ -84,10 +84,10 @@ const makeSnapshots = (maxBytes: number) => {
   return {
     /** Records that the log now refers to this snapshot. The previous one is retained too. */
     retain: (reference: string) => {
-      const [newest, ...rest] = retention.referenced
-      if (reference === newest || reference === "") return
+      const [previous] = retention.referenced
+      if (reference === previous || reference === "") return
       updateRetention(
-        withReferenced(retention, [reference, ...(newest === undefined ? rest : [newest])])
+        withReferenced(retention, previous === undefined ? [reference] : [reference, previous])
       )
     },
 
@@ -96,12 +96,13 @@ const makeSnapshots = (maxBytes: number) => {
       data: Stream.Stream<Uint8Array, E>,
       expected?: Pick<StoredSnapshot, "bytes" | "digest">
     ) {
-      const referenced = retention.referenced.includes(reference)
+      // A snapshot that the log refers to is never overwritten.
+      const existing = retention.referenced.includes(reference)
         ? snapshots.get(reference)
         : undefined
-      if (referenced !== undefined) {
-        yield* verifySnapshot(referenced.stored, expected)
-        return referenced.stored
+      if (existing !== undefined) {
+        yield* verifySnapshot(existing.stored, expected)
+        return existing.stored
       }
       const chunks: Array<Uint8Array> = []
       const hash = Sha256.make()

@@ -38,7 +38,8 @@ export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
-// An internal export of Effect. Produces the same bytes as `toCodec`, but skips redundant validation.
+// Produces the same bytes as `toCodec`, but skips redundant validation. It is internal to Effect, so another
+// release may lack it.
 const { toCodecDirect } = SchemaBinary as unknown as {
   readonly toCodecDirect?: (schema: Schema.Top) => UntypedCodec<Uint8Array>
 }
@@ -81,8 +82,8 @@ export const compactWith = (
     checks: "ignored"
   })
   if (interpretedLayout === undefined) return undefined
-  // Except for its fallback, the codec uses generated code. It is built on first use, because generating code
-  // for hundreds of schemas would slow a node's startup.
+  // The codec is built on first use, because generating code for hundreds of schemas would slow a node's
+  // startup.
   let codec: Codec | undefined
   const make = () => {
     // Undefined if the schema transforms values.
@@ -100,11 +101,15 @@ export const compactWith = (
  * Validates a value while writing or reading it: `checkingLayout` also runs the schema's checks. On failure,
  * falls back to `twoPassCodec`, which has precise errors.
  */
-const onePassCodec = (schema: Schema.Top, layout: Layout, checkingLayout: Layout): Codec => {
-  const { decode, encode } = twoPassCodec(schema, layout)
+const onePassCodec = (
+  schema: Schema.Top,
+  fallbackLayout: Layout,
+  checkingLayout: Layout
+): Codec => {
+  const fallback = twoPassCodec(schema, fallbackLayout)
   return {
-    encode: (value) => write(checkingLayout, value) ?? encode(value),
-    decode: (bytes) => read(checkingLayout, bytes) ?? decode(bytes)
+    encode: (value) => write(checkingLayout, value) ?? fallback.encode(value),
+    decode: (bytes) => read(checkingLayout, bytes) ?? fallback.decode(bytes)
   }
 }
 

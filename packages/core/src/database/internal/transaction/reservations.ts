@@ -11,13 +11,14 @@ import * as FiberMap from "effect/FiberMap"
 import * as Latch from "effect/Latch"
 import { collectionKeyOf, type Reservation } from "./protocol.ts"
 
+/** A reservation that waits or has been granted. */
 interface Entry {
   /** Counts up in the order of arrival. */
   readonly position: number
   readonly released: Latch.Latch
   readonly keys: ReadonlySet<string>
   /** The keys of the collections that `keys` belong to. */
-  readonly collections: ReadonlySet<string>
+  readonly collectionKeys: ReadonlySet<string>
 }
 
 /** When the queue is this long, further transactions retry without a reservation. */
@@ -47,12 +48,12 @@ export const make = Effect.gen(function* () {
   const awaitEarlier = (position: number, keys: ReadonlyArray<string>): Effect.Effect<void> =>
     Effect.suspend(() => {
       const overlaps = overlapsWith(keys)
-      const last = Array.from(entries.values()).findLast(
+      const predecessor = Array.from(entries.values()).findLast(
         (entry) => entry.position < position && overlaps(entry)
       )
-      return last === undefined
+      return predecessor === undefined
         ? Effect.void
-        : Effect.andThen(last.released.await, awaitEarlier(position, keys))
+        : Effect.andThen(predecessor.released.await, awaitEarlier(position, keys))
     })
 
   /** A transaction that reserves again keeps its position. */
@@ -70,7 +71,7 @@ export const make = Effect.gen(function* () {
         position,
         released,
         keys: new Set(keys),
-        collections: new Set(keys.map(collectionKeyOf))
+        collectionKeys: new Set(keys.map(collectionKeyOf))
       })
       yield* awaitEarlier(position, keys)
       yield* FiberMap.run(leaseTimers, transaction, Effect.delay(release(transaction), leaseMs))
@@ -84,11 +85,12 @@ export const make = Effect.gen(function* () {
       : enqueue({ keys, leaseMs, transaction })
 })
 
+/** Two keys overlap if they are equal, or if one is the whole collection that the other belongs to. */
 const overlapsWith = (keys: ReadonlyArray<string>) => {
-  const collections = keys.map(collectionKeyOf)
+  const collectionKeys = keys.map(collectionKeyOf)
   return (entry: Entry) =>
     keys.some(
       (key, at) =>
-        entry.keys.has(key) || entry.collections.has(key) || entry.keys.has(collections[at]!)
+        entry.keys.has(key) || entry.collectionKeys.has(key) || entry.keys.has(collectionKeys[at]!)
     )
 }

@@ -8,11 +8,12 @@
  */
 import type { Message } from "@distri/raft/Message"
 
-/** The allowance for catching up with the wall clock: a token bucket that refills by 1 ms per ms. */
+/** The capacity of the allowance: a token bucket for catching up, which refills by 1 ms per ms. */
 const allowanceMaxMs = 5000
 /** If the wall clock is this far ahead of log time, `onJump` is called to warn the operator. */
 const jumpMinMs = 60_000
 
+/** The options of a `LogClock`. */
 export interface Clocks {
   /** The timestamp of the newest entry that this node had when it started. */
   readonly restoredMs: number
@@ -30,7 +31,7 @@ export interface Clocks {
 export class LogClock {
   readonly #clocks: Clocks
   #logTimeMs: number
-  /** The monotonic time at which `#logTimeMs` was last set. */
+  /** The monotonic time at which `#logTimeMs` was last set. Undefined until `observe` or `next` sets it. */
   #updatedAtMs: number | undefined = undefined
   /** The unused part of the allowance, at most `allowanceMaxMs`. */
   #allowanceMs = allowanceMaxMs
@@ -66,10 +67,10 @@ export class LogClock {
   #advance(wallMs: number, awakeMs: number): void {
     const allowanceMs = Math.min(allowanceMaxMs, this.#allowanceMs + awakeMs)
     const expectedIfAwakeMs = this.#logTimeMs + awakeMs
-    const expectedMs =
-      wallMs > expectedIfAwakeMs + allowanceMs
-        ? expectedIfAwakeMs + this.#newlySuspendedMs()
-        : expectedIfAwakeMs
+    const isWallClockAhead = wallMs > expectedIfAwakeMs + allowanceMs
+    const expectedMs = isWallClockAhead
+      ? expectedIfAwakeMs + this.#newlySuspendedMs()
+      : expectedIfAwakeMs
     const timeMs = Math.max(this.#logTimeMs, Math.min(wallMs, expectedMs + allowanceMs))
     this.#allowanceMs = allowanceMs - Math.max(0, timeMs - expectedMs)
     this.#logTimeMs = timeMs
