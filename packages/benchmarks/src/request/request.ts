@@ -21,7 +21,7 @@ export const request: Benchmark = {
   ]
 }
 
-const withTelemetry = (mode: string) => contenderUrl(import.meta.url, "observed", { mode })
+const observedUrl = (mode: string) => contenderUrl(import.meta.url, "observed", { mode })
 
 export const tracedRequest: Benchmark = {
   name: "traced",
@@ -31,13 +31,13 @@ export const tracedRequest: Benchmark = {
   metrics,
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri")],
-    ["in a span, no tracer", withTelemetry("span")],
-    ["timeCalls", withTelemetry("timeCalls")],
-    ["every call traced", withTelemetry("tracer")]
+    ["in a span, no tracer", observedUrl("span")],
+    ["timeCalls", observedUrl("timeCalls")],
+    ["every call traced", observedUrl("tracer")]
   ]
 }
 
-const people = { message: "people" }
+const peopleOptions = { message: "people" }
 
 /** The cost of schema checks: Distri checks every field at both ends, the others check nothing. */
 export const checkedRequest: Benchmark = {
@@ -47,8 +47,8 @@ export const checkedRequest: Benchmark = {
   warmUpOperations,
   metrics,
   contenders: [
-    ["distri", contenderUrl(import.meta.url, "distri", people)],
-    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer", people)],
-    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson", people)]
+    ["distri", contenderUrl(import.meta.url, "distri", peopleOptions)],
+    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer", peopleOptions)],
+    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson", peopleOptions)]
   ]
 }

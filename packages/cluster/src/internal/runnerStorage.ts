@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { ignoreObsolete, Leases, local, Locks, open, reasonOf } from "./collections.ts"
+import { ignoreObsolete, Leases, local as localRead, Locks, open, reasonOf } from "./collections.ts"
 
 /**
  * Returns operations that change nothing, but refuse their batch unless this runner still owns the shard
@@ -39,14 +39,15 @@ interface Lease {
 const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 /** A Snowflake id has 10 bits for the machine id. */
 const machineIdCount = 1024
+const lockPageSize = 1000
 /** A stopping runner does not wait long for a leader, because its lease expires anyway. */
 const shutdownOptions = { timeout: "2 seconds" } as const
 
 export const make = Effect.fnUntraced(function* (leaseMs: number) {
   const leases = yield* open(Leases)
   const createLease = yield* makeCreateLease(leaseMs)
-  const locks = yield* makeLocks(leaseMs)
-  const renewalLock = Semaphore.makeUnsafe(1)
+  const lockManager = yield* makeLockManager(leaseMs)
+  const renewalMutex = Semaphore.makeUnsafe(1)
   let current: Lease | undefined
 
   const withLease = <A, E>(ifUnregistered: A, use: (lease: Lease) => Effect.Effect<A, E>) =>
@@ -66,11 +67,11 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
     const hasLeaseEnded = matched === 0
     if (hasLeaseEnded) return lease.held.clear()
     lease.renewedAtMs = nowMs
-    yield* locks.reconcile(lease, nowMs)
-  }, renewalLock.withPermits(1))
+    yield* lockManager.reconcile(lease, nowMs)
+  }, renewalMutex.withPermits(1))
 
   const storage = RunnerStorage.makeEncoded({
-    getRunners: leases.stream({ filter: { isListed: true } }, local).pipe(
+    getRunners: leases.stream({ filter: { isListed: true } }, localRead).pipe(
       Stream.map(({ document }) => [document.runner, document.isHealthy] as const),
       Stream.runCollect,
       PersistenceError.refail
@@ -81,6 +82,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
       current = { id, renewedAtMs, held: new Map(), wantedAtMs: new Map() }
       return machineId
     }, PersistenceError.refail),
+    // The lease stays, so that the runner keeps its locks while it hands its shards over.
     unregister: () =>
       withLease(undefined, ({ id }) =>
         ignoreObsolete(leases.update(id, { set: { isListed: false } }, shutdownOptions))
@@ -88,10 +90,10 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
     setRunnerHealth: (address, isHealthy) =>
       PersistenceError.refail(leases.updateAll({ address }, { set: { isHealthy } })),
     acquire: (_, shards) =>
-      withLease([], (lease) => heldAfter(lease, shards, locks.acquire(lease, shards))),
+      withLease([], (lease) => heldAfter(lease, shards, lockManager.acquire(lease, shards))),
     refresh: (_, shards) => withLease([], (lease) => heldAfter(lease, shards, renewIfDue(lease))),
-    release: (_, shard) => withLease(undefined, (lease) => locks.release(lease, shard)),
-    releaseAll: () => withLease(undefined, locks.releaseAll)
+    release: (_, shard) => withLease(undefined, (lease) => lockManager.release(lease, shard)),
+    releaseAll: () => withLease(undefined, lockManager.releaseAll)
   })
   const fence: Fence = (shard) => current && fenceOf(current, shard)
   return { storage, fence }
@@ -112,7 +114,8 @@ const heldAfter = Effect.fnUntraced(function* <E>(
 const fenceOf = ({ held, id }: Lease, shard: string): ReturnType<Fence> => {
   const ifRev = held.get(shard)
   if (ifRev === undefined) return undefined
-  // Two no-op updates: the first fails if the lease has ended, the second if the lock has changed.
+  // Two no-op updates: the first fails if the lease has ended, the second if the lock has changed. `max`
+  // changes nothing, because no machine id is below 0.
   return [
     { _tag: "UpdateDocument", collection: Leases.collection, id, max: { machineId: 0 } },
     { _tag: "UpdateDocument", collection: Locks.collection, id: shard, set: { lease: id }, ifRev }
@@ -148,22 +151,22 @@ const makeCreateLease = Effect.fnUntraced(function* (leaseMs: number) {
     )
 })
 
-const makeLocks = Effect.fnUntraced(function* (leaseMs: number) {
+const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
   const { documents } = yield* Database
   const [leases, locks] = [yield* open(Leases), yield* open(Locks)]
   const { collection } = Locks
 
   const reloadHeld = Effect.fnUntraced(function* ({ held, id }: Lease) {
-    const found = yield* Stream.runCollect(locks.stream({ filter: { lease: id } }, local))
+    const found = yield* Stream.runCollect(locks.stream({ filter: { lease: id } }, localRead))
     held.clear()
     for (const { document, rev } of found) held.set(document._id, rev)
   }, Semaphore.makeUnsafe(1).withPermits(1))
 
   const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {
     // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
-    const found = yield* Stream.runCollect(locks.stream({}, { limit: 1000 }))
-    const owners = new Map(found.map(({ document }) => [document._id, document.lease]))
-    const leaseDocuments = yield* Stream.runCollect(leases.stream({}, local))
+    const lockDocuments = yield* Stream.runCollect(locks.stream({}, { limit: lockPageSize }))
+    const owners = new Map(lockDocuments.map(({ document }) => [document._id, document.lease]))
+    const leaseDocuments = yield* Stream.runCollect(leases.stream({}, localRead))
     const liveLeases = new Set(leaseDocuments.map(({ document }) => document._id))
     if (!liveLeases.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }

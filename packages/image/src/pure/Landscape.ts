@@ -31,6 +31,8 @@ const noise = (x: number, y: number): number => {
   return ((mixed ^ (mixed >>> 16)) >>> 0) / 0x1_0000_0000
 }
 
+const lerp = (from: number, to: number, t: number) => from + (to - from) * t
+
 const smoothstep = (t: number) => t * t * (3 - 2 * t)
 
 /** Four octaves of smoothed value noise, between 0 and 1. */
@@ -41,17 +43,16 @@ const fractalNoise = (x: number, seed: number): number => {
     const cell = Math.floor(scaled)
     const t = smoothstep(scaled - cell)
     const [left, right] = [noise(cell, seed + octave), noise(cell + 1, seed + octave)]
-    value += (left + (right - left) * t) * 0.5 ** (octave + 1)
+    value += lerp(left, right, t) * 0.5 ** (octave + 1)
   }
   return value
 }
-
-const lerp = (from: number, to: number, t: number) => from + (to - from) * t
 
 /** Returns the RGB bytes, row after row. Yields after each row. @category functions */
 export function* landscape(options: LandscapeOptions): Generator<void, Uint8Array> {
   const { grain, height, seed, width } = options
   const samples = new Uint8Array(width * height * 3)
+  // The `relativeY` of each hill's top at each `x`, from the farthest hill to the nearest.
   const ridges = Array.from({ length: hillCount }, (_, hill) =>
     Float64Array.from(
       { length: width },
@@ -65,19 +66,20 @@ export function* landscape(options: LandscapeOptions): Generator<void, Uint8Arra
       const glow = Math.exp(-40 * ((x / width - sunX) ** 2 + (relativeY - 0.3) ** 2))
       let hill = hillCount - 1
       while (hill >= 0 && relativeY < ridges[hill]![x]!) hill--
+      const isSky = hill < 0
       const distance = 1 - (hill + 1) / hillCount
-      const texture =
-        hill < 0 ? 0 : (noise(x >> 1, (y >> 1) + seed) - 0.5) * 3 * grain * (hill / hillCount)
+      const texture = isSky
+        ? 0
+        : (noise(x >> 1, (y >> 1) + seed) - 0.5) * 3 * grain * (hill / hillCount)
       for (let channel = 0; channel < 3; channel++) {
         const sky = lerp(
           skyTop[channel]!,
           skyHorizon[channel]!,
           smoothstep(Math.min(1, relativeY * 2))
         )
-        const base =
-          hill < 0
-            ? lerp(sky, sun[channel]!, glow)
-            : lerp(nearestHill[channel]!, haze[channel]!, distance) + texture
+        const base = isSky
+          ? lerp(sky, sun[channel]!, glow)
+          : lerp(nearestHill[channel]!, haze[channel]!, distance) + texture
         const grainOffset = (noise(x * 3 + channel, y + seed * 131) - 0.5) * 2 * grain
         samples[(y * width + x) * 3 + channel] = Math.max(0, Math.min(255, base + grainOffset))
       }

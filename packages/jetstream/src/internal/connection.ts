@@ -47,7 +47,7 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
     return this.cause instanceof JetStreamApiError ? this.cause.code : undefined
   }
 
-  /** No server received the request. */
+  /** No server received the request. The JetStream client wraps the `RequestError`, hence `cause.cause`. */
   get hasNoResponders() {
     return this.cause.cause instanceof RequestError && this.cause.cause.isNoResponders()
   }
@@ -77,6 +77,7 @@ export const attemptWhileConnected = <A>({ changed }: ConnectionState, call: () 
 export interface Connection {
   readonly nats: NatsConnection
   readonly connectionState: ConnectionState
+  /** The management API for streams. */
   readonly api: StreamAPI
   readonly client: JetStreamClient
   readonly settings: Settings
@@ -84,11 +85,11 @@ export interface Connection {
 
 export const open = Effect.fnUntraced(function* (
   settings: Settings,
-  name: string
+  clientName: string
 ): Effect.fn.Return<Connection, JetStreamError, Scope.Scope> {
   const dial = attempt(() =>
     connect({
-      name,
+      name: clientName,
       timeout: requestTimeoutMs,
       pingInterval: requestTimeoutMs,
       maxReconnectAttempts: -1,
@@ -114,13 +115,13 @@ export const open = Effect.fnUntraced(function* (
   return { nats, connectionState, api, client: jetstream(nats, options), settings }
 })
 
-/** Retries for `duration` ms. The default outlasts two elections of JetStream, which take up to 9 s each. */
+/** Retries for `durationMs`. The default outlasts two elections of JetStream, which take up to 9 s each. */
 export const retry = <A, E, R>(
   self: Effect.Effect<A, E, R>,
-  duration = 20_000
+  durationMs = 20_000
 ): Effect.Effect<A, E, R> =>
   Effect.retry(self, {
-    schedule: Schedule.upTo(Schedule.spaced("200 millis"), { duration }),
+    schedule: Schedule.upTo(Schedule.spaced("200 millis"), { duration: durationMs }),
     while: (error): boolean => error instanceof NatsError && !error.isPermanent
   })
 

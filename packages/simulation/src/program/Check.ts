@@ -1,6 +1,6 @@
 /**
- * The checks that can be passed to `Sim.run`. Failed programs, fibers woken by a real promise, timer or I/O,
- * and an exceeded `Options.budget` are always reported, and need no check.
+ * The checks that can be passed to `Sim.run`. Even without a check, a run reports that a program failed, that
+ * it exceeded `Options.budget`, or that a real promise, timer or I/O woke a fiber.
  */
 import * as Result from "effect/Result"
 import * as Linearizability from "../checker/Linearizability.ts"
@@ -26,9 +26,9 @@ export interface World<Input, Output> {
   readonly nowMs: number
   /** What the clients recorded so far. */
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
-  /** A description of each node or client that was stalled at the end (see `noStalls`). */
+  /** A description of each node or client that is stalled (see `noStalls`). Empty until the run ends. */
   readonly stalled: ReadonlyArray<string>
-  /** The final result of `Program.digest` for every node, by node name. */
+  /** The result of `Program.digest` for every node, by node name. Empty until the run ends. */
   readonly digests: ReadonlyMap<string, Digest>
   /** Messages logged at level Error or Fatal, each with the machine's name. */
   readonly errors: ReadonlyArray<string>

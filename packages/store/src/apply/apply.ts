@@ -38,6 +38,7 @@ export interface Entry {
 
 /** The changes that an entry made, and the result for its sender. @category models @since 0.1.0 */
 export interface Effects {
+  /** Undefined for an entry without a command. */
   readonly result?: Result | undefined
   /** In order. The `op` of each change is its position in this array. */
   readonly changes: ReadonlyArray<Change | Dropped>
@@ -116,14 +117,15 @@ const applyAll = (
   entries: ReadonlyArray<Entry>,
   applyOne: (state: State, entry: Entry) => Work.Work<Applied>
 ): Work.Work<AppliedBatch> => {
-  const all = { state: before, applied: [] as Array<Effects> }
+  const batch = { state: before, applied: [] as Array<Effects> }
   const collect = ({ changes, defect, result, state }: Applied) => {
-    all.state = state
-    if (result === undefined) all.applied.push({ changes })
-    else all.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
-    return all
+    batch.state = state
+    if (result === undefined) batch.applied.push({ changes })
+    else
+      batch.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
+    return batch
   }
-  return Work.reduce(entries, all, ({ state }, entry) =>
+  return Work.reduce(entries, batch, ({ state }, entry) =>
     Work.andThen(applyOne(state, entry), collect)
   )
 }
@@ -196,17 +198,18 @@ const applyCommand = (draft: Draft.Draft, { language, operation }: Command): Wor
   }
 }
 
-/** Applies the operation, unless its outcome differs from the dry run that gave `hash` (`conflicts.ts`). */
+/** Applies the operation, unless its outcome differs from that of its preview (see `conflicts.ts`). */
 const applyIfUnchanged = Work.fn(function* (
   draft: Draft.Draft,
   operation: UserOperation,
-  hash: number
+  previewHash: number
 ): Work.Steps<Result> {
+  // A conflict is found only after the writes, so they must not mutate the earlier state in place.
   Draft.savepoint(draft)
   const result = yield* Work.wait(applyOperation(draft, operation))
-  return result._tag !== "Written" || hash === (yield* Work.wait(hashOfWrites(draft)))
-    ? result
-    : conflict
+  if (result._tag !== "Written") return result
+  const actualHash = yield* Work.wait(hashOfWrites(draft))
+  return actualHash === previewHash ? result : conflict
 })
 
 /** Applies a validated operation. If it is refused, `draft` must be discarded. @category combinators */

@@ -32,7 +32,8 @@ export type FilterOf<Doc> = {
 }
 
 /**
- * A condition on a field of type `V`: a value, an array element, or an object of operators.
+ * A condition on a field of type `V`: an object of operators, or a value that the field must equal or, if
+ * it is an array, contain.
  *
  * @category models
  * @since 0.1.0
@@ -73,7 +74,7 @@ export type OperatorsOf<V> = {
  * @category models
  * @since 0.1.0
  */
-export type PathOf<Doc> = PathIn<Doc, [1, 1, 1, 1]>
+export type PathOf<Doc> = PathIn<Doc, FourSegments>
 
 /**
  * The type at a path. If the path passes through an array, it is resolved in the element type.
@@ -123,6 +124,8 @@ type ElementTest<Item> = [Item] extends [never]
 
 /** Whether `Path` is a template for many paths, such as `lines.${number}`. */
 type IsPattern<Path extends string> = {} extends Record<Path, 1> ? true : false
+
+type FourSegments = [1, 1, 1, 1]
 
 /** The length of the tuple `Remaining` is the number of segments still allowed. */
 type PathIn<Doc, Remaining> = Remaining extends [1, ...infer Next]

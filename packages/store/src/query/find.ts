@@ -19,7 +19,7 @@ import * as Sort from "./Sort.ts"
 import { TopK } from "./TopK.ts"
 
 /**
- * Returns the first `max` documents that match and have not expired at `time`, in sort order. `after` skips
+ * Returns the first `limit` documents that match and have not expired at `time`, in sort order. `after` skips
  * those up to that position.
  *
  * @category getters
@@ -28,37 +28,42 @@ export const find = Work.fn(function* (
   collection: Collection,
   filter: Filter.Expression,
   time: LogTime,
-  max: number,
+  limit: number,
   sort: Sort.Sort = Sort.byId,
   after?: Position
 ): Work.Steps<ReadonlyArray<Stored>> {
-  if (max === 0) return []
+  if (limit === 0) return []
   const search = { collection, clauses: Clauses.of(filter), matcher: Matcher.make(filter), time }
   const { access, fallback } = plan(collection, search.clauses, sort)
-  if (access.ordered) return yield* take(openMatches(search, access, sort, after), max)
+  if (access.ordered) return yield* take(openMatches(search, access, sort, after), limit)
   const matches = openMatches(search, access, sort)
-  const top = new TopK(sort, max, after)
+  const top = new TopK(sort, limit, after)
   while (!matches.ended) {
-    const found = yield* take(matches, Limits.sortMax)
+    const chunk = yield* take(matches, Limits.sortMax)
     // With this many matches, starting over on `fallback`, which is in sort order, is cheaper than sorting.
     if (!matches.ended && fallback !== undefined)
-      return yield* take(openMatches(search, fallback, sort, after), max)
-    yield* Work.wait(Work.reduce<Stored, void>(found, undefined, (_, stored) => top.add(stored)))
+      return yield* take(openMatches(search, fallback, sort, after), limit)
+    yield* Work.wait(Work.reduce<Stored, void>(chunk, undefined, (_, stored) => top.add(stored)))
   }
-  return (yield* Work.wait(top.sorted())).slice(0, max)
+  return (yield* Work.wait(top.sorted())).slice(0, limit)
 })
 
-/** Collects up to `max` further matches. Pauses whenever `next` stops early to let other work run. */
-function* take(matches: Matches, max: number): Work.Steps<ReadonlyArray<Stored>> {
+/** Collects up to `limit` further matches. Pauses whenever `next` stops early to let other work run. */
+function* take(matches: Matches, limit: number): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
   matches.setBudget(Infinity)
-  while (found.length < max && !matches.ended)
+  while (found.length < limit && !matches.ended)
     if (matches.next()) found.push(matches.value)
     else if (!matches.ended) yield
   return found
 }
 
-/** Parses the filter of a command, and charges the cost to the `Work` budget. @category constructors */
+/**
+ * Parses the filter of a command, and charges the cost to the `Work` budget. `language` defaults to the
+ * latest.
+ *
+ * @category constructors
+ */
 export const parseFilter = (
   filter: Fields,
   language?: number

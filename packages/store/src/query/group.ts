@@ -55,16 +55,16 @@ export const group = Work.fn(function* (
   const { search } = located
   const accessPlan = plan(search.collection, search.clauses, Sort.byId)
   const table = yield* accumulate(search, accessPlan, grouping, memoryMaxBytes)
-  if ("_tag" in table) return table
+  if (!(table instanceof GroupTable)) return table
 
   const { sort } = grouping
   const edit = Tree.makeEdit()
   const rowsMax = skip + (limit ?? Infinity)
   let sorted = Tree.empty<OrderKey.OrderKey, Row>((a, b) => OrderKey.compare(sort, a, b))
   let { memoryBytes } = table
-  for (const each of table.groups) {
-    const row = yield* toRow(each, grouping)
-    if ("issue" in row) return row
+  for (const accumulated of table.groups) {
+    const row = yield* toRow(accumulated, grouping)
+    if ("_tag" in row) return row
     const key = yield* Work.wait(OrderKey.of(sort, row.fields, row.bytes))
     memoryBytes += OrderKey.size(key)
     if (memoryBytes > memoryMaxBytes) return memoryExceeded
@@ -83,8 +83,8 @@ const idTooLong = invalidQuery(
 )
 
 /** Estimates of the heap that a group and each of its fields take, apart from strings. */
-const groupBytes = 256
-const fieldBytes = 80
+const groupOverheadBytes = 256
+const fieldOverheadBytes = 80
 
 interface Group {
   readonly id: Value
@@ -106,7 +106,7 @@ class GroupTable {
     groups.set(key, added)
     this.groups.push(added)
     const keyBytes = typeof key === "string" ? 2 * key.length : 0
-    this.memoryBytes += groupBytes + fieldBytes * fields.length + keyBytes
+    this.memoryBytes += groupOverheadBytes + fieldOverheadBytes * fields.length + keyBytes
     return added
   }
 }
@@ -128,7 +128,7 @@ function* accumulate(
       yield
     }
     // A scan of a multikey index remembers every id, to skip duplicates. To bound that memory, start again
-    // without the index.
+    // on `fallback`. It exists, because the primary index is in id order and a multikey index is not.
     if (matched > Limits.sortMax && access.index?.multi === true)
       return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
     const { bytes, document } = matches.value
@@ -156,7 +156,7 @@ interface Row {
   readonly bytes: number
 }
 
-function* toRow({ accumulators, id }: Group, grouping: Grouping) {
+function* toRow({ accumulators, id }: Group, grouping: Grouping): Work.Steps<Row | ReadRefused> {
   const fields: Record<string, Value> = { _id: id }
   let bytes = `{"_id":},`.length + jsonBytes(id)
   for (const [at, { name }] of grouping.fields.entries()) {

@@ -26,11 +26,11 @@ export const membersOf = ({
  * Builds the selector. Returns `undefined` if type and literals cannot tell the members apart. Only their
  * schema checks could then decide, but writer and reader may have different checks (see `Fingerprint.ts`).
  */
-export const make = (types: ReadonlyArray<SchemaAST.AST>): Select | undefined => {
+export const make = (members: ReadonlyArray<SchemaAST.AST>): Select | undefined => {
   // The member's index is encoded as one byte.
-  if (types.length > 256) return undefined
-  const constants = types.map(constantOf)
-  const nonConstants = Array.from(types.entries()).filter(
+  if (members.length > 256) return undefined
+  const constants = members.map(constantOf)
+  const nonConstants = Array.from(members.entries()).filter(
     ([index]) => constants[index] === notConstant
   )
   const select = nonConstants.length === 1 ? () => nonConstants[0]![0] : selectByKind(nonConstants)
@@ -48,27 +48,27 @@ const constantOf = (ast: SchemaAST.AST): unknown => {
   return ast._tag === "Null" ? null : ast._tag === "Undefined" ? undefined : notConstant
 }
 
-type Members = ReadonlyArray<readonly [index: number, ast: SchemaAST.AST]>
+type IndexedMembers = ReadonlyArray<readonly [index: number, ast: SchemaAST.AST]>
 
-const selectByKind = (members: Members): Select | undefined => {
-  const byKind = new Map<string, number>()
+const selectByKind = (members: IndexedMembers): Select | undefined => {
+  const indexByKind = new Map<string, number>()
   for (const [index, { _tag }] of members) {
     const kind = kinds[_tag]
-    if (kind === undefined || (byKind.has(kind) && kind !== "object")) return undefined
-    byKind.set(kind, index)
+    // Only structs may share a kind, because a discriminator can tell them apart.
+    if (kind === undefined || (indexByKind.has(kind) && kind !== "object")) return undefined
+    indexByKind.set(kind, index)
   }
   const structs = members.flatMap(([index, ast]) =>
     ast._tag === "Objects" ? [[index, ast] as const] : []
   )
-  if (structs.length < 2) return (value) => byKind.get(kindOf(value)) ?? -1
+  if (structs.length < 2) return (value) => indexByKind.get(kindOf(value)) ?? -1
   const discriminator = findDiscriminator(structs)
   if (discriminator === undefined) return undefined
   return (value) => {
     const kind = kindOf(value)
-    if (kind !== "object" || value === null) return byKind.get(kind) ?? -1
-    return (
-      discriminator.indexes.get((value as Record<PropertyKey, unknown>)[discriminator.name]) ?? -1
-    )
+    if (kind !== "object" || value === null) return indexByKind.get(kind) ?? -1
+    const literal = (value as Record<PropertyKey, unknown>)[discriminator.name]
+    return discriminator.indexByLiteral.get(literal) ?? -1
   }
 }
 
@@ -87,14 +87,14 @@ const findDiscriminator = (
   structs: ReadonlyArray<readonly [index: number, struct: SchemaAST.Objects]>
 ) => {
   for (const { name } of structs[0]![1].propertySignatures) {
-    const indexes = new Map<unknown, number>()
+    const indexByLiteral = new Map<unknown, number>()
     for (const [index, { propertySignatures }] of structs) {
       const type = propertySignatures.find((property) => property.name === name)?.type
       if (type?._tag === "Literal" && type.context?.isOptional !== true) {
-        indexes.set(type.literal, index)
+        indexByLiteral.set(type.literal, index)
       }
     }
-    if (indexes.size === structs.length) return { name, indexes }
+    if (indexByLiteral.size === structs.length) return { name, indexByLiteral }
   }
   return undefined
 }

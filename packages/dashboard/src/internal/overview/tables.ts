@@ -23,27 +23,30 @@ const find = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string
  * the nodes.
  */
 export const serviceRows = (
-  before: Overview | undefined,
+  previous: Overview | undefined,
   nodes: ReadonlyArray<TrackedNode>
 ): ReadonlyArray<ServiceRow> => {
   const names = nodes
     .flatMap(({ lastReply }) => lastReply?.stats.services ?? [])
     .filter(({ completed, name }) => completed > 0 || !isBuiltIn(name))
     .map(({ name }) => name)
-  const replied = nodes.filter(({ reply }) => reply !== undefined)
+  const repliedThisPoll = nodes.filter(({ reply }) => reply !== undefined)
   return Array.from(new Set(names), (name) => {
-    const completed = ({ services }: Stats) => find(services, name)?.completed ?? 0
-    const latencies = replied.map(({ reply }) =>
+    const completedCalls = ({ services }: Stats) => find(services, name)?.completed ?? 0
+    // A node of an earlier release sends no `latencies`. Those in its `stats` cover its whole uptime.
+    const latencies = repliedThisPoll.map(({ reply }) =>
       find(reply!.latencies ?? reply!.stats.services, name)
+    )
+    const fingerprints = repliedThisPoll.flatMap(
+      ({ info }) => find(info.services, name)?.fingerprint ?? []
     )
     return {
       name,
       isBuiltIn: isBuiltIn(name),
-      versions: new Set(replied.flatMap(({ info }) => find(info.services, name)?.fingerprint ?? []))
-        .size,
+      versions: new Set(fingerprints).size,
       calls: append(
-        find(before?.services, name)?.calls,
-        sum(replied.map(({ rate }) => rate(completed)))
+        find(previous?.services, name)?.calls,
+        sum(repliedThisPoll.map(({ rate }) => rate(completedCalls)))
       ),
       p50Ms: max(latencies.map((latency) => latency?.p50Ms)),
       p99Ms: max(latencies.map((latency) => latency?.p99Ms))
@@ -56,15 +59,15 @@ export const serviceRows = (
  * stats, the previous rows are kept.
  */
 export const collectionRows = (
-  before: Overview | undefined,
+  previous: Overview | undefined,
   newest: Stats | undefined,
   atMs: number
 ): ReadonlyArray<CollectionRow> =>
   newest?.collections.map((collection) => {
-    const known = find(before?.collections, collection.name)
+    const previousRow = find(previous?.collections, collection.name)
     // A new collection counts as changed if it was written after the previous poll.
-    const hasChanged = collection.version > (known?.version ?? before?.version ?? Infinity)
-    return { ...collection, changedAtMs: hasChanged ? atMs : known?.changedAtMs }
+    const hasChanged = collection.version > (previousRow?.version ?? previous?.version ?? Infinity)
+    return { ...collection, changedAtMs: hasChanged ? atMs : previousRow?.changedAtMs }
   }) ??
-  before?.collections ??
+  previous?.collections ??
   []

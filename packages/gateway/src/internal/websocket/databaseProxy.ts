@@ -50,31 +50,32 @@ export const databaseForwarders = (
   client: Client["Service"],
   settings: Settings
 ): ReadonlyArray<Forwarder> => {
-  const writes = makeCheckedWrites(client, settings)
+  const checkedWrites = makeCheckedWrites(client, settings)
   // `Preview` and `Reserve` also have `repeat: "read"`, but `transactionForwarders` handles them.
   const reads = Array.from<Service.Any>(DatabaseServices.requests.values()).filter(
     (service) =>
       Service.optionsOf(service).repeat === "read" && !DatabaseServicesV2.requests.has(service._tag)
   )
   return [
-    ...reads.map((service) => readForwarder(client, writes, service)),
-    ...transactionForwarders(client, writes),
-    ...writeForwarders(writes)
+    ...reads.map((service) => readForwarder(client, checkedWrites, service)),
+    ...transactionForwarders(client, checkedWrites),
+    ...writeForwarders(checkedWrites)
   ]
 }
 
+/** Some services nest the query under `query`; the others have `collection` at the top level. */
 type ReadRequest = (Query & { readonly query?: Query; readonly cursor?: string }) | undefined
 
 /** A read that names no collection is denied. */
 const readForwarder = (
   client: Client["Service"],
-  { denial }: CheckedWrites,
+  { denial: denialReason }: CheckedWrites,
   service: Service.Any
 ): Forwarder => ({
   service,
   forward: (payload: ReadRequest, user, options) => {
     const query = payload?.query ?? payload
-    const reason = denial(user, "read", query?.collection ?? "")
+    const reason = denialReason(user, "read", query?.collection ?? "")
     if (reason !== undefined)
       return Effect.fail(new NotAuthorized({ service: service._tag, reason }))
     // `documents.read` finds the node that holds the snapshot of a cursor.
@@ -91,25 +92,27 @@ const readForwarder = (
 
 const transactionForwarders = (
   { call }: Client["Service"],
-  { authorize, check, denial }: CheckedWrites
+  { authorize, check: checkWrite, denial: denialReason }: CheckedWrites
 ): ReadonlyArray<Forwarder> => [
   {
     service: Preview,
     forward: Effect.fnUntraced(function* (request: Service.Payload<typeof Preview>, user, options) {
       if (request.read !== undefined) yield* authorize(user, "read", request.read.collection)
-      if (request.write !== undefined) yield* check(request.write, user)
+      if (request.write !== undefined) yield* checkWrite(request.write, user)
       const reply = yield* call(Preview, request, options)
       return { ...reply, snapshot: { ...reply.snapshot, home: gatewayAddress } }
     })
   },
   {
     service: Reserve,
-    // A reservation (an advisory lock) delays other writers, so it covers only what the user may update.
-    // Each key is `collection/id`, or `collection/` for a whole collection.
+    // A reservation (an advisory lock) delays other writers, so it covers only what the user may both read
+    // and write. Each key is `collection/id`, or `collection/` for a whole collection.
     forward: ({ keys, leaseMs, transaction }: Service.Payload<typeof Reserve>, user, options) => {
       const allowed = keys.filter((key) => {
         const collection = key.split("/")[0]!
-        return (denial(user, "write", collection) ?? denial(user, "read", collection)) === undefined
+        const reason =
+          denialReason(user, "write", collection) ?? denialReason(user, "read", collection)
+        return reason === undefined
       })
       return call(
         Reserve,
@@ -127,16 +130,17 @@ const transactionForwarders = (
 const isWriteError: (error: unknown) => boolean = Schema.is(WriteError)
 
 /** On this error the client retries, or reports the unknown outcome with its own idempotency key. */
-const unknownOutcome = () => Effect.fail(new UnknownOutcome({ service: "a write", node: "a node" }))
+const failWithUnknownOutcome = () =>
+  Effect.fail(new UnknownOutcome({ service: "a write", node: "a node" }))
 
 /**
  * The gateway opens no session in the database for a client. It sends each command of the client's session
  * with an idempotency key made of the user, the session id and the sequence number. So a session needs no
  * state, works through any gateway, and cannot be used by another user.
  */
-const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
+const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder> => {
   const write: CheckedWrites["write"] = (...args) =>
-    Effect.catchTag(writes.write(...args), "Ambiguous", unknownOutcome)
+    Effect.catchTag(checkedWrites.write(...args), "Ambiguous", failWithUnknownOutcome)
   const writeCommand = (data: Uint8Array, user: User, options: CallOptions) => {
     const decoded = CommandCodec.decode(data)
     if (decoded._tag !== "Known" || decoded.command.sender._tag !== "Session")
@@ -169,7 +173,7 @@ const writeForwarders = (writes: CheckedWrites): ReadonlyArray<Forwarder> => {
     const failed = results.filter(Result.isFailure).find(({ failure }) => !isWriteError(failure))
     if (failed === undefined) return results.map(Result.merge)
     // With several commands, the others may have taken effect.
-    return yield* commands.length === 1 ? Effect.fail(failed.failure) : unknownOutcome()
+    return yield* commands.length === 1 ? Effect.fail(failed.failure) : failWithUnknownOutcome()
   })
   return [
     {

@@ -14,6 +14,7 @@ export class CommittedLog {
     return this.#entryTerms.length - 1
   }
 
+  /** The entry's own term. Undefined if `index` is not committed yet. */
   term(index: LogIndex): Term | undefined {
     return this.#entryTerms[index]
   }
