@@ -68,7 +68,7 @@ export const call = Command.make(
       "JSON or bytes: the data itself, @FILE, or - for standard input"
     ),
     params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
-    input: optionalFlag(
+    streamMode: optionalFlag(
       Flag.Literals("stream", ["lines", "bytes"]),
       "For a service that takes a stream: sends each line of DATA as an item, or its bytes in chunks"
     ),
@@ -86,10 +86,10 @@ export const call = Command.make(
   Effect.fnUntraced(function* ({
     data = "",
     idempotencyKey,
-    input,
     node,
     params,
     service,
+    streamMode,
     timeout
   }) {
     const { sendDataWithParams, streamData } = yield* Client
@@ -98,29 +98,28 @@ export const call = Command.make(
       ...(timeout && { timeout }),
       ...(idempotencyKey && { idempotencyKey })
     }
-    const bytes = Files.readArgument(data)
+    const chunks = Files.readArgument(data)
     const body =
-      input === undefined
-        ? yield* Files.readAll(bytes, dataMaxMiB)
-        : input === "lines"
-          ? linesOf(bytes)
-          : bytes
+      streamMode === undefined
+        ? yield* Files.readAll(chunks, dataMaxMiB)
+        : streamMode === "lines"
+          ? linesOf(chunks)
+          : chunks
     // The branches look alike, but select different overloads.
-    const unaryCall: Effect.Effect<Uint8Array, StreamError | Unusable> =
+    const callForOneReply: Effect.Effect<Uint8Array, StreamError | Unusable> =
       body instanceof Uint8Array
         ? sendDataWithParams(body, service, params, options)
         : sendDataWithParams(body, service, params, options)
+    const kindWithOutputStream = streamKindOf(streamMode !== undefined, true)
     // If the call and the service differ in their streams, the node rejects the call before it runs, with a
-    // `VersionMismatch` about "the kind". `theirs` is the service's kind. If only the output stream is
-    // missing from the call, it is repeated as a stream.
-    yield* Effect.flatMap(unaryCall, (reply) => printReply(reply, false)).pipe(
+    // `VersionMismatch` about "the kind". `theirs` is the service's kind.
+    yield* Effect.flatMap(callForOneReply, (reply) => printReply(reply, { isItem: false })).pipe(
+      // The call lacked only the output stream, so it is repeated with one.
       Effect.catchIf(
-        (error) =>
-          error._tag === "VersionMismatch" &&
-          error.theirs === streamKindOf(input !== undefined, true),
+        (error) => error._tag === "VersionMismatch" && error.theirs === kindWithOutputStream,
         () =>
           Stream.runForEach(streamData(body, service, { ...options, params }), (item) =>
-            printReply(item, true)
+            printReply(item, { isItem: true })
           )
       ),
       Effect.catchTag("ServiceNotFound", ({ offered }) => notFound("service", service, offered)),
@@ -128,7 +127,7 @@ export const call = Command.make(
         (error) => error._tag === "VersionMismatch" && error.what.startsWith("the kind"),
         () =>
           failCommand(
-            input
+            streamMode
               ? `${service} takes no stream; leave out --stream`
               : `${service} takes a stream; add --stream lines or --stream bytes`
           )
@@ -145,8 +144,8 @@ export const call = Command.make(
   withClient
 )
 
-const linesOf = (bytes: Files.Bytes): Files.Bytes =>
-  decode(bytes, "utf-8").pipe(
+const linesOf = (chunks: Files.Bytes): Files.Bytes =>
+  decode(chunks, "utf-8").pipe(
     Stream.splitLines,
     Stream.filter((line) => line.trim() !== ""),
     Stream.map((line) => Buffer.from(line))
@@ -156,7 +155,10 @@ const linesOf = (bytes: Files.Bytes): Files.Bytes =>
  * With `--json`, prints one line of JSON. Otherwise a terminal gets text only, and a pipe gets the raw bytes,
  * with a newline after each JSON item of a stream.
  */
-const printReply = Effect.fnUntraced(function* (reply: Uint8Array, isItem: boolean) {
+const printReply = Effect.fnUntraced(function* (
+  reply: Uint8Array,
+  { isItem }: { isItem: boolean }
+) {
   const { stdout } = yield* StandardStreams
   const text = isUtf8(reply) ? Buffer.from(reply).toString() : undefined
   const isJson =

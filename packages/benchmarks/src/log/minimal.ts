@@ -31,25 +31,28 @@ const startNode = async (name: string, followers: ReadonlyArray<number>): Promis
   return port
 }
 
+/** Completes one write. */
+type Resolve = () => void
+
 export const connect: Contender["connect"] = async (port) => {
   const socket = await dial(port)
   const nextKey = makeKeyGenerator()
-  /** The `resolve` functions of the writes: one array per unanswered line, and one for the next line. */
-  const sent: Array<ReadonlyArray<() => void>> = []
-  let unsent: Array<() => void> = []
-  let count = 0
+  const unansweredBatches: Array<ReadonlyArray<Resolve>> = []
+  let batch: Array<Resolve> = []
+  let storedCount = 0
   onLines(socket, (lines) => {
-    count = Number(lines.at(-1))
-    for (const resolve of sent.splice(0, lines.length).flat()) resolve()
+    storedCount = Number(lines.at(-1))
+    for (const resolve of unansweredBatches.splice(0, lines.length).flat()) resolve()
   })
   const send = () => {
-    socket.write(`${JSON.stringify(unsent.map(() => ({ _id: nextKey(), value })))}\n`)
-    sent.push(unsent)
-    unsent = []
+    const documents = batch.map(() => ({ _id: nextKey(), value }))
+    socket.write(`${JSON.stringify(documents)}\n`)
+    unansweredBatches.push(batch)
+    batch = []
   }
   const write = () =>
     new Promise<void>((resolve) => {
-      if (unsent.push(resolve) === 1) setImmediate(send)
+      if (batch.push(resolve) === 1) setImmediate(send)
     })
-  return loopPromiseWrites(write, { count: async () => count, leader: async () => "leader" })
+  return loopPromiseWrites(write, { count: async () => storedCount, leader: async () => "leader" })
 }

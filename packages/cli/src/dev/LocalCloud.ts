@@ -10,6 +10,7 @@ export interface LocalNode {
   readonly name: string
   readonly address: Address.Address
   state: ProcessState
+  /** The latest process, which may have exited. Absent until the first `restart`. */
   process?: ProgramProcess
   /** The message that the dashboard shows if the node has failed or is slow to start. */
   problem?: string | undefined
@@ -36,6 +37,8 @@ export const actionsByState: Readonly<Record<ProcessState, ReadonlyArray<Action>
   paused: ["resume"],
   cut: ["reconnect"]
 }
+
+const restartGraceMs = 30_000
 
 export class LocalCloud {
   readonly nodes: ReadonlyArray<LocalNode>
@@ -69,7 +72,7 @@ export class LocalCloud {
       // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
       DASHBOARD_TOKEN: undefined
     }
-    return Effect.flatMap(this.stop(node, 30_000), () => {
+    return Effect.flatMap(this.stop(node, restartGraceMs), () => {
       node.process = new ProgramProcess([main], env, (line) => log(node.name, line))
       this.#setState(node, "starting")
       return Effect.forkIn(this.#monitor(node, node.process), scope)
@@ -98,6 +101,11 @@ export class LocalCloud {
     node.problem = undefined
     if (state !== "starting" && state !== "failed")
       this.#options.log("dev", `${node.name} is ${state}`)
+    this.#applyPartitions()
+  }
+
+  /** Blocks the connections between each `cut` node and the other nodes, and unblocks all others. */
+  #applyPartitions() {
     for (const from of this.nodes) {
       const blocked = this.nodes.filter(
         (to) => to !== from && (from.state === "cut" || to.state === "cut")
@@ -106,23 +114,23 @@ export class LocalCloud {
     }
   }
 
-  /** Marks the node as running once it is ready, and as failed if `process` exits unexpectedly. */
-  #monitor(node: LocalNode, process: ProgramProcess) {
+  /** Marks the node as running once it is ready, and as failed if `child` exits unexpectedly. */
+  #monitor(node: LocalNode, child: ProgramProcess) {
     const { awaitReady, log } = this.#options
     const warn = Effect.sync(() => {
       node.problem = `${node.name} is not ready at ${node.address} yet. Does the program pass "await DistriNode.settings()" to CloudNode.layer?`
       log("dev", node.problem)
     }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
     const ready = Effect.map(Effect.raceFirst(awaitReady(node.address), warn), () => {
-      if (node.process === process && node.state === "starting") this.#setState(node, "running")
+      if (node.process === child && node.state === "starting") this.#setState(node, "running")
     })
     return Effect.map(
-      Effect.raceFirst(process.exited, Effect.andThen(ready, Effect.never)),
+      Effect.raceFirst(child.exited, Effect.andThen(ready, Effect.never)),
       (status) => {
-        if (node.process !== process || node.state === "stopping" || node.state === "killed") return
+        if (node.process !== child || node.state === "stopping" || node.state === "killed") return
         const summary = `${node.name} exited (${status}). It starts again when the program changes.`
         this.#setState(node, "failed")
-        node.problem = `${summary}\n\n${process.output}`
+        node.problem = `${summary}\n\n${child.output}`
         log("dev", summary)
       }
     )

@@ -1,8 +1,8 @@
 /**
  * Tracks whether the NATS client is connected.
  *
- * The client reconnects by itself, but drops what was sent before or meanwhile without failing it. Callers
- * would wait for their timeout, although another server is ready.
+ * The client reconnects by itself, but silently drops the requests that were in flight or were sent while it
+ * was disconnected. Callers would wait for their timeout, although another server is ready.
  */
 import type { NatsConnection } from "@nats-io/transport-node"
 import * as Deferred from "effect/Deferred"
@@ -12,9 +12,9 @@ export class ConnectionState {
   isConnected = true
   /** Grows with each disconnect and reconnect. Messages may have been lost between two epochs. */
   epoch = 0
-  #signal = Deferred.makeUnsafe<void>()
+  #epochEnded = Deferred.makeUnsafe<void>()
   /** Waits for the next epoch. */
-  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#signal))
+  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#epochEnded))
 
   /** Follows `nats` until it is closed. */
   async follow(nats: NatsConnection): Promise<void> {
@@ -22,8 +22,8 @@ export class ConnectionState {
       if (type !== "disconnect" && type !== "reconnect") continue
       this.isConnected = type === "reconnect"
       this.epoch += 1
-      const previous = this.#signal
-      this.#signal = Deferred.makeUnsafe()
+      const previous = this.#epochEnded
+      this.#epochEnded = Deferred.makeUnsafe()
       Deferred.doneUnsafe(previous, Effect.void)
     }
   }

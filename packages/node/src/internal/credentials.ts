@@ -28,15 +28,15 @@ export const make = (key: KeyFile.Key): Credentials => {
   })
 }
 
-/** Trusts the cloud's `authorities`. Without `identity`, this process connects anonymously. */
+/** Trusts the cloud's CA certificates. Without `identity`, this process connects anonymously. */
 export const fromAuthorities = (
-  authorities: ReadonlyArray<string>,
+  caPems: ReadonlyArray<string>,
   identity: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
 ): Credentials => ({
-  authorities: authorities.map((text) => new crypto.X509Certificate(text).publicKey),
+  authorities: caPems.map((pem) => new crypto.X509Certificate(pem).publicKey),
   context: tls.createSecureContext({
     ...identity,
-    ca: [...authorities],
+    ca: [...caPems],
     minVersion: "TLSv1.3",
     // Disables session tickets, because a resumed session presents no certificate.
     secureOptions: crypto.constants.SSL_OP_NO_TICKET
@@ -45,12 +45,12 @@ export const fromAuthorities = (
 
 const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")
-  const [signer, ...others] = signers
-  const nodeOptions = { subject: privateKey, signer, uri: nodeUri, isAuthority: false }
+  const [activeCa, ...otherCas] = signers
+  const nodeOptions = { subject: privateKey, signer: activeCa, uri: nodeUri, isAuthority: false }
   // During a key rotation, the other CA cross-signs the active one, because a client key that was issued
   // before the rotation trusts only the old CA.
-  const crossSigned = others.map((other) =>
-    Certificate.make({ subject: signer, signer: other, uri: "distri:cloud", isAuthority: true })
+  const crossSigned = otherCas.map((signer) =>
+    Certificate.make({ subject: activeCa, signer, uri: "distri:cloud", isAuthority: true })
   )
   return {
     privateKey,
@@ -61,10 +61,10 @@ const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
 
 /** Returns the identity in the remote certificate. The handshake has already proved possession of its key. */
 export const proofOf = (
-  { authorities }: Credentials,
+  { authorities: caKeys }: Credentials,
   certificate: crypto.X509Certificate | undefined
 ): Proof => {
-  if (certificate === undefined || !authorities.some((key) => certificate.verify(key)))
+  if (certificate === undefined || !caKeys.some((key) => certificate.verify(key)))
     return { _tag: "Nothing" }
   if (certificate.subjectAltName === `URI:${nodeUri}`) return { _tag: "Node" }
   const name = KeyFile.clientNameIn(certificate)

@@ -14,8 +14,8 @@ export class HistoryMisuse extends Error {
 }
 
 /**
- * An operation in progress. Call at most one of the three functions, once. Calling none is equivalent to
- * `lost`.
+ * An operation in progress. Call at most one of the three functions, once; they are Jepsen's `ok`, `fail` and
+ * `info`. Until then, the outcome is unknown, as after `lost`, and the client cannot begin another operation.
  *
  * @category models
  * @since 0.1.0

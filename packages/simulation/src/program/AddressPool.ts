@@ -43,7 +43,7 @@ export class AddressPool {
   /**
    * Moves each node `offset` positions forward in the pool, wrapping around. Returns false, and moves none,
    * if a target address is in use. `isKilled` means that the nodes lose power: their old addresses are free
-   * at once, and packets to those that stay unassigned are dropped.
+   * at once, and packets to an old address are dropped unless another node takes it.
    */
   move(nodes: ReadonlyMap<string, Host>, offset: number, isKilled: boolean): boolean {
     const { net, indexByNode } = this
@@ -57,6 +57,7 @@ export class AddressPool {
     const isFree = (index: number) =>
       !usedIndexes.has(index) && (vacatedIndexes.has(index) || !net.listeners.has(addressAt(index)))
     if (!moves.every(({ to }) => isFree(to))) return false
+    // Without a host, `assignIp` assigns the address to a powered-off one.
     for (const index of vacatedIndexes) net.assignIp(ipAt(index))
     for (const { host, name, to } of moves) {
       indexByNode.set(name, to)
@@ -66,7 +67,7 @@ export class AddressPool {
   }
 }
 
-/** A subnet holds 250 addresses. The second one of the pool is 127.0.2, because the clients have 127.0.1. */
+/** A subnet holds 250 addresses. The pool's second subnet is 127.0.2, because clients have 127.0.1. */
 const ipAt = (index: number): string =>
   index < 250 ? `127.0.0.${index + 1}` : `127.0.2.${index - 249}`
 

@@ -51,8 +51,8 @@ export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(
 ): Faults => planOrList
 
 /**
- * Lists the seeds to run: the `pinned` regression seeds, then consecutive seeds starting at `from`
- * (default 1). `fresh` is their number. The list is deterministic; change `from` to explore other seeds.
+ * Lists the seeds to run: the `pinned` regression seeds, then as many consecutive seeds as `fresh` says,
+ * starting at `from` (default 1). The list is deterministic; change `from` to explore other seeds.
  *
  * @category constructors
  * @since 0.1.0
@@ -125,8 +125,8 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
   "seed"
 > {
   /**
-   * To reproduce a failure, the environment variables `SEED` and `INTERLEAVE` override `seeds` and
-   * `interleave`.
+   * The seeds to run, in order. To reproduce a failure, the environment variables `SEED` and `INTERLEAVE`
+   * override `seeds` and `interleave`.
    */
   readonly seeds: ReadonlyArray<number>
   /** The maximum number of runs spent on shrinking a failure. Default 100. */
@@ -151,13 +151,14 @@ export const search = <Input, Output, Extra = never>(
 ): Effect.Effect<Failure<Input, Output> | undefined, InvalidRun> =>
   Effect.gen(function* () {
     const { seeds, shrinkRunsMax, repeat, replayCommand = repeat, ...rest } = options
-    const seed = yield* readEnvironmentInt("SEED")
-    const interleave = yield* readEnvironmentInt("INTERLEAVE")
-    for (const [index, runSeed] of (seed === undefined ? seeds : [seed]).entries()) {
+    const seedOverride = yield* readEnvironmentInt("SEED")
+    const interleaveOverride = yield* readEnvironmentInt("INTERLEAVE")
+    const seedsToRun = seedOverride === undefined ? seeds : [seedOverride]
+    for (const [index, seed] of seedsToRun.entries()) {
       const runOptions = {
         ...rest,
-        seed: runSeed,
-        ...(interleave === undefined ? {} : { interleave })
+        seed,
+        ...(interleaveOverride === undefined ? {} : { interleave: interleaveOverride })
       }
       const report = yield* index % determinismCheckInterval === 0
         ? runTwice(runOptions)

@@ -20,10 +20,12 @@ export const remove = Work.fn(function* (
   const selected = yield* select(draft, op)
   if ("_tag" in selected) return selected
   const { collection, matches } = selected
-  const removal = Work.reduce(matches, collection, (remaining, stored) =>
-    removeStored(draft, remaining, stored)
-  )
-  if (matches.length > 0) Draft.putCollection(draft, collection, yield* Work.wait(removal))
+  if (matches.length > 0) {
+    const removal = Work.reduce(matches, collection, (remaining, stored) =>
+      removeStored(draft, remaining, stored)
+    )
+    Draft.putCollection(draft, collection, yield* Work.wait(removal))
+  }
   const written = Draft.writtenResult(draft, matches.length, matches.length)
   if (op.returning === undefined) return written
   return { ...written, found: matches.map((stored) => toFound(draft, stored)) }
@@ -49,6 +51,8 @@ export const update = Work.fn(function* (
   const { matches, selection } = selected
   if (matches.length === 0 && op.upsert === true)
     return yield* upsert(draft, op, selection, changes)
+  // The operands are processed again for each match, so if there can be several, each match is charged at
+  // least the operands' size.
   const operandBytes = op.limit === 1 ? 0 : bytesOfOperands(op)
   const found: Array<Found> = []
   let matched = 0
@@ -61,7 +65,6 @@ export const update = Work.fn(function* (
     const bytesBefore = draft.updatedBytes
     const outcome = yield* Work.wait(updateStored(draft, op, changes, stored.document, stored))
     if (outcome._tag !== "Written") return withDocumentId(stored.document["_id"], outcome)
-    // Each document costs at least as much as the operands, however small it is.
     draft.updatedBytes = Math.max(draft.updatedBytes, bytesBefore + operandBytes)
     Work.spend(operandBytes)
     matched += 1
@@ -80,6 +83,7 @@ export const update = Work.fn(function* (
   }
 })
 
+/** The size of the update's operands and constraints. `ofFilter` allows their dotted paths and `$` names. */
 const bytesOfOperands = (op: typeof UpdateDocuments.Type): number => {
   const operands = [
     ...operatorNames.flatMap<unknown>((name) => op[name] ?? []),
@@ -100,7 +104,7 @@ const withDocumentId = (id: string, refused: OperationRefused): OperationRefused
     ? { ...refused, issue: `${refused.issue} (in "${id}")` }
     : refused
 
-/** Finds the matches of `op`. A result with a `_tag` is a refusal. */
+/** Finds the matches of `op`, and sets a savepoint. A result with a `_tag` is a refusal. */
 function* select(draft: Draft.Draft, op: Selection.Input & { collection: string }) {
   const collection = Draft.getCollection(draft, op.collection)
   if (collection === undefined) return Draft.collectionNotFound(op.collection)
@@ -108,7 +112,7 @@ function* select(draft: Draft.Draft, op: Selection.Input & { collection: string 
   if (selection._tag !== "Selection") return selection
   const matches = yield* Work.wait(Selection.select(selection, collection, draft.state.time))
   if ("_tag" in matches) return matches
-  // The command may be refused after some of the documents were written.
+  // Keeps the earlier state intact: the command may be refused after some of the documents were written.
   Draft.savepoint(draft)
   return { collection, selection, matches }
 }

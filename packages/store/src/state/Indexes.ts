@@ -80,11 +80,11 @@ export const build = Work.fn(function* (
   let bytes = 0
   const scan = Tree.scan(documents)
   while (scan.next()) {
-    const found = computeKeys(index, scan.value)
-    if (found._tag !== "Keys") return found
-    multi ||= found.multi
-    count += found.keys.length
-    for (const key of found.keys) {
+    const computed = computeKeys(index, scan.value)
+    if (computed._tag !== "Keys") return computed
+    multi ||= computed.multi
+    count += computed.keys.length
+    for (const key of computed.keys) {
       bytes += KeyText.size(key)
       run.push([key, scan.value])
     }
@@ -97,7 +97,7 @@ export const build = Work.fn(function* (
     yield
   }
   const entries = yield* mergeRuns([...runs, run.toSorted(byKey)])
-  const id = index.unique ? yield* firstDuplicate(index, entries) : undefined
+  const id = index.unique ? yield* firstDuplicateId(index, entries) : undefined
   if (id !== undefined) return { _tag: "DuplicateKey", collection, index: index.name, id }
   return withEntries(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
 })
@@ -127,9 +127,9 @@ export const indexChange = (
   before: Stored | undefined,
   after: Stored
 ): IndexChange | OperationRefused => {
-  const found = computeKeys(index, after)
-  if (found._tag !== "Keys") return found
-  const { keys } = found
+  const computed = computeKeys(index, after)
+  if (computed._tag !== "Keys") return computed
+  const { keys } = computed
   const old = before === undefined ? noKeys : keysOfStored(index, before)
   const removedKeys: Array<IndexKey> = []
   let bytes = 0
@@ -145,7 +145,7 @@ export const indexChange = (
     bytes -= KeyText.size(key)
   }
   while (at < keys.length) bytes += KeyText.size(keys[at++]!)
-  return { _tag: "IndexChange", removedKeys, keys, multi: index.multi || found.multi, bytes }
+  return { _tag: "IndexChange", removedKeys, keys, multi: index.multi || computed.multi, bytes }
 }
 
 /** @category combinators */
@@ -166,20 +166,20 @@ export const remove = (index: Index, stored: Stored, edit: Tree.Edit): Index => 
   return withEntries(index, entries, index.multi, bytes)
 }
 
-/** Appends to `found` the other documents that hold one of `keys` in this unique index. */
+/** Appends to `conflicts` the other documents that hold one of `keys` in this unique index. */
 export const collectConflicts = (
   index: Index,
   document: Document,
   keys: ReadonlyArray<IndexKey>,
-  found: Array<UniqueConflict>
+  conflicts: Array<UniqueConflict>
 ): void => {
   const { _id: ownId } = document
   for (const key of keys) {
     if (!isEnforced(index, key)) continue
-    const entry = Tree.scan(index.entries, { within: beginsWith(valuesOf(key, document)) })
-    while (entry.next())
-      if (idOf(entry.value.document) !== ownId)
-        found.push({ index: index.name, stored: entry.value })
+    const scan = Tree.scan(index.entries, { within: beginsWith(withoutId(key, document)) })
+    while (scan.next())
+      if (idOf(scan.value.document) !== ownId)
+        conflicts.push({ index: index.name, stored: scan.value })
   }
 }
 
@@ -203,8 +203,8 @@ const noKeys: ReadonlyArray<IndexKey> = []
 
 const idOf = ({ _id }: Document) => _id
 
-/** The key without its id suffix: the part that must be unique. */
-const valuesOf = (key: IndexKey, { _id }: Document) => key.slice(0, key.length - _id.length)
+/** The encoded values of `key`: the part that must be unique. */
+const withoutId = (key: IndexKey, { _id }: Document) => key.slice(0, key.length - _id.length)
 
 /** Uniqueness is not enforced for an all-null key, so documents that lack the fields do not conflict. */
 const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
@@ -212,27 +212,29 @@ const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
 
 /** Computes the keys, and charges the cost of that and of the tree updates to the current step. */
 const computeKeys = (index: Index, { bytes, document }: Stored) => {
-  const found = keysOf(index, document)
-  if (found._tag !== "Keys" || found.multi) Work.spend(bytes)
-  if (found._tag === "Keys") for (const key of found.keys) Work.spend(Work.entryCost + key.length)
-  return found
+  const computed = keysOf(index, document)
+  // Refused values and duplicate elements are encoded but give no key, so the document's size is charged.
+  if (computed._tag !== "Keys" || computed.multi) Work.spend(bytes)
+  if (computed._tag === "Keys")
+    for (const key of computed.keys) Work.spend(Work.entryCost + key.length)
+  return computed
 }
 
 const keysOfStored = (index: Index, stored: Stored): ReadonlyArray<IndexKey> => {
-  const found = computeKeys(index, stored)
-  invariant(found._tag === "Keys", "ST12: a stored document has keys in every index")
-  return found.keys
+  const computed = computeKeys(index, stored)
+  invariant(computed._tag === "Keys", "ST12: a stored document has keys in every index")
+  return computed.keys
 }
 
-function* firstDuplicate(
+function* firstDuplicateId(
   index: Index,
   entries: ReadonlyArray<Entry>
 ): Work.Steps<string | undefined> {
   for (let at = 1; at < entries.length; at += 1) {
     const [key, { document }] = entries[at - 1]!
-    const [next, { document: other }] = entries[at]!
+    const [nextKey, { document: nextDocument }] = entries[at]!
     // A document's keys are distinct, so equal neighbours belong to different documents.
-    if (isEnforced(index, key) && valuesOf(key, document) === valuesOf(next, other))
+    if (isEnforced(index, key) && withoutId(key, document) === withoutId(nextKey, nextDocument))
       return idOf(document)
     Work.spend(Work.entryCost + key.length)
     if (Work.shouldYield()) yield

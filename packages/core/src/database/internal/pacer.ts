@@ -45,7 +45,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   /** Each job takes one step, and adds itself again if it has more. */
   const jobs = new Set<() => void>()
-  let slices = 0
+  let sliceCount = 0
   /** The time charged to the current shared slice. */
   let usedMs = 0
   let isScheduled = false
@@ -75,12 +75,12 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     }, 0)
   }
 
-  const queue = <A>(begin: () => Work.Work<A>) =>
-    Effect.callback<A>((resume) => {
-      let next = catchDefects(begin)
+  const enqueue = <A>(begin: () => Work.Work<A>) =>
+    Effect.callback<A>((resumeFiber) => {
+      let next = withResultAsEffect(begin)
       const job = () => {
         const work = Work.step(next)
-        if (!Work.isPaused(work)) return resume(work)
+        if (!Work.isPaused(work)) return resumeFiber(work)
         next = work.resume
         jobs.add(job)
       }
@@ -89,13 +89,13 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       return Effect.sync(() => jobs.delete(job))
     })
 
-  const queueIfPaused = <A>(work: Work.Work<A>) =>
-    Work.isPaused(work) ? queue(work.resume) : Effect.succeed(work)
+  const enqueueIfPaused = <A>(work: Work.Work<A>) =>
+    Work.isPaused(work) ? enqueue(work.resume) : Effect.succeed(work)
 
   return {
-    slices: () => slices,
+    slices: () => sliceCount,
     slice: (begin) => {
-      slices += 1
+      sliceCount += 1
       const endMs = nowMs() + sliceMs
       let work = Work.step(begin)
       let chargedMs = 0
@@ -107,19 +107,19 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     },
     run: (begin) =>
       Effect.suspend(() => {
-        if (usedMs >= sliceMs) return queue(begin)
+        if (usedMs >= sliceMs) return enqueue(begin)
         const startMs = nowMs()
         const work = Work.step(begin)
         charge(startMs, Work.isPaused(work))
         schedule()
-        return queueIfPaused(work)
+        return enqueueIfPaused(work)
       }),
-    start: (begin) => queueIfPaused(Work.step(begin))
+    start: (begin) => enqueueIfPaused(Work.step(begin))
   }
 })
 
-/** Turns an exception in a job into a defect of that job's fiber, so that the other jobs keep running. */
-const catchDefects =
+/** An exception in the work becomes a defect of its own fiber, so that the other jobs keep running. */
+const withResultAsEffect =
   <A>(begin: () => Work.Work<A>) =>
   () =>
     Work.orElse<Effect.Effect<A>>(() => Work.andThen(begin(), Effect.succeed), Effect.die)

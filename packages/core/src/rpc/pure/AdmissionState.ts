@@ -2,8 +2,8 @@
  * The state of admission control (per-service queues, accepted requests, counters) and its memory accounting.
  * Only `Admission.ts` mutates the state.
  *
- * An `always` service is served in every node state and under any load. A long poll is a request that mostly
- * waits for an event. `Service.make` declares them with the options `always` and `waits`.
+ * A service with the option `always` is served in every node state and under any load. The requests of a
+ * service with the option `waits` are long polls: they mostly wait for an event.
  *
  * The memory for request bodies and replies is divided so that a few connections cannot starve the others
  * (LI7). A connection may use all free memory except a reserve, which is kept for connections within their
@@ -20,7 +20,7 @@ export interface Limits {
   readonly queueMax: number
   /** Queued requests across all services. Default 10,000. */
   readonly waitingMax: number
-  /** Total body bytes of queued and running requests. Default 256 MiB, less with a small heap. */
+  /** Total body bytes of accepted, unanswered requests. Default 256 MiB, less with a small heap. */
   readonly heldBytesMax: number
   /** Bytes of one body. Default 16 MiB. */
   readonly bodyBytesMax: number
@@ -74,6 +74,7 @@ export interface AdmittedRequest {
   /** When the request expires: at the deadline, or sooner if its upload stalls. */
   expiresAtMs: number
   phase: Phase
+  /** When the handler started; 0 until then. */
   startedMs: number
   /** When the upload began, or when the reply became ready to send. */
   transferStartMs: number
@@ -149,6 +150,7 @@ export interface State {
    */
   readonly usages: Map<number, ConnectionUsage>
   readonly counters: Counters
+  /** Includes uploading requests. `queued`, `running` and `heldBytes` omit `always` services. */
   queued: number
   running: number
   /** How many of `running` are long polls or streams. */
@@ -237,12 +239,19 @@ export const checkInvariants = (state: State): void => {
   )
 }
 
-/** Whether the bulkhead has capacity to start a request with a body of `bytes` now. */
+/**
+ * Whether the bulkhead has capacity to start a request with a body of `bytes` now. `decodingBytesMax` does
+ * not hold back a long poll, a stream, or a request that would run alone.
+ */
 export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
   bulkhead.running < bulkhead.concurrency &&
   (bulkhead.running === 0 ||
     bulkhead.isLongLived ||
     bulkhead.runningBytes + bytes <= (bulkhead.decodingBytesMax ?? Infinity))
+
+/** Packs the connection and the kind of request (0 to 2) into a number, to avoid allocating a string. */
+const usageKey = ({ isSheddable, isLongLived }: Bulkhead, connection: number) =>
+  connection * 3 + (isSheddable ? (isLongLived ? 2 : 1) : 0)
 
 const noUsage: ConnectionUsage = { requests: 0, bytes: 0, replyBytes: 0, progressMs: 0 }
 
@@ -271,10 +280,6 @@ export const updateUsage = (
   if (existing === undefined) usages.set(key, usage)
   else if (usage.requests === 0) usages.delete(key)
 }
-
-/** Packs the connection and the kind of request (0 to 2) into a number, to avoid allocating a string. */
-const usageKey = ({ isSheddable, isLongLived }: Bulkhead, connection: number) =>
-  connection * 3 + (isSheddable ? (isLongLived ? 2 : 1) : 0)
 
 /** A connection's fair share, and the reserve, as fractions of `heldBytesMax`. */
 const fairShareRatio = 1 / 64

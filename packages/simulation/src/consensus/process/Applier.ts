@@ -39,11 +39,12 @@ export class Applier {
     const { stateMachine, disk } = process
     const log = process.raft!.log
     const index = log.applied
-    if (this.isSnapshotting || index <= disk.snapshot.index || index !== stateMachine.appliedIndex)
-      return
+    if (this.isSnapshotting || index <= disk.snapshot.index) return
+    // `log.applied` is the last reported index, which can lag behind the state machine.
+    if (index !== stateMachine.appliedIndex) return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
-    const contents = captureSnapshotData(process)
+    const data = captureSnapshotData(process)
     const snapshot: SnapshotMeta = {
       index,
       term: log.term(index)!,
@@ -56,17 +57,17 @@ export class Applier {
     }
     this.isSnapshotting = true
     process.schedule(process.cloud.profile.snapshotMs, () =>
-      this.store(snapshot, contents, trailingEntries)
+      this.storeSnapshot(snapshot, data, trailingEntries)
     )
   }
 
-  private store(snapshot: SnapshotMeta, contents: SnapshotData, trailingEntries: number): void {
+  private storeSnapshot(snapshot: SnapshotMeta, data: SnapshotData, trailingEntries: number): void {
     const { process } = this
     const { disk } = process
     this.isSnapshotting = false
     if (disk.snapshot.index >= snapshot.index) return
     const keepFrom = Math.max(1, snapshot.index + 1 - trailingEntries)
-    disk.storeSnapshot(snapshot, contents)
+    disk.storeSnapshot(snapshot, data)
     disk.compact(snapshot, keepFrom)
     process.cloud.emit({ _tag: "SnapshotStored", node: process, snapshot })
     process.step({ _tag: "SnapshotTaken", snapshot, keepFrom })
@@ -83,7 +84,7 @@ export class Applier {
     this.isApplyScheduled = false
     if (this.queue.length === 0) return
     const entries = this.queue.splice(0, process.timing.applyCount(this.queue.length))
-    const results = entries.map((entry) => {
+    const outcomes = entries.map((entry) => {
       const outcome = process.stateMachine.apply(entry)
       const { tookEffect } = outcome
       process.cloud.emit({ _tag: "Applied", node: process, entry, tookEffect })
@@ -91,7 +92,7 @@ export class Applier {
     })
     if (process.crashIfDue("beforeAnswer")) return
     entries.forEach((entry, position) =>
-      process.requests.onApplied(entry, results[position]!.result)
+      process.requests.onApplied(entry, outcomes[position]!.result)
     )
     const index = process.stateMachine.appliedIndex
     if (process.cloud.profile.applyReportMaxMs === 0) this.reportApplied(index)
@@ -104,7 +105,8 @@ export class Applier {
     const { process } = this
     if (index < this.reportedIndex) return
     this.reportedIndex = index
-    if (!process.step({ _tag: "Applied", index })) return
+    const isStillUp = process.step({ _tag: "Applied", index })
+    if (!isStillUp) return
     const { snapshotThreshold, trailingEntries } = process.cloud.profile
     if (process.stateMachine.appliedIndex - process.disk.snapshot.index >= snapshotThreshold) {
       this.takeSnapshot(trailingEntries)
@@ -113,15 +115,14 @@ export class Applier {
 }
 
 const readSnapshotData = (process: Process, snapshot: SnapshotMeta): SnapshotData => {
-  const contents = process.disk.readSnapshot(snapshot.reference)
-  if (contents === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
-  return contents
+  const data = process.disk.readSnapshot(snapshot.reference)
+  if (data === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
+  return data
 }
 
 const captureSnapshotData = (process: Process): SnapshotData => {
-  const contents = process.stateMachine.snapshot()
-  const { sessions } = emptySnapshotData(0)
+  const data = process.stateMachine.snapshot()
   return process.injectedBugs.snapshotWithoutSessions === true
-    ? { ...contents, sessions }
-    : contents
+    ? { ...data, sessions: emptySnapshotData(0).sessions }
+    : data
 }

@@ -2,7 +2,7 @@
  * Tracks this node's latest snapshot, and lets Raft compact entries that no written snapshot covers yet.
  *
  * Writing a snapshot takes time proportional to the database's size, and few snapshots are ever read. So Raft
- * gets a placeholder, and the real snapshot is written when another node needs it.
+ * gets a placeholder, and a snapshot is written when another node needs it.
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Snap } from "@distri/raft/Message"
@@ -31,7 +31,7 @@ export class Snapshots {
     this.#options = options
   }
 
-  /** The newest complete snapshot, not counting the empty one that a cloud starts with (reference ""). */
+  /** The newest written snapshot, not counting the empty one that a cloud starts with (reference ""). */
   get latest(): SnapshotMeta | undefined {
     const { snapshot } = this.#options.log
     const isWritten = snapshot.reference !== "" && snapshot.reference !== placeholderReference
@@ -57,10 +57,10 @@ export class Snapshots {
     const entry = log.entry(index)
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined
-    // Raft's current snapshot may be replaced by a placeholder, so remember it if it is a real one.
+    // Raft's current snapshot may be replaced by a placeholder, so remember it if it is a written one.
     this.#lastWritten = this.latest
     const keepFrom = index + 1
-    // Prefer a real snapshot if it covers the compacted entries.
+    // Prefer a written snapshot if it covers the compacted entries.
     if (this.#lastWritten !== undefined && this.#lastWritten.index >= index)
       return { snapshot: this.#lastWritten, keepFrom }
     const { term, time } = entry
@@ -70,7 +70,7 @@ export class Snapshots {
 
   /**
    * Called when Raft offers a snapshot to another node. Registers the transfer and returns true. For a
-   * placeholder, requests a real snapshot and returns false.
+   * placeholder, requests that a snapshot be written, and returns false.
    */
   tryOffer({ snapshot: { index, reference }, to }: Snap): boolean {
     const { nowMs, onSnapshotNeeded, transfers } = this.#options
