@@ -8,6 +8,7 @@ import * as Postgres from "../postgres.ts"
 import * as Programs from "../programs.ts"
 import { layer, Nap, Probe } from "./runner.ts"
 
+/** `cluster.ts` puts the parameter into the URL from which this module is imported. */
 const isPostgres = new URL(import.meta.url).searchParams.get("storage") === "postgres"
 
 export const serve = isPostgres ? () => Postgres.servePostgres("disk") : undefined
@@ -28,13 +29,14 @@ export const connect: Contender["connect"] = async (serverPort) => {
     })
   }
   const runtime = ManagedRuntime.make(layer(own!))
-  // Clients of 256 entities, with the ids "0" to "255".
-  const probes = Array.makeBy(256, String).map(await runtime.runPromise(Probe.client))
+  const entityIds = Array.makeBy(256, String)
+  const probeClients = entityIds.map(await runtime.runPromise(Probe.client))
   const text = "x".repeat(100)
-  let count = 0
-  const ask = Effect.suspend(() => probes[count++ % probes.length]!.Ask({ text }))
+  /** Picks the entities in turn, and gives each workflow a new id. */
+  let sequence = 0
+  const ask = Effect.suspend(() => probeClients[sequence++ % probeClients.length]!.Ask({ text }))
   // Waits until every runner owns shards. Each reply is the id of the process that served it.
-  await Effect.replicateEffect(ask, probes.length, { concurrency: 64 }).pipe(
+  await Effect.replicateEffect(ask, probeClients.length, { concurrency: 64 }).pipe(
     Effect.repeat({ until: (pids) => new Set(pids).size === ports.length }),
     Effect.runPromise
   )
@@ -42,7 +44,7 @@ export const connect: Contender["connect"] = async (serverPort) => {
   // Runs five `Nap` workflows, 100 ms apart. Each sleeps, and returns how many milliseconds late it woke.
   const timerLateness = Effect.forEach(
     Array.range(0, 4),
-    (index) => Effect.delay(Nap.execute({ id: count++ }), index * 100),
+    (index) => Effect.delay(Nap.execute({ id: sequence++ }), index * 100),
     { concurrency: "unbounded" }
   )
   return async (load) => {

@@ -53,14 +53,19 @@ export const find = Command.make(
   },
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
-    const [query, options] = [yield* Arguments.queryOf(flags), consistencyOf(local)]
+    const query = yield* Arguments.queryOf(flags)
+    const options = consistencyOf(local)
     const countMatches = documents.count(query.collection, query.filter, options)
     if (count) return yield* print(String(yield* countMatches))
     if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
-    const isPreview = limit === undefined && (yield* StandardStreams).stdout.isTTY
-    const found = Arguments.results(query, isPreview ? terminalLimit : (limit ?? Infinity), options)
+    const hasTerminalLimit = limit === undefined && (yield* StandardStreams).stdout.isTTY
+    const found = Arguments.results(
+      query,
+      hasTerminalLimit ? terminalLimit : (limit ?? Infinity),
+      options
+    )
     yield* Stream.runForEach(toLines(found), toStdout)
-    if (!isPreview) return
+    if (!hasTerminalLimit) return
     const total = yield* countMatches
     if (total === 0) yield* note("no document matches")
     if (total > terminalLimit)
@@ -107,17 +112,18 @@ export const watch = Command.make(
   },
   Effect.fnUntraced(function* ({ collection, from = "now", limit = Infinity, ...flags }) {
     const filter = yield* Arguments.readObject("FILTER", flags.filter)
-    const json = yield* JsonFlag
+    const isJson = yield* JsonFlag
     const events = (yield* Client).documents.watch({
       collection,
       filter,
       from: ResumeToken.make(from)
     })
-    let count = 0
+    let eventCount = 0
     yield* events.pipe(
-      Stream.takeUntil(({ kind }) => kind !== "ready" && ++count >= limit),
+      // "ready" only marks where the changes begin, so it does not count.
+      Stream.takeUntil(({ kind }) => kind !== "ready" && ++eventCount >= limit),
       Stream.runForEach((event) => {
-        if (json) return toStdout(`${stringify(event)}\n`)
+        if (isJson) return toStdout(`${stringify(event)}\n`)
         if (event.kind === "ready") return note(`watching ${collection}`)
         if (event.kind === "initial") return toStdout(`stored   ${stringify(event.document)}\n`)
         // Shows the cause, except for an update after which the document no longer matches the filter.

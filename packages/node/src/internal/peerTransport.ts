@@ -44,12 +44,12 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
 const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
   const { host, port } = Address.parts(listener)
   if (host !== "0.0.0.0" && host !== "::") return [listener]
-  const externalAddresses = Object.values(os.networkInterfaces())
+  const interfaceAddresses = Object.values(os.networkInterfaces())
     .flatMap((addresses = []) => addresses)
     // Only link-local IPv6 addresses have a non-zero `scopeid`.
     .filter(({ internal, scopeid }) => !internal && !scopeid)
   const ofFamily = (ipFamily: string) =>
-    externalAddresses.filter(({ family }) => family === ipFamily).map(({ address }) => address)
+    interfaceAddresses.filter(({ family }) => family === ipFamily).map(({ address }) => address)
   const hosts = [
     ...ofFamily("IPv4"),
     ...(host === "::" ? ofFamily("IPv6").map((ip) => `[${ip}]`) : [])
@@ -67,7 +67,8 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
   const stream = new Duplex({
     read: () => void readRequested.openUnsafe(),
     writev: (writes, done) => {
-      const frames = Wire.chunks(Buffer.concat(writes.map(({ chunk }) => chunk)), 0)
+      const bytes = Buffer.concat(writes.map(({ chunk }) => chunk))
+      const frames = Wire.chunks(bytes, 0)
       const sendFrames = Effect.forEach(frames, (frame) => relayConnection.send(frame))
       fork(Effect.match(sendFrames, { onSuccess: () => done(), onFailure: done }))
     }
@@ -81,7 +82,7 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
       abort
     )
   )
-  const receive = Effect.map(
+  const pushNextFrames = Effect.map(
     Effect.andThen(readRequested.await, relayConnection.receive),
     (frames) => {
       readRequested.closeUnsafe()
@@ -90,7 +91,9 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
   )
   // When the connection ends or fails, `push(null)` ends the stream.
   fork(
-    Effect.orElseSucceed(Effect.forever(receive, { disableYield: true }), () => stream.push(null))
+    Effect.orElseSucceed(Effect.forever(pushNextFrames, { disableYield: true }), () =>
+      stream.push(null)
+    )
   )
   return stream
 })

@@ -16,7 +16,7 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
   const existing = Tree.get(state.sessions, id)
   if (existing !== undefined && existing.owner !== owner)
     return { _tag: "InvalidCommand", path: "session", issue: "the session belongs to someone else" }
-  if (existing !== undefined) return Draft.writtenResult(draft, 0, 0)
+  if (existing !== undefined) return noDocumentsWritten(draft)
   const session: Session = {
     owner,
     lowest: 1,
@@ -25,7 +25,7 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
     seen: state.time
   }
   state.sessions = Tree.set(state.sessions, id, session, edit)
-  return Draft.writtenResult(draft, 0, 0)
+  return noDocumentsWritten(draft)
 }
 
 /**
@@ -39,27 +39,29 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
   // Removals must not mutate the trees that are being scanned.
   Draft.savepoint(draft)
   const { edit, state } = draft
-  let { keyOrder, keys, keysSum, resultBytes, sessions } = state
-  let deletedCount = 0
+  let { keyOrder, keys, keysFootprint, keysSum, resultBytes, sessions } = state
+  let deletedSessionsAndResults = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
-    if (deletedCount >= forgetMax) break
+    if (deletedSessionsAndResults >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
-    deletedCount += 1 + session.results.size
+    deletedSessionsAndResults += 1 + session.results.size
     resultBytes -= session.resultBytes
     sessions = Tree.remove(sessions, id, edit)
   }
   const remainingKeysMin = keys.size - forgetMax
-  for (const [index, name] of Tree.entries(state.keyOrder)) {
+  for (const [index, key] of Tree.entries(state.keyOrder)) {
     if (keys.size <= remainingKeysMin) break
-    const storedResult = Tree.get(keys, name)!
+    const storedResult = Tree.get(keys, key)!
     // Log time never decreases, so none of the remaining keys has expired.
     if (storedResult.time > op.keysBefore) break
-    keysSum = Fingerprint.subtract(keysSum, ofKey(name, storedResult))
-    state.keysFootprint -= Footprint.ofReturned(storedResult.result)
-    keys = Tree.remove(keys, name, edit)
+    keysSum = Fingerprint.subtract(keysSum, ofKey(key, storedResult))
+    keysFootprint -= Footprint.ofReturned(storedResult.result)
+    keys = Tree.remove(keys, key, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
   Work.spend(forgetMax * Work.entryCost)
-  draft.state = { ...state, keyOrder, keys, keysSum, resultBytes, sessions }
-  return Draft.writtenResult(draft, 0, 0)
+  draft.state = { ...state, keyOrder, keys, keysFootprint, keysSum, resultBytes, sessions }
+  return noDocumentsWritten(draft)
 }
+
+const noDocumentsWritten = (draft: Draft.Draft) => Draft.writtenResult(draft, 0, 0)

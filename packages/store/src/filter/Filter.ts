@@ -24,7 +24,7 @@ import { parsePath } from "./Path.ts"
 /** @category models */
 export type { Field, Expression, RangeOperator, RangeValue, Test, TypeName } from "./Expression.ts"
 
-/** @category models */
+/** A `FilterError` as a plain object. @category models */
 export type FilterRefused = typeof FilterError.Encoded
 
 /** @category models */
@@ -56,7 +56,8 @@ export const parseIn = (language: number | undefined, filter: unknown): Filter |
 }
 
 /**
- * Whether an unparsed filter has `$contains` or `$startsWith`, which need language 2.
+ * Whether an unparsed filter has `$contains` or `$startsWith`, which need language 2. `depth` is only for
+ * the recursion.
  *
  * @category predicates
  */
@@ -83,8 +84,8 @@ interface Context {
 // Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
 const readFilter = (filter: unknown, depth: number, context: Context): Expression | Issue.Issue => {
   if (!isObject(filter)) return Issue.make("a filter is an object")
-  if (depth > filterDepthMax)
-    return Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
+  const depthIssue = checkDepth(depth)
+  if (depthIssue !== undefined) return depthIssue
   const nodes: Array<Expression> = []
   for (const name of sortedNames(filter)) {
     const read = name.startsWith("$") ? readLogicalOperator : readField
@@ -176,23 +177,24 @@ const readTest = (
 
 const readNot = (operand: unknown, depth: number, context: Context): Test | Issue.Issue => {
   if (!hasOperators(operand)) return Issue.make("it takes an object of operators")
-  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, context)
+  const tests = checkDepth(depth + 1) ?? readTests(operand, depth + 1, context)
   return "_tag" in tests ? tests : { _tag: "Not", tests }
 }
 
+/** The operand is a filter on object elements, as in `{ a: 1 }`, or tests on elements, as in `{ $gt: 1 }`. */
 const readElemMatch = (operand: unknown, depth: number, context: Context): Test | Issue.Issue => {
   if (!hasOperators(operand) || Object.keys(operand).some(isLogicalOperator)) {
     const node = readFilter(operand, depth + 1, context)
     return node._tag === "Issue" ? node : { _tag: "ElemMatch", node }
   }
-  const tests = checkDepth(depth) ?? readTests(operand, depth + 1, context)
+  const tests = checkDepth(depth + 1) ?? readTests(operand, depth + 1, context)
   return "_tag" in tests ? tests : { _tag: "ElemMatch", tests }
 }
 
 const isLogicalOperator = (name: string) => name === "$and" || name === "$or" || name === "$nor"
 
 const checkDepth = (depth: number): Issue.Issue | undefined =>
-  depth < filterDepthMax
+  depth <= filterDepthMax
     ? undefined
     : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
 

@@ -53,8 +53,8 @@ export class LiveView {
       this.byId.set(idOf(document), { key, bytes })
       this.bytes += bytes
       if (this.freeSlots >= 0) return
-      // Over capacity: evict the last document.
-      this.remove(idOf(Tree.get(this.sorted, OrderKey.last(this.sorted))!.document))
+      const last = Tree.get(this.sorted, OrderKey.last(this.sorted))!
+      this.remove(idOf(last.document))
       this.truncate()
     })
   }
@@ -67,7 +67,10 @@ export class LiveView {
     this.bytes -= entry.bytes
   }
 
-  /** Sets the boundary to the last document, because more matches follow it. The view must not be empty. */
+  /**
+   * Records that more matches follow the last document, which becomes the boundary. Removes nothing. The view
+   * must not be empty.
+   */
   truncate(): void {
     this.boundary = OrderKey.last(this.sorted)
   }

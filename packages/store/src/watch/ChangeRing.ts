@@ -29,9 +29,9 @@ export const defaultLimits: RingLimits = { changesMax: 100_000, bytesMax: 64 * 1
 /** @category models */
 export class ChangeRing {
   readonly #limits: RingLimits
-  /** The slots before `#first` have been evicted. */
+  /** Starts with `#evictedSlots` empty slots. */
   #changes: Array<Change | Dropped | undefined> = []
-  #first = 0
+  #evictedSlots = 0
   #bytes = 0
   #footprint = 0
   #oldest = WatchPosition.after(start)
@@ -43,7 +43,7 @@ export class ChangeRing {
 
   /** The number of buffered changes. */
   get length(): number {
-    return this.#changes.length - this.#first
+    return this.#changes.length - this.#evictedSlots
   }
 
   /** The JSON size of the buffered documents. */
@@ -76,16 +76,16 @@ export class ChangeRing {
       (this.length > changesMax || this.#bytes > bytesMax || this.#footprint > footprintMax)
     )
       this.#evict()
-    if (this.#first > evictedSlotsMax && this.#first > this.length) {
-      this.#changes = this.#changes.slice(this.#first)
-      this.#first = 0
+    if (this.#evictedSlots > evictedSlotsMax && this.#evictedSlots > this.length) {
+      this.#changes = this.#changes.slice(this.#evictedSlots)
+      this.#evictedSlots = 0
     }
   }
 
   /** Empties the ring and restarts it after `index`, for when a snapshot has skipped entries. */
   reset(index: LogIndex): void {
     this.#changes = []
-    this.#first = 0
+    this.#evictedSlots = 0
     this.#bytes = 0
     this.#footprint = 0
     this.#end = WatchPosition.after(index)
@@ -106,13 +106,13 @@ export class ChangeRing {
 
   /** Returns the change at an offset below `length`. Offsets are valid until the next push. */
   at(offset: number): Change | Dropped {
-    return this.#changes[this.#first + offset]!
+    return this.#changes[this.#evictedSlots + offset]!
   }
 
   #evict(): void {
     const change = this.at(0)
-    this.#changes[this.#first] = undefined
-    this.#first += 1
+    this.#changes[this.#evictedSlots] = undefined
+    this.#evictedSlots += 1
     this.#bytes -= bytesOf(change)
     this.#footprint -= footprintOf(change)
     // `op` numbers the changes within one log entry.
@@ -129,6 +129,10 @@ const bytesOf = (change: Change | Dropped) =>
 /** The estimated heap bytes of a change without its documents. */
 const changeOverheadBytes = 100
 
+/**
+ * Counts only the larger of the two documents, whereas `bytesOf` counts both: consecutive changes of a
+ * document share one, as the `after` of the first and the `before` of the second.
+ */
 const footprintOf = (change: Change | Dropped) =>
   changeOverheadBytes +
   (change.kind === "dropped"

@@ -32,11 +32,13 @@ import type { Rendezvous } from "./rendezvous.ts"
 const replyMaxBytes = 17 * 1024 * 1024
 /** A connection without calls is closed after this time, which frees its slot at the relay. */
 const idleTimeout = "20 seconds"
-/** The maximum number of connection attempts. The second asks for another relay. */
-const attemptsMax = 2
+/** The maximum number of connection attempts. The second asks the cloud for another relay. */
+const connectAttemptsMax = 2
+/** How often a request is resent after its connection breaks. */
+const resendsMax = 1
 
 export interface PeerConnection {
-  /** The name of the other peer. */
+  /** The name of the other peer, from the proof of the connection. */
   readonly name: string
   readonly path: Path
   readonly connection: ClientConnection.ClientConnection
@@ -46,6 +48,7 @@ export type Connections = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const scope = yield* Effect.scope
+  /** The peers reached through a relay. Only `invalidate` removes one; the idle timeout does not. */
   const relayedPeers = new Set<PeerId>()
   /** Makes the next call reconnect. Running calls keep their connection. */
   const invalidate = (peer: PeerId): Effect.Effect<void> =>
@@ -93,23 +96,24 @@ const connect = Effect.fnUntraced(function* (
   /** For the error message: the peer's id, until the cloud has reported its name. */
   let peerName: string = peer
   let previousRelay: Address | undefined
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+  for (let attempt = 0; attempt < connectAttemptsMax; attempt++) {
     // The id of this attempt, by which both peers recognize its connections. Not a write session.
     const session = yield* randomId
     const dial = yield* register({ session, peer, side: "caller", onConnection })
-    const signalReply: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
+    const connectReply: Service.Success<typeof ConnectPeer> = yield* call(ConnectPeer, {
       session,
       to: peer,
       addresses: addresses(),
       avoid: previousRelay
     })
-    peerName = signalReply.name
-    if (signalReply.answer === null) {
+    peerName = connectReply.name
+    if (connectReply.answer === null) {
       failureByRoute.set("through the cloud", "it did not answer")
       break
     }
-    previousRelay = signalReply.answer.relay
-    const dialFiber = yield* Effect.forkScoped(dial(signalReply.answer))
+    previousRelay = connectReply.answer.relay
+    // `dial` completes once every route has ended, and returns their failures.
+    const dialFiber = yield* Effect.forkScoped(dial(connectReply.answer))
     // Wait before giving up: the other peer may have dialled this one, with its handshake still to come.
     const dialFailures = Effect.tap(Fiber.join(dialFiber), () => Effect.sleep("1 second"))
     const outcome = yield* Effect.race(Deferred.await(firstConnection), dialFailures)
@@ -145,7 +149,7 @@ const sendNegotiatingEncoding = (
     }
   })
 
-/** Calls a service on an open connection, with a timeout. */
+/** Calls a service on an open connection, with a timeout. If the connection breaks, does not reconnect. */
 export const callOnConnection = <S extends Service.Any>(
   peerConnection: PeerConnection,
   service: S,
@@ -174,18 +178,19 @@ export const makeCallMethods = (connections: Connections) => {
     method: "stream" | "upload",
     [peer, service, payload, options]: CallArguments
   ) =>
-    Streaming.prepare(method, service, payload, options?.timeout, (fields, onOpen) =>
+    Streaming.prepare(method, service, payload, options?.timeout, (payloadWithoutStream, onOpen) =>
       Effect.map(
-        sendWithReconnect(connections, [peer, service, fields, options], onOpen),
+        sendWithReconnect(connections, [peer, service, payloadWithoutStream, options], onOpen),
         ({ request }) => request
       )
     )
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
-    if (ServiceCodec.of(args[1]).streamKind !== undefined) return yield* upload(...args)
+    const [, service] = args
+    if (ServiceCodec.of(service).streamKind !== undefined) return yield* upload(...args)
     const sent = Effect.scoped(sendWithReconnect(connections, args))
     const result = Effect.flatMap(sent, ({ request, reply }) => request.codecs.decode(reply))
-    return yield* Tracing.withCallSpan(result, args[1]._tag)
+    return yield* Tracing.withCallSpan(result, service._tag)
   })
   return {
     call,
@@ -207,7 +212,7 @@ const sendWithReconnect = Effect.fnUntraced(function* (
   const { repeat } = ServiceCodec.of(service)
   let hasConnected = false
   type RoundTrip = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
-  const attempt = (isLast: boolean): Effect.Effect<RoundTrip, unknown, Scope.Scope> =>
+  const attempt = (resendsLeft: number): Effect.Effect<RoundTrip, unknown, Scope.Scope> =>
     Effect.flatMap(get(peer), (peerConnection) => {
       hasConnected = true
       return sendNegotiatingEncoding(peerConnection, service, payload, {
@@ -215,21 +220,23 @@ const sendWithReconnect = Effect.fnUntraced(function* (
         onOpen
       })
     }).pipe(
-      Effect.catchIf(isLost, (lost) => Effect.andThen(invalidate(peer), retryOrFail(lost, isLast)))
+      Effect.catchIf(isLost, (lost) =>
+        Effect.andThen(invalidate(peer), retryOrFail(lost, resendsLeft))
+      )
     )
   const retryOrFail = (
     { message: reason, node, started }: ClientConnection.RequestLost,
-    isLast: boolean
+    resendsLeft: number
   ) => {
     if (started && repeat !== "read" && repeat !== "pure")
       return Effect.fail(new UnknownOutcome({ service: service._tag, node }))
-    return isLast
+    return resendsLeft === 0
       ? Effect.fail(
           new PeerUnreachable({ peer: node, tried: [{ way: "connection", why: reason }] })
         )
-      : attempt(true)
+      : attempt(resendsLeft - 1)
   }
-  return yield* Effect.timeoutOrElse(attempt(false), {
+  return yield* Effect.timeoutOrElse(attempt(resendsMax), {
     duration: timeoutMs,
     orElse: () =>
       Effect.fail(new DeadlineExceeded({ service: service._tag, started: hasConnected }))

@@ -13,7 +13,7 @@ import type { PendingRequests } from "./pendingRequests.ts"
 
 /** The connection is closed after this much silence, despite pings. */
 const silentMaxMs = 10_000
-const pingAfterMs = 4_500
+const pingAfterSilentMs = 4_500
 /** Keeps an idle connection open: a node closes a connection after a silent minute. */
 const keepaliveEveryMs = 25_000
 
@@ -22,32 +22,35 @@ export const closeWhenSilent = (
   connection: ClientConnection,
   /** Sends a frame that needs no reply. */
   sendKeepalive: () => void,
-  lastReceivedMs: () => number,
+  lastReceivedAtMs: () => number,
   nowMs: () => number,
   close: Effect.Effect<void>
 ) =>
   Effect.gen(function* () {
     const ping = Effect.ignore(connection.probe(""))
-    let lastSentMs = nowMs()
+    const silentMs = () => nowMs() - lastReceivedAtMs()
+    /** When this loop last sent a ping or a keepalive. */
+    let lastSentAtMs = nowMs()
     while (true) {
       yield* coarseSleepUntil(() =>
-        Math.min(lastReceivedMs() + pingAfterMs, lastSentMs + keepaliveEveryMs)
+        Math.min(lastReceivedAtMs() + pingAfterSilentMs, lastSentAtMs + keepaliveEveryMs)
       )
-      if (nowMs() - lastReceivedMs() >= silentMaxMs) {
+      if (silentMs() >= silentMaxMs) {
         yield* Effect.timeoutOption(ping, "1 second")
-        if (nowMs() - lastReceivedMs() >= silentMaxMs) return yield* close
+        if (silentMs() >= silentMaxMs) return yield* close
         continue
       }
-      lastSentMs = nowMs()
-      if (nowMs() - lastReceivedMs() < pingAfterMs) {
+      lastSentAtMs = nowMs()
+      if (silentMs() < pingAfterSilentMs) {
         sendKeepalive()
         continue
       }
       yield* Effect.forkChild(ping)
-      const pingSentMs = nowMs()
-      // Sleeps until a frame has arrived since the ping, or the silence reaches `silentMaxMs`.
+      const pingSentAtMs = nowMs()
+      // Sleeps until the silence reaches `silentMaxMs`. A frame that arrives after the ping ends the sleep,
+      // by moving its due time into the past.
       yield* coarseSleepUntil(() =>
-        lastReceivedMs() > pingSentMs ? pingSentMs : lastReceivedMs() + silentMaxMs
+        lastReceivedAtMs() > pingSentAtMs ? pingSentAtMs : lastReceivedAtMs() + silentMaxMs
       )
     }
   })
@@ -61,7 +64,8 @@ const silentChecksMax = 3
 
 /**
  * If the node is silent for 3 s, fails the requests that can be retried on another node (CL26). The
- * connection stays open in case the node resumes. The loop sleeps while there are no such requests.
+ * connection stays open in case the node resumes. While there are no such requests, the checks pause
+ * until the latch `retryableAdded` opens.
  */
 export const failOverWhenSilent = (
   connection: ClientConnection,

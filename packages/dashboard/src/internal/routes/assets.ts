@@ -19,14 +19,14 @@ const read = async (file: URL) => {
   return file.pathname.endsWith(".ts") ? stripTypeScriptTypes(text) : text
 }
 
-const route = (path: string, type: string, file: URL) =>
-  Effect.map(Effect.cached(Effect.promise(() => read(file))), (text): Route => ({
+const route = (path: string, subtype: string, file: URL) =>
+  Effect.map(Effect.cached(Effect.promise(() => read(file))), (cachedRead): Route => ({
     method: "GET",
     path,
     handle: (exchange) =>
       // The read is cached for all requests, so a client that disconnects must not interrupt it.
-      Effect.flatMap(Effect.uninterruptible(text), (body) =>
-        exchange.send(200, `text/${type}; charset=utf-8`, body, headers)
+      Effect.flatMap(Effect.uninterruptible(cachedRead), (body) =>
+        exchange.send(200, `text/${subtype}; charset=utf-8`, body, headers)
       )
   }))
 
@@ -39,7 +39,7 @@ export const assetRoutes = Effect.gen(function* () {
     ...["style.css", "sections.css"].map((name) =>
       route(`/${name}`, "css", new URL(name, staticFolder))
     ),
-    // `index.html` loads `main.js`, whichever extension the file has.
+    // `index.html` loads `main.js`, so `main.ts` is served under that name.
     ...scripts.map((name) =>
       route(`/${name.replace("main.ts", "main.js")}`, "javascript", new URL(name, scriptFolder))
     )

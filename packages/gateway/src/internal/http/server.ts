@@ -34,27 +34,27 @@ export const listen = Effect.fnUntraced(function* (
 ) {
   const { address, limits, tls } = settings
   const fork = Effect.runForkWith(yield* Effect.context<never>())
-  /** The running requests by connection. A pipelined response has no `close` event of its own. */
-  const connections = new Map<Socket, Array<Fiber.Fiber<void>>>()
-  let running = 0
+  /** The running requests. They are tracked by socket, because a pipelined response has no `close` event. */
+  const fibersBySocket = new Map<Socket, Array<Fiber.Fiber<void>>>()
+  let runningCount = 0
 
-  const track = (socket: Socket) => {
+  const trackSocket = (socket: Socket) => {
     const fibers: Array<Fiber.Fiber<void>> = []
-    connections.set(socket, fibers)
+    fibersBySocket.set(socket, fibers)
     socket.once("close", () => {
-      connections.delete(socket)
+      fibersBySocket.delete(socket)
       for (const fiber of fibers.slice()) fiber.interruptUnsafe()
     })
     return fibers
   }
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
-    const fibers = connections.get(request.socket) ?? track(request.socket)
+    const fibers = fibersBySocket.get(request.socket) ?? trackSocket(request.socket)
     const exchange = new Exchange(request, response, resources)
-    const isOverLimit = ++running > limits.requestsMax
+    const isOverLimit = ++runningCount > limits.requestsMax
     const fiber = fork(dispatch(exchange, isOverLimit))
     fibers.push(fiber)
     fiber.addObserver(() => {
-      running--
+      runningCount--
       fibers.splice(fibers.indexOf(fiber), 1)
       exchange.release()
     })
@@ -64,16 +64,17 @@ export const listen = Effect.fnUntraced(function* (
     ? https.createServer({ ...serverOptions, ...tls })
     : http.createServer(serverOptions)
   server.maxConnections = 2 * limits.requestsMax
+  // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
   server.on("request", serve).on("checkContinue", serve)
   server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
   server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
-  server.on("upgrade", (request, _, head) => {
+  server.on("upgrade", (request, _, bytesAfterHeaders) => {
     const { socket } = request
     socket.on("error", () => socket.destroy())
     // Node.js before 22.21 ignores `shouldUpgradeCallback`.
     if (request.url !== webSocketPath)
       return reject(socket, badRequest("leave out the Upgrade header"))
-    socket.unshift(head)
+    socket.unshift(bytesAfterHeaders)
     const response = responseToUpgrade(request)
     if (response === undefined) socket.destroy()
     else serve(request, response)
@@ -82,18 +83,18 @@ export const listen = Effect.fnUntraced(function* (
   const drain = Effect.gen(function* () {
     server.close()
     yield* resources.draining.open
-    yield* Effect.sync(() => running).pipe(
+    yield* Effect.sync(() => runningCount).pipe(
       Effect.repeat({ until: (count) => count === 0, schedule: Schedule.spaced("10 millis") }),
       Effect.timeoutOrElse({
         duration: settings.drainTimeout,
         orElse: () =>
-          Effect.logWarning(`the gateway interrupted ${running} requests at its drainTimeout`)
+          Effect.logWarning(`the gateway interrupted ${runningCount} requests at its drainTimeout`)
       })
     )
     // Node.js passes the last responses to their sockets at the end of this tick.
     yield* Effect.yieldNow
     server.closeAllConnections()
-    for (const socket of connections.keys()) socket.destroy()
+    for (const socket of fibersBySocket.keys()) socket.destroy()
   })
   const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
   server.on("error", (error) =>

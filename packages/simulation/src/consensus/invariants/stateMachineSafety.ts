@@ -11,22 +11,22 @@ export const stateMachineSafety: Invariant = {
   title: "StateMachineSafety",
   on: ["Applied", "SnapshotInstalled", "Started"],
   make: () => {
-    const digests = new Map<LogIndex, number>()
-    const appliedByNode: Array<LogIndex> = []
+    const firstDigestByIndex = new Map<LogIndex, number>()
+    const appliedIndexByNode: Array<LogIndex> = []
     return (_, event) => {
       if (event._tag === "SnapshotInstalled" || event._tag === "Started") {
-        appliedByNode[event.node.nodeIndex] = event.node.stateMachine.appliedIndex
+        appliedIndexByNode[event.node.nodeIndex] = event.node.stateMachine.appliedIndex
         return undefined
       }
       if (event._tag !== "Applied") return undefined
       const { nodeIndex, stateMachine, name } = event.node
       const { index } = event.entry
-      const previous = appliedByNode[nodeIndex] ?? index - 1
-      appliedByNode[nodeIndex] = index
+      const previous = appliedIndexByNode[nodeIndex] ?? index - 1
+      appliedIndexByNode[nodeIndex] = index
       if (index !== previous + 1) return `${name} applied ${index} after ${previous}`
-      const digest = digests.get(index)
-      if (digest === undefined) digests.set(index, stateMachine.digest)
-      else if (digest !== stateMachine.digest) return `${name} is in another state at ${index}`
+      const expected = firstDigestByIndex.get(index)
+      if (expected === undefined) firstDigestByIndex.set(index, stateMachine.digest)
+      else if (expected !== stateMachine.digest) return `${name} is in another state at ${index}`
       return undefined
     }
   }

@@ -42,20 +42,20 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
   contractTest("[RL10] trim stops at the latest complete snapshot", function* () {
     const { leader } = yield* open()
     const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
-    const [first, , last] = indexes
-    yield* leader.trim(last!)
+    const [indexOfA, , indexOfC] = indexes
+    yield* leader.trim(indexOfC!)
     assertEqual(
-      deduplicate(textsOf(yield* read(leader, 1, last!))),
+      deduplicate(textsOf(yield* read(leader, 1, indexOfC!))),
       ["a", "b", "c"],
       "without a snapshot, no entry is compacted"
     )
-    yield* writeSnapshot(leader, first!, Stream.make(encodeText("state")))
-    yield* leader.trim(last!)
-    const error = yield* awaitReadError(leader, first!)
+    yield* writeSnapshot(leader, indexOfA!, Stream.make(encodeText("state")))
+    yield* leader.trim(indexOfC!)
+    const error = yield* awaitReadError(leader, indexOfA!)
     assert(error instanceof Compacted, "entries covered by the snapshot are compacted")
     assert(error.snapshot.index >= error.first - 1, "no gap separates snapshot and log")
     assertEqual(
-      deduplicate(textsOf(yield* read(leader, first! + 1, last!))),
+      deduplicate(textsOf(yield* read(leader, indexOfA! + 1, indexOfC!))),
       ["b", "c"],
       "later entries remain"
     )
@@ -70,6 +70,7 @@ export const compactionTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractT
         Stream.runForEach(leader.entries(LogIndex.make(1)), () => Effect.never),
         { startImmediately: true }
       )
+      // The appends share one id, which a log must allow (RL8).
       const appendLarge = withRetry(leader.append(new Uint8Array(960), { id: "id" }))
       const error = yield* Effect.flip(Effect.repeat(appendLarge, { times: 100 }))
       assertEqual(error._tag, "Overloaded", "a full log rejects appends")

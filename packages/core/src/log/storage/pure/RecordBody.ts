@@ -3,7 +3,8 @@
  *
  * This is an on-disk format. A head is the checkpoint of the log's state that starts each segment file. A
  * compaction records a snapshot and the first index to keep. A `batches` body holds batches, each of which is
- * one disk write that Raft has asked for.
+ * one disk write that Raft has asked for. A head and a compaction store their Raft state as a batch too.
+ * Every decoder returns undefined if the body is malformed.
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
@@ -23,7 +24,7 @@ export const encodeHead = (state: LogState, entries: ReadonlyArray<Entry> = []):
   return writer.finish()
 }
 
-/** Returns undefined if the body is malformed. `state` is the state before `entries` are appended. */
+/** `state` is the state before `entries` are appended. */
 export const decodeHead = (
   bytes: Uint8Array
 ): { readonly state: LogState; readonly entries: ReadonlyArray<Entry> } | undefined => {
@@ -49,8 +50,9 @@ export const encodeCompaction = ({ hardState, snapshot, keepFrom }: Compaction):
 export const decodeCompaction = (bytes: Uint8Array): Compaction | undefined => {
   const reader = new Reader(bytes)
   const parts = reader.finish({ keepFrom: reader.varint(), batch: reader.byteArray() })
-  const batch = "problem" in parts ? parts : decodeBatch(parts.batch)
-  if ("problem" in parts || "problem" in batch) return undefined
+  if ("problem" in parts) return undefined
+  const batch = decodeBatch(parts.batch)
+  if ("problem" in batch) return undefined
   const { hardState, snapshot } = batch
   return snapshot === undefined ? undefined : { hardState, snapshot, keepFrom: parts.keepFrom }
 }
@@ -95,19 +97,19 @@ interface BatchGroup {
   bytes: number
 }
 
-const recordMaxBytes = 1024 * 1024
+const groupMaxBytes = 1024 * 1024
 
 /**
  * Packs the batches, in order, into record bodies of at most 1 MiB plus length prefixes. A batch is never
- * split (WA1), so a larger batch gets a record of its own. `lastIndex` is the highest index of an entry in
- * the record, or 0 if it has no entry.
+ * split (WA1), so a larger batch gets a record of its own. Returns one element per record, whose `write`
+ * writes the body of `length` bytes. `lastIndex` is the highest index of an entry in it, or 0 if it has none.
  */
 export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
   const groups: Array<BatchGroup> = []
   for (const batch of batches) {
     const encoded = encodeBatch(batch)
     const group = groups.at(-1)
-    if (group === undefined || group.bytes + encoded.length > recordMaxBytes) {
+    if (group === undefined || group.bytes + encoded.length > groupMaxBytes) {
       groups.push({ batches: [batch], encoded: [encoded], bytes: encoded.length })
     } else {
       group.batches.push(batch)
