@@ -22,7 +22,7 @@ export interface Run {
   readonly p99Us: number
   /** Size of one result, where contenders differ in it. */
   readonly resultBytes?: number
-  /** The name of the program that was the leader at the end of the run. */
+  /** The name of the program that was the leader at the end of the run, if the benchmark records it. */
   readonly leader?: string | undefined
   /** Additional measurements, by name. */
   readonly extraMetrics?: Readonly<Record<string, number>>
@@ -59,7 +59,7 @@ export interface Benchmark {
   readonly title: string
   /** The printed table shows the minimum and maximum of the first metric only. */
   readonly metrics: ReadonlyArray<Metric>
-  /** Each load is measured separately. The contender receives it as `inFlight`. */
+  /** The values of `Load.inFlight`. Each is measured separately. */
   readonly loads: ReadonlyArray<number>
   /** What the loads count, such as "nodes". Default: operations "in flight". */
   readonly loadLabel?: string
@@ -83,12 +83,13 @@ export interface Contender {
   readonly connect: (port: number) => Promise<(load: Load) => Promise<Run>>
   /**
    * The external program and its version, as in "etcd 3.4.23". Absent if the contender needs only Node.js.
+   * Returns undefined if the program is missing or prints no version.
    */
   readonly version?: () => string | undefined
 }
 
 /**
- * Returns the URL of `file`, relative to the module `from`, with `options` as its query string. The
+ * Returns the URL of `<file>.ts`, relative to the module `from`, with `options` as its query string. The
  * contender reads the options from `import.meta.url`.
  */
 export const contenderUrl = (

@@ -84,19 +84,19 @@ export const restore = Command.make(
     data: textFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
     all: booleanFlag("all", "Running cloud: restores all collections"),
     names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
-    rename: textFlag("as", "NAME", "Restores one collection under another name"),
+    newName: textFlag("as", "NAME", "Restores one collection under another name"),
     onConflict,
     drop: booleanFlag(
       "drop",
       "Deletes each collection first, including documents that the backup lacks"
     )
   },
-  Effect.fnUntraced(function* ({ all, check, data, file, names, rename, ...options }) {
+  Effect.fnUntraced(function* ({ all, check, data, file, names, newName, ...options }) {
     if ([check, data !== undefined, all, names.length > 0].filter(Boolean).length !== 1)
       return yield* failCommand(
         "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
       )
-    if (rename !== undefined && names.length !== 1)
+    if (newName !== undefined && names.length !== 1)
       return yield* failCommand("--as needs exactly one --collection")
     if (data !== undefined && (options.drop || options.onConflict))
       return yield* failCommand(
@@ -130,7 +130,7 @@ export const restore = Command.make(
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
     const selected = collections.filter(({ name }) => all || names.includes(name))
     yield* restoreIntoRunningCloud(
-      selected.map((one) => ({ ...one, name: rename ?? one.name })),
+      selected.map((one) => ({ ...one, name: newName ?? one.name })),
       options
     )
   })
@@ -148,22 +148,22 @@ export const restore = Command.make(
 export const prepareFolder = Effect.fnUntraced(function* <E, R>(
   folder: string,
   bytes: Stream.Stream<Uint8Array, E, R>,
-  file: string
+  sourceFile: string
 ) {
   const fs = yield* FileSystem.FileSystem
-  const names = yield* Effect.andThen(
+  const entries = yield* Effect.andThen(
     fs.makeDirectory(folder, { recursive: true, mode: 0o700 }),
     fs.readDirectory(folder)
   ).pipe(
     Effect.catch(({ reason }) => failCommand(`cannot use ${folder} as a folder (${reason._tag})`))
   )
   // A newly formatted volume has `lost+found`.
-  if (names.some((name) => name !== "lost+found"))
+  if (entries.some((name) => name !== "lost+found"))
     return yield* failCommand(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
   return yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
-    Backup.read(Stream.tap(bytes, write), Files.nameOf(file))
+    Backup.read(Stream.tap(bytes, write), Files.nameOf(sourceFile))
   )
 })
 

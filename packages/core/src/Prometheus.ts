@@ -13,8 +13,8 @@ export const contentType = "text/plain; version=0.0.4; charset=utf-8"
 
 /** The body of a response to `GET /metrics`. */
 export const text: Effect.Effect<string> = Effect.withFiber((fiber) => {
-  const series = fiber.getRef(Metric.MetricRegistry).values()
-  const names = new Map(Array.from(series, (one) => [one.id, nameOf(one)]))
+  const metrics = fiber.getRef(Metric.MetricRegistry).values()
+  const names = new Map(Array.from(metrics, (metric) => [metric.id, prometheusName(metric)]))
   const metricNameMapper = (id: string) => names.get(id) ?? id
   return Effect.succeed(PrometheusMetrics.formatUnsafe(fiber.context, { metricNameMapper }))
 })
@@ -25,7 +25,11 @@ const unitSuffixes = new Map([
   ["By", "_bytes"]
 ])
 
-const nameOf = ({ attributes, id, type }: Metric.Metric.Metadata<unknown, unknown>): string => {
+const prometheusName = ({
+  attributes,
+  id,
+  type
+}: Metric.Metric.Metadata<unknown, unknown>): string => {
   const total = type === "Counter" || type === "Frequency" ? "_total" : ""
   const unit = unitSuffixes.get(attributes?.["unit"] ?? "") ?? ""
   return withoutSuffix(withoutSuffix(id.replaceAll(".", "_"), total), unit) + unit + total

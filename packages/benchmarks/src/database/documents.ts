@@ -25,9 +25,10 @@ export const makePerson = (index: number): Person => ({
   note: "a few words about this person, as programs keep them, to make it as long as usual"
 })
 
+/** The number of documents in the benchmarks of this folder. */
 export const documentCount = 100_000
 
-/** The number of documents in the replicated read benchmarks: too many for a processor cache. */
+/** The number of documents in the read benchmarks of `../log`: enough to exceed a processor cache. */
 export const replicatedCount = 10_000
 
 export const makePeople = (count: number): ReadonlyArray<Person> =>
@@ -46,5 +47,8 @@ export const randomBelow = (() => {
   return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound
 })()
 
-/** A prefix of a random person's street, in upper case. Ignoring case, it matches one of `count` people. */
+/**
+ * A prefix of a random person's street, in upper case. Ignoring case, only one of `count` streets contains
+ * it: its number is in the upper half, so no other street's number ends with it.
+ */
 export const randomStreet = (count: number): string => `${count / 2 + randomBelow(count / 2)} LONG`

@@ -24,27 +24,29 @@ export const make = Effect.fnUntraced(function* (
   yield* requireInitialSnapshot(streams, snapshots)
   const writer = yield* Writer.make(streams, state)
   yield* Effect.addFinalizer(() => Effect.sync(() => (state.isClosed = true)))
-  const read = Reader.make(streams, snapshots, state)
+  const readEntries = Reader.make(streams, snapshots, state)
   let lastDelivered: Snapshots.Position | undefined
 
   const toUnavailable = (error: NatsError | Unavailable) =>
     error._tag === "NatsError" ? state.unavailable() : error
   const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
     Effect.andThen(state.ensureRunning, Effect.mapError(self, toUnavailable))
-  const latest = orUnavailable(
+  const latestSnapshot = orUnavailable(
     Effect.map(snapshots.manifest, (manifest) => Arr.head(manifest.snapshots))
   )
 
-  const write = Effect.fnUntraced(
+  const writeSnapshot = Effect.fnUntraced(
     function* (at: LogIndex, data: Stream.Stream<Uint8Array>) {
       // A snapshot is usually taken at the last delivered entry, which then need not be read again.
       const knownPosition = lastDelivered?.index === at ? lastDelivered : undefined
       if (!(yield* leads)) return yield* new Unavailable({ reason: "NotWriter" })
-      const existing = Option.getOrUndefined(yield* latest)
+      const existing = Option.getOrUndefined(yield* latestSnapshot)
       if (existing !== undefined && existing.index >= at) return existing
       const position =
         knownPosition ??
-        Option.getOrThrow(yield* Effect.mapError(Stream.runHead(read(at)), state.unavailable))
+        Option.getOrThrow(
+          yield* Effect.mapError(Stream.runHead(readEntries(at)), state.unavailable)
+        )
       return yield* snapshots.commit(yield* snapshots.upload(position, yield* random.ulid, data))
     },
     Effect.tapErrorTag("NatsError", ({ message }) =>
@@ -59,13 +61,13 @@ export const make = Effect.fnUntraced(function* (
     identity: Effect.as(state.ensureRunning, id),
     identityNow: () => (state.isClosed ? undefined : id),
     entries: (from) =>
-      Stream.mapArray(read(from), (entries) => {
+      Stream.mapArray(readEntries(from), (entries) => {
         lastDelivered = entries.at(-1)
         return entries
       }),
     snapshots: {
-      latest,
-      write,
+      latest: latestSnapshot,
+      write: writeSnapshot,
       read: (ref, offset) => Stream.mapError(snapshots.download(ref, offset), toUnavailable)
     },
     trim: (through) => orUnavailable(snapshots.trim(through)),
@@ -82,13 +84,13 @@ export const make = Effect.fnUntraced(function* (
  * its last step (JS6).
  */
 const requireInitialSnapshot = (
-  { log, offset, settings, state }: Streams,
+  { log: logStream, offset, settings, state: stateStream }: Streams,
   { manifest }: Snapshots.Snapshots
 ) =>
   Effect.flatMap(manifest, ({ compacted }) =>
     compacted.index >= offset
       ? Effect.void
       : failWithIssue(
-          `the copy into the stream ${log.name} is incomplete; wait for "distri engine copy", or if it was killed, delete the streams ${log.name} and ${state.name} and run it again`
+          `the copy into the stream ${logStream.name} is incomplete; wait for "distri engine copy", or if it was killed, delete the streams ${logStream.name} and ${stateStream.name} and run it again`
         )
   ).pipe(retryAtStart(settings))

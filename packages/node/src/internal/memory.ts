@@ -21,9 +21,13 @@ import { findOldSpaceLimitBytes } from "./processLimits.ts"
 const heapSafeRatio = 0.7
 const containerSafeRatio = 0.8
 
-/** Forced GCs are at least one second apart per 50 MB of heap limit, which bounds their CPU time. */
-const heapBytesPerIntervalMs = 50_000
+/** Above this fraction of either limit, `ratio` requests a GC. */
+const forceGcRatio = 0.8
 
+/** Forced GCs are at least one second apart per 50 MB of heap limit, which bounds their CPU time. */
+const gcIntervalMs = (heapLimitBytes: number) => heapLimitBytes / 50_000
+
+/** Tests pass `allocatedBytes` to replace the measurement of heap and buffers. */
 export const make = Effect.fnUntraced(function* (
   allocatedBytes: () => number = heapAndBufferBytes
 ) {
@@ -54,7 +58,7 @@ export const make = Effect.fnUntraced(function* (
     heapBytes: Math.min(oldSpaceLimitBytes, containerBytes / 2),
     spare: () => headroom,
     collect: () => {
-      if (performance.now() - lastGcMs < oldSpaceLimitBytes / heapBytesPerIntervalMs) return
+      if (performance.now() - lastGcMs < gcIntervalMs(oldSpaceLimitBytes)) return
       lastGcMs = performance.now()
       // This is the only way to trigger an incremental GC, which does not block the event loop.
       void vm.measureMemory({ execution: "eager" })
@@ -70,7 +74,7 @@ export const make = Effect.fnUntraced(function* (
       (baselineBytes + allocatedBytes()) / containerBytes
     )
     // The memory may be garbage, and a node that sheds load allocates too little to trigger a GC.
-    if (usedRatio > containerSafeRatio) memory.collect()
+    if (usedRatio > forceGcRatio) memory.collect()
     return usedRatio
   }
   return { memory, ratio }

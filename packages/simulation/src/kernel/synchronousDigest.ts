@@ -1,6 +1,6 @@
 /**
  * Effect's workflows hash their ids with Web Crypto, whose promises never resolve in simulated time. No layer
- * can override that, so this module patches `Digest.sha256.implementation`, which takes precedence.
+ * can override that, so this module sets `Digest.sha256.implementation`, which Effect prefers to Web Crypto.
  */
 import * as Sha256 from "@distri/core/sha256"
 import * as Digest from "effect/crypto/Digest"

@@ -50,11 +50,11 @@ export class SimConnection {
     const [forward, reverse] = links
     const { giveUpMinMs, giveUpMaxMs } = forward.profile
     this.ackTimeoutMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
-    const outbound = this.makeStream({ networkProcess, forward, reverse }, from, to, () => [
+    const toServer = this.makeStream({ networkProcess, forward, reverse }, from, to, () => [
       this.client,
       this.server
     ])
-    const inbound = this.makeStream(
+    const toClient = this.makeStream(
       { networkProcess, forward: reverse, reverse: forward },
       to,
       from,
@@ -62,12 +62,12 @@ export class SimConnection {
     )
     this.client = {
       ...from,
-      incoming: inbound,
-      outgoing: outbound,
+      incoming: toClient,
+      outgoing: toServer,
       isClosed: false,
       sentFin: false
     }
-    this.server = { ...to, incoming: outbound, outgoing: inbound, isClosed: false, sentFin: false }
+    this.server = { ...to, incoming: toServer, outgoing: toClient, isClosed: false, sentFin: false }
   }
 
   get isFullyClosed(): boolean {
@@ -104,7 +104,7 @@ export class SimConnection {
     side.incoming.stopReading(resetError)
   }
 
-  /** Drops this side because its machine lost power. */
+  /** Drops this side after a power loss. Unlike `dropSilently`, fails no read: the process has ended. */
   powerOff(side: Side): void {
     side.isClosed = true
     side.outgoing.dropUnsent()
@@ -125,7 +125,7 @@ export class SimConnection {
     // A function, because the sides are created after their streams.
     sides: () => readonly [from: Side, to: Side]
   ): SimStream {
-    let isTimeoutSet = false
+    let isAckTimerSet = false
     return new SimStream(route, {
       sender: from.process,
       receiver: to.process,
@@ -135,11 +135,12 @@ export class SimConnection {
         return !receiver.isClosed
       },
       onUnacknowledged: () => {
-        if (isTimeoutSet) return
-        isTimeoutSet = true
+        if (isAckTimerSet) return
+        isAckTimerSet = true
         this.networkProcess.kernel.setTimer(this.networkProcess, this.ackTimeoutMs, () => {
-          isTimeoutSet = false
-          if (route.forward.isCut || route.reverse.isCut) this.dropSilently(sides()[0])
+          isAckTimerSet = false
+          const [sender] = sides()
+          if (route.forward.isCut || route.reverse.isCut) this.dropSilently(sender)
         })
       }
     })

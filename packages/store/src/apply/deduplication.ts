@@ -22,8 +22,9 @@ type KeySender = Extract<Sender, { readonly _tag: "Key" }>
 type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
 
 /**
- * Returns the stored result of the command. A node may reply with that result instead of appending the
- * command again. If there is none, the command may still be in a part of the log that is not applied yet.
+ * Returns the stored result of the command, or a refusal if that result is already acknowledged or the key
+ * belongs to another command. A node may reply with either instead of appending the command again. If this
+ * returns undefined, the command may still be in a part of the log that is not applied yet.
  *
  * @category getters
  */
@@ -67,15 +68,13 @@ export const resultWithoutApplying = (state: State, sender: Sender): Result | un
   const session = Tree.get(state.sessions, id)
   if (session === undefined) return { _tag: "SessionExpired", session: id }
   const stored = findInSession(session, sender)
+  if (stored !== undefined) return stored
   const { results } = session
   // Results that this command acknowledges do not count towards the limit.
-  if (
-    stored !== undefined ||
-    results.size < unacknowledgedMax ||
-    countAfter(results, ack) < unacknowledgedMax
-  )
-    return stored
-  return { _tag: "TooManyUnacknowledged", session: id, max: unacknowledgedMax }
+  const hasRoom = results.size < unacknowledgedMax || countAfter(results, ack) < unacknowledgedMax
+  return hasRoom
+    ? undefined
+    : { _tag: "TooManyUnacknowledged", session: id, max: unacknowledgedMax }
 }
 
 /**
@@ -91,10 +90,9 @@ export const mayStoreResult = (
   quotaBytes: number
 ): boolean => {
   const session = Tree.get(sessions, id)
-  const oldest = session === undefined ? undefined : Tree.first(session.results)
-  return session === undefined || oldest === undefined || oldest[0] <= ack
-    ? true
-    : session.resultBytes <= quotaBytes
+  if (session === undefined) return true
+  const oldestSeq = Tree.first(session.results)?.[0]
+  return oldestSeq === undefined || oldestSeq <= ack || session.resultBytes <= quotaBytes
 }
 
 /** Stores the result, and deletes the results that the sender has acknowledged. @category combinators */

@@ -22,8 +22,8 @@ export interface Field {
 /**
  * A condition on the values at a dotted path. The tags follow the filter operators: `Eq` is `$eq`.
  *
- * `Prefix` compares exactly. `Contains` and `StartsWith` ignore case and accents, so `folded` is their
- * operand with case and accents removed.
+ * `Prefix` and `StartsWith` both match the start of a string. `Prefix` respects case and accents.
+ * `StartsWith` and `Contains` ignore them: `folded` is their operand with case and accents removed.
  *
  * `Not` is true unless all of `tests` are. `ElemMatch` has either a `node`, which applies to object
  * elements, or `tests`, which apply to each element as if it were a field's value.

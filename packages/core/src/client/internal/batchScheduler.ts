@@ -12,7 +12,10 @@ export interface Operation<Result> {
   readonly trace: OperationTrace | undefined
   /** Delivers the result to the caller. Undefined once the operation is cancelled. */
   onResult: ((result: Result) => void) | undefined
-  /** Interrupts the request that carries this operation, if all of its operations are cancelled. */
+  /**
+   * Interrupts the request that carries this operation, if all of its operations are cancelled. Undefined
+   * until the operation is sent.
+   */
   cancelRequest: (() => void) | undefined
 }
 
@@ -34,7 +37,7 @@ export class BatchScheduler {
   readonly #flush: () => void
   readonly #hasPending: () => boolean
   readonly #requests = new Set<Fiber.Fiber<unknown, unknown>>()
-  #flushImmediately = false
+  #willFlushAfterExit = false
 
   constructor(flush: () => void, hasPending: () => boolean) {
     this.#flush = flush
@@ -43,7 +46,7 @@ export class BatchScheduler {
 
   /** Call this for the first operation of a tick. `defer` runs a task at the end of the tick. */
   scheduleFlush(defer: (task: () => void) => void): void {
-    if (!this.#flushImmediately) defer(this.#flush)
+    if (!this.#willFlushAfterExit) defer(this.#flush)
   }
 
   /** Tracks the `request` that carries `operations`, and calls `onExit` when it ends. */
@@ -64,10 +67,10 @@ export class BatchScheduler {
       this.#requests.delete(request)
       const isOnlyOperation =
         this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
-      this.#flushImmediately = isOnlyOperation && isAsync
+      this.#willFlushAfterExit = isOnlyOperation && isAsync
       onExit(exit)
-      if (!this.#flushImmediately) return
-      this.#flushImmediately = false
+      if (!this.#willFlushAfterExit) return
+      this.#willFlushAfterExit = false
       this.#flush()
     })
   }

@@ -57,7 +57,7 @@ const constraintsAt = (
   const name = segments[depth]
   if (name === undefined) return fieldConstraints(ast, change, mayBeMissing)
   const parent = unwrap(ast)
-  if (!isUnchecked(parent)) return undefined
+  if (hasChecksOrTransformation(parent)) return undefined
   if (isAnyOrUnknown(parent)) return []
   if (parent._tag === "Union") {
     const shared = mayBeMissing ? undefined : sharedField(parent, name)
@@ -68,14 +68,15 @@ const constraintsAt = (
     return mayBeMissing ? undefined : constraintsAt(parent.rest[0]!, change, depth + 1, true)
   if (parent._tag !== "Objects") return undefined
   const { indexSignatures, propertySignatures } = parent
-  const [record] = indexSignatures
-  if (record !== undefined) {
-    const isPlain =
-      indexSignatures.length + propertySignatures.length === 1 && isPlainString(record.parameter)
-    if (!isPlain) return undefined
+  const [indexSignature] = indexSignatures
+  if (indexSignature !== undefined) {
+    const isPlainRecord =
+      indexSignatures.length + propertySignatures.length === 1 &&
+      isPlainString(indexSignature.parameter)
+    if (!isPlainRecord) return undefined
     return change.operator === "unset" && depth === segments.length - 1
       ? []
-      : constraintsAt(record.type, change, depth + 1, true)
+      : constraintsAt(indexSignature.type, change, depth + 1, true)
   }
   // If the change creates this object, the object must get all its required fields.
   const required =
@@ -101,7 +102,9 @@ const sharedField = ({ types }: SchemaAST.Union, name: string): SchemaAST.AST | 
   const fields = types
     .map(unwrap)
     .map((member) =>
-      member._tag === "Objects" && isUnchecked(member) && member.indexSignatures.length === 0
+      member._tag === "Objects" &&
+      !hasChecksOrTransformation(member) &&
+      member.indexSignatures.length === 0
         ? member.propertySignatures.find((property) => property.name === name)?.type
         : undefined
     )
@@ -128,7 +131,9 @@ const fieldConstraints = (
     return field._tag === "Number" && typeof operand === "number"
       ? combine(checks.map((check) => numberConstraints(check, change)))
       : undefined
-  if (!isList(field) || (checks.length > 0 && mayBeMissing && isRemoval(change))) return undefined
+  if (!isList(field)) return undefined
+  // `pull` and `pop` leave a missing array missing, which is valid but would fail a minimum length filter.
+  if (checks.length > 0 && mayBeMissing && isRemoval(change)) return undefined
   return combine(checks.map((check) => lengthConstraints(check, change)))
 }
 
@@ -142,15 +147,11 @@ const numberConstraints = (
   const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = settings
   if (!/^is(Between|(Greater|Less)Than(OrEqualTo)?)$/.test(name)) return undefined
   // In `isBetween` the exclusive settings are flags. In the other checks they are the bounds.
+  const includesMinimum = exclusiveMinimum === undefined || exclusiveMinimum === false
+  const includesMaximum = exclusiveMaximum === undefined || exclusiveMaximum === false
   const violations = [
-    [
-      exclusiveMinimum === undefined || exclusiveMinimum === false ? "$lt" : "$lte",
-      minimum ?? exclusiveMinimum
-    ],
-    [
-      exclusiveMaximum === undefined || exclusiveMaximum === false ? "$gt" : "$gte",
-      maximum ?? exclusiveMaximum
-    ]
+    [includesMinimum ? "$lt" : "$lte", minimum ?? exclusiveMinimum],
+    [includesMaximum ? "$gt" : "$gte", maximum ?? exclusiveMaximum]
   ] as const
   return violations.flatMap(([operator, bound]) =>
     bound === undefined ? [] : constraint(path, issue, { [path]: { $not: { [operator]: bound } } })
@@ -184,6 +185,7 @@ const constraint = (path: string, issue: string, filter: Fields): Constraint => 
 interface Check {
   readonly name: string
   readonly settings: Readonly<Record<string, number | boolean | undefined>>
+  /** The error message if the check fails. */
   readonly issue: string
 }
 
@@ -222,8 +224,8 @@ const isPlainDate = (ast: SchemaAST.AST): boolean => {
   return declarationName(ast) === "DateTimeUtc" && ast.encoding.every(({ to }) => isPlainDate(to))
 }
 
-const isUnchecked = (ast: SchemaAST.AST) =>
-  ast.checks === undefined && !isTransformed(ast) && !hasEncodingChecks(ast)
+const hasChecksOrTransformation = (ast: SchemaAST.AST) =>
+  ast.checks !== undefined || isTransformed(ast) || hasEncodingChecks(ast)
 
 /** Whether decoding changes the value. A default does not count, since it leaves a stored value as it is. */
 const isTransformed = ({ encoding }: SchemaAST.AST): boolean => {

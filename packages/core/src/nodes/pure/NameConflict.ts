@@ -1,7 +1,7 @@
 /** Distinguishes two processes that use the same node name, and decides which of them must stop. */
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
-/** A process that is silent for this long loses its name. */
+/** The lease on a name: a process that is silent for this long loses it. */
 export const silentAfterMs = 10_000
 
 /** `incarnation` is the start time of the process. */
@@ -11,8 +11,8 @@ export const isSame = (one: Process, other: Process): boolean =>
   one.incarnation === other.incarnation && one.address === other.address
 
 /** Two processes cannot listen at one address, so a higher incarnation at the same address is a restart. */
-export const isRestart = (one: Process, previous: Process): boolean =>
-  one.address === previous.address && one.incarnation > previous.incarnation
+export const isRestart = (current: Process, previous: Process): boolean =>
+  current.address === previous.address && current.incarnation > previous.incarnation
 
 const stoppingStates: ReadonlySet<string> = new Set(["draining", "stopped", "failed"])
 

@@ -65,7 +65,7 @@ export const changesRoute = (
   const confirmResume = (filter: Fields, after: ResumeToken) =>
     client.call(serviceFor({ filter }), { collection: name, filter, after, limit: 1 }).pipe(
       Effect.as([": resumed\n\n"]),
-      // Another node may still have the changes. The watch tries every node.
+      // If the token has expired on this node, another may still have the changes. The watch tries each.
       Effect.catchTag("ResumeExpired", () => Effect.succeed([])),
       Stream.fromIterableEffect
     )
@@ -74,6 +74,7 @@ export const changesRoute = (
     method: "GET",
     path: `/collections/${name}/changes`,
     permissions: [{ action: "read", name }],
+    // Tracing is off, because each poll of the watch would add a span to the request's trace.
     handle: Effect.fnUntraced(function* (exchange) {
       const query = yield* decodeQuery(exchange)
       const filter = yield* json.filter(query.filter)
@@ -84,7 +85,6 @@ export const changesRoute = (
         eventsType,
         isResumed ? Stream.concat(confirmResume(filter, from), events) : events
       )
-      // Tracing is off, because each poll of the watch would add a span to the request's trace.
     }, Effect.withTracerEnabled(false)),
     operation: {
       id: `${name}.changes`,

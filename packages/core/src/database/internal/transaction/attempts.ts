@@ -32,13 +32,13 @@ export type Preview<E> = (
 /** The last step of an attempt. The deadline does not interrupt it, because its outcome would be unknown. */
 export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
 
-export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
+export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
   const background = yield* Effect.scope
 
   /** Makes the id of a reservation. When the scope closes, a request without keys releases it. */
   const newReservationId = Effect.acquireRelease(random.ulid, (id) =>
-    Effect.forkIn(host.reserve({ transaction: id, keys: [], leaseMs: 0 }), background)
+    Effect.forkIn(backend.reserve({ transaction: id, keys: [], leaseMs: 0 }), background)
   )
 
   const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
@@ -62,11 +62,15 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
     }
     if (lock !== undefined) yield* beforeDeadline(Scope.provide(hold(lock), scope))
     // The first attempt has no reservation, so before it commits, it waits for those of other transactions.
-    const awaitReserved = Effect.suspend(
-      () => (conflicts === 0 && host.awaitReserved?.(escalateKeys(keys))) || Effect.void
+    // On a client, which lacks `awaitReserved`, only its previews wait.
+    const awaitReserved = Effect.suspend(() =>
+      conflicts === 0 && backend.awaitReserved !== undefined
+        ? backend.awaitReserved(escalateKeys(keys))
+        : Effect.void
     )
     for (;;) {
-      const preview = makePreview(host, keys, conflicts > 0, timeLeft)
+      const isReserved = conflicts > 0
+      const preview = makePreview(backend, keys, isReserved, timeLeft)
       const [elapsed, result] = yield* beforeDeadline(
         Effect.tap(prepare(preview), awaitReserved)
       ).pipe(
@@ -81,11 +85,14 @@ export const make = Effect.fnUntraced(function* <E>(host: Backend<E>) {
       // The lease must outlast the next attempt, which probably takes as long as this one.
       const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(elapsed), leaseMaxMs)
       yield* beforeDeadline(
-        host.reserve({ transaction: reservationId, keys: escalateKeys(keys), leaseMs })
+        backend.reserve({ transaction: reservationId, keys: escalateKeys(keys), leaseMs })
       )
     }
   })
-  /** `prepare` runs once per attempt, and returns its commit. `lock` is held during all attempts. */
+  /**
+   * `prepare` runs once per attempt, and returns its commit. `lock` is held during all attempts, so that
+   * local writes which share it do not conflict with each other.
+   */
   return <A, E1, E2, R>(
     prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
     timeout: Duration.Input = "10 seconds",
@@ -117,6 +124,7 @@ const makePreview = <E>(
   const snapshotLock = Semaphore.makeUnsafe(1)
   let snapshot: SnapshotRef | undefined
 
+  // The request's timeout is past the deadline, so the deadline fires first, as `TransactionTimedOut`.
   const send: Preview<E> = (request) =>
     host
       .preview(
