@@ -27,7 +27,10 @@ export const recover = Command.make(
   Effect.fnUntraced(function* ({ file, folders, force }) {
     if (file === "-") return yield* failCommand("name a file for the backup")
     const { backup, caveats, copies } =
-      folders.length > 0 ? yield* fromFolders(folders, file, force) : yield* fromNodes(file, force)
+      folders.length > 0
+        ? yield* saveFromFolders(folders, file, force)
+        : yield* saveFromNodes(file, force)
+    const newest = copies[0]!
     const { json, text } = summarize(file, backup)
     const warnings = [
       `Writes after version ${formatNumber(backup.version)} (${json.lastEntry}) may be missing, even if they were acknowledged.`,
@@ -40,7 +43,7 @@ export const recover = Command.make(
         VERSION: ({ version }) => version
       }),
       "",
-      `saved the copy of ${copies[0]!.source}: ${text}`,
+      `saved the copy of ${newest.source}: ${text}`,
       ...warnings,
       "",
       `Next, stop all old nodes. Start every new node empty, with DISTRI_RESTORE=${file}`
@@ -66,28 +69,29 @@ interface Copy {
  * Saves the copy of the running node with the highest version. Nodes apply only committed entries, so that
  * copy has everything that the others have.
  */
-const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
-  const all = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
+const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
+  const allStats = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
     failCommand(`${issue}\nto read the folder of a stopped node, use --from DIR`)
   )
-  const replied = all.filter(hasReplied).toSorted((a, b) => b.version - a.version)
-  const [newest] = replied
+  const replies = allStats.filter(hasReplied).toSorted((a, b) => b.version - a.version)
+  const [newest] = replies
   // Version 1 is a cloud's initial, empty snapshot.
   if (newest === undefined || newest.version <= 1)
     return yield* failCommand(
       "no running node has data; name a data folder with --from, or restore a backup"
     )
-  const node = Address.Address.make(newest.address)
+  const address = Address.Address.make(newest.address)
   const backup = yield* save(
-    (yield* Client).stream(TakeBackup, { local: true }, { node }),
+    (yield* Client).stream(TakeBackup, { local: true }, { node: address }),
     file,
     force
   )
-  const absent = newest.voters.filter((voter) => !replied.some(({ node }) => node === voter))
+  const absentVoters = newest.voters.filter((voter) => !replies.some(({ node }) => node === voter))
   // `survives` is the number of further voters that may fail. It is negative without a majority.
-  const leader = replied.find(({ role, survives }) => role === "leader" && survives >= 0)
+  const leader = replies.find(({ role, survives }) => role === "leader" && survives >= 0)
   const caveats = [
-    absent.length > 0 && `These voters did not reply, and may be ahead: ${absent.join(", ")}.`,
+    absentVoters.length > 0 &&
+      `These voters did not reply, and may be ahead: ${absentVoters.join(", ")}.`,
     newest.durability === "disk" &&
       "A data folder can hold more than its node has applied: stop the node, and use --from.",
     leader !== undefined &&
@@ -96,33 +100,33 @@ const fromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
   return {
     backup,
     caveats,
-    copies: replied.map(({ node, term, version }): Copy => ({ source: node, term, version }))
+    copies: replies.map(({ node, term, version }): Copy => ({ source: node, term, version }))
   }
 }, Effect.provide(CloudClient))
 
-/** Saves the newest folder, compared as in a Raft election: by the last entry's term, then by its index. */
-const fromFolders = Effect.fnUntraced(
+/** Saves the folder with the most up-to-date log, as in Raft: by the last entry's term, then its index. */
+const saveFromFolders = Effect.fnUntraced(
   function* (folders: ReadonlyArray<string>, file: string, force: boolean) {
     const opened = yield* Effect.forEach(folders, (source) =>
       Effect.map(Backup.openFolder(source), (folder) => ({ ...folder, source }))
     )
     const sorted = opened.toSorted((a, b) => b.term - a.term || b.version - a.version)
     const newest = sorted[0]!
-    const foreign = sorted.find(({ log }) => log !== newest.log)
-    if (foreign !== undefined)
+    const foreignFolder = sorted.find(({ log: logId }) => logId !== newest.log)
+    if (foreignFolder !== undefined)
       return yield* failCommand(
-        `${newest.source} and ${foreign.source} belong to different clouds; leave one out`
+        `${newest.source} and ${foreignFolder.source} belong to different clouds; leave one out`
       )
     const backup = yield* save(
       Stream.unwrap(Effect.map(newest.backup, ({ bytes }) => bytes)),
       file,
       force
     )
-    const committed = Math.max(...sorted.map((folder) => folder.committed))
+    const commitIndex = Math.max(...sorted.map((folder) => folder.committed))
     const caveats =
-      committed < newest.version
+      commitIndex < newest.version
         ? [
-            `Writes after version ${formatNumber(committed)} are included, though their callers may not have received a reply.`
+            `Writes after version ${formatNumber(commitIndex)} are included, though their callers may not have received a reply.`
           ]
         : []
     return {

@@ -12,9 +12,8 @@ import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
 import * as BulkMemory from "./internal/bulkMemory.ts"
 
-const slabBytes = 128 * 1024
 /** The minimum free space offered to a read, so that large transfers need fewer reads. */
-const readMinBytes = 64 * 1024
+const freeSpaceMinBytes = 64 * 1024
 /**
  * One full TLS record. A read of this size indicates a bulk transfer, for which a dedicated buffer is cheaper
  * than copying.
@@ -25,7 +24,8 @@ const bulkReadMinBytes = 16 * 1024
 const dedicatedBytes = 256 * 1024
 
 /** The read buffer shared by all sockets that are not in a bulk transfer. */
-const sharedBuffer = Buffer.allocUnsafeSlow(readMinBytes)
+const sharedBuffer = Buffer.allocUnsafeSlow(freeSpaceMinBytes)
+const slabBytes = 128 * 1024
 /** Small reads are copied into this slab back to back, to avoid one allocation per read. */
 let slab = Buffer.alloc(0)
 let slabOffset = 0
@@ -60,11 +60,11 @@ export class ReadBuffer {
   /** To be passed to `net.connect`. */
   readonly onread: net.OnReadOpts = {
     buffer: () => {
-      if (
+      const needsOtherBuffer =
         this.dedicatedBuffer === undefined
           ? this.isBulk
-          : this.dedicatedBuffer.length - this.filledBytes < readMinBytes
-      ) {
+          : this.dedicatedBuffer.length - this.filledBytes < freeSpaceMinBytes
+      if (needsOtherBuffer) {
         this.dedicatedBuffer = this.isBulk ? Buffer.allocUnsafeSlow(dedicatedBytes) : undefined
         this.filledBytes = 0
       }
@@ -90,16 +90,16 @@ export class ReadBuffer {
 const yieldMinBytes = 2048
 
 /**
- * Reads a socket as a stream. After a large read, pauses for one event loop tick so that the replies are
- * sent.
+ * Pauses and resumes a socket. For a socket without a `ReadBuffer`, `start` also reads it as a stream, and
+ * after a large read pauses it for one event loop tick so that the replies are sent.
  *
  * Node.js delivers all received TLS records in one tick, but sends only the first write of that tick
  * immediately. Without the pause, the client would be idle until the node had answered all records.
  */
 const makeReader = (socket: net.Socket) => {
-  let isPaused = true
+  let isPausedByReceiver = true
   const resumeUnlessPaused = () => {
-    if (!isPaused) socket.resume()
+    if (!isPausedByReceiver) socket.resume()
   }
   return {
     start: (onBytes: Events["onData"]) =>
@@ -117,11 +117,11 @@ const makeReader = (socket: net.Socket) => {
         setImmediate(resumeUnlessPaused)
       }),
     resume: () => {
-      isPaused = false
+      isPausedByReceiver = false
       socket.resume()
     },
     pause: () => {
-      isPaused = true
+      isPausedByReceiver = true
       socket.pause()
     }
   }
@@ -129,7 +129,8 @@ const makeReader = (socket: net.Socket) => {
 
 /**
  * Takes ownership of a connected socket, which must be paused or not yet reading. Pass `readBuffer` if the
- * socket was opened with its `onread`.
+ * socket was opened with its `onread`. Without `proof`, the other end is trusted as a process on this
+ * machine.
  *
  * @category constructors
  * @since 0.1.0

@@ -10,12 +10,11 @@ export interface Options {
 
 type Side = "client" | "server"
 
-/** One percent of a core, in microseconds of CPU time per second. */
-const percentUs = 10_000
+const percentOfCore = (cpuUs: number, seconds: number) => cpuUs / seconds / 10_000
 
 const cpuPercent = (name: string, side: Side): Metric => ({
   name: `${name}, % of a core`,
-  compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / percentUs
+  compute: (run: MeasuredRun) => percentOfCore(run[side].cpuUs, run.seconds)
 })
 /** The idle contender reports its number of clients as `operations`. */
 const cpuUsPerClientSecond = (name: string, side: Side): Metric => ({
@@ -50,9 +49,10 @@ export const idleCloud = ({ windowMs }: Pick<Options, "windowMs">): Benchmark =>
   loads: [3],
   durationMs: windowMs,
   warmUpRounds: Math.ceil(warmUpMs / windowMs),
+  // `nodesCpuUs` lists the leader first, then the others from busiest to least busy.
   metrics: ["leader", "2nd node", "3rd node"].map((name, index) => ({
     name: `${name}, % of a core`,
-    compute: (run: MeasuredRun) => nodesCpuUs(run)[index]! / run.seconds / percentUs
+    compute: (run: MeasuredRun) => percentOfCore(nodesCpuUs(run)[index]!, run.seconds)
   })),
   contenders: (["disk", "memory"] as const).map((storage) => [
     storage,

@@ -19,26 +19,26 @@ const fileBytes = 64 * 1024 * 1024
 const pageBytes = 4096
 
 /** Preallocates the file, so that a sync does not have to write its size. */
-const openLog = (path: string): number => {
+const openLogFile = (path: string): number => {
   fs.writeFileSync(path, Buffer.alloc(fileBytes), { flush: true })
   return fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC)
 }
-const fd = values.data === undefined ? undefined : openLog(join(values.data, "log"))
+const fd = values.data === undefined ? undefined : openLogFile(join(values.data, "log"))
 
 /** Returns a function that stores entries with group commit. A full file is overwritten from its start. */
-const makeLog = (onStored: (count: number) => void) => {
-  const queued: Array<string> = []
-  let stored = 0
+const makeAppend = (onStored: (count: number) => void) => {
+  const queue: Array<string> = []
+  let storedCount = 0
   let offset = 0
   const writeQueued = () => {
-    const { length } = queued
+    const batchSize = queue.length
     const finish = () => {
-      queued.splice(0, length)
-      onStored((stored += length))
-      if (queued.length > 0) writeQueued()
+      queue.splice(0, batchSize)
+      onStored((storedCount += batchSize))
+      if (queue.length > 0) writeQueued()
     }
     if (fd === undefined) return finish()
-    fs.write(fd, queued.join("\n"), offset, (error, bytes) => {
+    fs.write(fd, queue.join("\n"), offset, (error, bytes) => {
       if (error !== null) throw error
       offset = (offset + Math.ceil(bytes / pageBytes) * pageBytes) % fileBytes
       finish()
@@ -46,7 +46,7 @@ const makeLog = (onStored: (count: number) => void) => {
   }
   return (entries: ReadonlyArray<string>) => {
     // Entries stay queued until they are stored, so a write is in progress unless the queue was empty.
-    if (queued.push(...entries) === entries.length) writeQueued()
+    if (queue.push(...entries) === entries.length) writeQueued()
   }
 }
 
@@ -56,35 +56,37 @@ const apply = (entry: string) => {
 }
 
 const follow = (leader: Socket) => {
-  const store = makeLog((count) => leader.write(`${count}\n`))
+  const append = makeAppend((count) => leader.write(`${count}\n`))
   onLines(leader, (entries) => {
-    store(entries)
+    append(entries)
     entries.forEach(apply)
   })
 }
 
+const followers = await Promise.all(values.follower.map((port) => dial(Number(port))))
+
 const lead = (client: Socket) => {
   const uncommitted: Array<string> = []
-  const storedByNode = [0, 0, 0]
-  let committed = 0
+  const storedCountByNode = [0, 0, 0]
+  let committedCount = 0
   const onStored = (node: number, count: number) => {
-    storedByNode[node] = count
-    const storedByMajority = storedByNode.toSorted((a, b) => a - b)[1]!
-    for (; committed < storedByMajority; committed += 1) {
+    storedCountByNode[node] = count
+    const storedByMajority = storedCountByNode.toSorted((a, b) => a - b)[1]!
+    for (; committedCount < storedByMajority; committedCount += 1) {
       apply(uncommitted.shift()!)
       client.write(`${documents.size}\n`)
     }
   }
-  const store = makeLog((count) => onStored(0, count))
+  const append = makeAppend((count) => onStored(0, count))
   for (const [at, follower] of followers.entries())
     onLines(follower, (counts) => onStored(at + 1, Number(counts.at(-1))))
   onLines(client, (entries) => {
     uncommitted.push(...entries)
     for (const follower of followers) follower.write(`${entries.join("\n")}\n`)
-    store(entries)
+    append(entries)
   })
 }
 
-const followers = await Promise.all(values.follower.map((port) => dial(Number(port))))
 process.once("disconnect", () => process.exit())
-process.send!(await listen(followers.length > 0 ? lead : follow))
+const ownPort = await listen(followers.length > 0 ? lead : follow)
+process.send!(ownPort)

@@ -61,29 +61,31 @@ export const fromCsv = Effect.fnUntraced(function* (
   options: Options,
   idField = "_id"
 ) {
-  const { delimiter, header, rows: raw, title } = yield* openTable(text, firstChunk, options)
+  const { delimiter, header, rows: rawRows, title } = yield* openTable(text, firstChunk, options)
   const columns = yield* readHeader(header, options, idField)
   // Spaces belong to a cell, unless the header shows that the file pads its cells.
   const isPadded = header.cells.some((cell) => cell !== cell.trim())
   const clean = (cell: string) =>
     options.empty.includes(cell.trim()) ? "" : isPadded ? cell.trim() : cell
-  const rows = Stream.map(raw, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
+  const rows = Stream.map(rawRows, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
 
-  const looksLikeFooter = footerTest(header)
+  const looksLikeFooter = makeFooterTest(header)
   /** The lines at the end of the table that do not look like data. */
   let footer: { readonly first: number; readonly last: number } | undefined
   yield* Stream.runForEach(Progress.ofItems(rows, "reading"), (row) => {
     const { cells, line } = row
     footer = looksLikeFooter(row) ? { first: footer?.first ?? line, last: line } : undefined
-    for (const { at, profile } of columns) {
-      const text = cells[at]?.trim()
-      if (text) profile.add({ text, line })
+    for (const { index, profile } of columns) {
+      const cell = cells[index]?.trim()
+      if (cell) profile.add({ text: cell, line })
     }
-    const extra = cells.find((cell, at) => cell.trim() !== "" && !header.cells[at]?.trim())
-    return extra === undefined
+    const strayCell = cells.find(
+      (cell, index) => cell.trim() !== "" && !header.cells[index]?.trim()
+    )
+    return strayCell === undefined
       ? Effect.void
       : failCommand(
-          `line ${line}: "${extra.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
+          `line ${line}: "${strayCell.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
         )
   })
   if (options.lastLine === undefined && footer !== undefined)
@@ -96,8 +98,10 @@ export const fromCsv = Effect.fnUntraced(function* (
     columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
   )
   const typedColumns = yield* Effect.forEach(columns, ({ profile, ...column }) => {
-    const parser = profile.resolve(impliedFlags, delimiter)
-    return typeof parser === "string" ? failCommand(parser) : Effect.succeed({ ...column, parser })
+    const parserOrIssue = profile.resolve(impliedFlags, delimiter)
+    return typeof parserOrIssue === "string"
+      ? failCommand(parserOrIssue)
+      : Effect.succeed({ ...column, parser: parserOrIssue })
   })
   // `title` is a skipped row above the header. If every column is text, it may be the real header.
   if (title !== undefined && typedColumns.every(({ parser }) => parser.type === "string"))
@@ -118,11 +122,12 @@ const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cel
  * Returns a test for truncated rows, totals and footnotes. A table with an `_id` column is an export, which
  * has no totals or footnotes.
  */
-const footerTest = (header: Row) => {
-  const width = countFilledCells(header)
+const makeFooterTest = (header: Row) => {
+  const columnCount = countFilledCells(header)
   const isExport = header.cells.includes("_id")
-  const isFootnote = (row: Row) => width > 2 && countFilledCells(row) === 1
-  return (row: Row) => row.cells.length < width || (!isExport && (isTotal(row) || isFootnote(row)))
+  const isFootnote = (row: Row) => columnCount > 2 && countFilledCells(row) === 1
+  return (row: Row) =>
+    row.cells.length < columnCount || (!isExport && (isTotal(row) || isFootnote(row)))
 }
 
 /** A heading may declare its type as in `zip.string()`, the notation of mongoimport. */
@@ -133,9 +138,9 @@ const readHeader = Effect.fnUntraced(function* (
   options: Options,
   idField: string
 ) {
-  const headings = cells.flatMap((cell, at) => {
+  const headings = cells.flatMap((cell, index) => {
     const [, name = "", type] = typedHeading.exec(unescapeFormula(cell.trim()))!
-    return name === "" ? [] : [{ at, name, path: pathOf(name), type: type as Type | undefined }]
+    return name === "" ? [] : [{ index, name, path: pathOf(name), type: type as Type | undefined }]
   })
   const names = headings.map(({ name }) => name)
   // A heading that parses as a number, a date or another value suggests that the file has no header.
@@ -146,26 +151,31 @@ const readHeader = Effect.fnUntraced(function* (
     return yield* failCommand(
       `line ${line} has "${dataLikeName}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
     )
-  const repeated = names.find((name, at) => names.indexOf(name) < at)
-  if (repeated !== undefined)
-    return yield* failCommand(`line ${line}: two columns are named "${repeated}"; rename one`)
+  const duplicateName = names.find((name, index) => names.indexOf(name) < index)
+  if (duplicateName !== undefined)
+    return yield* failCommand(`line ${line}: two columns are named "${duplicateName}"; rename one`)
 
-  const declared = new Map<string, Type>([
+  const declaredTypes = new Map<string, Type>([
     ["_id", "string"],
     [idField, "string"]
   ])
   for (const pair of options.declared) {
-    const [name = "", given = ""] = pair.split(/=(?=[^=]*$)/)
+    // Splits at the last `=`, because a column's name may contain one.
+    const [name = "", typeName = ""] = pair.split(/=(?=[^=]*$)/)
     if (name !== "*" && !names.includes(name)) yield* notFound("column", name, names)
-    declared.set(
+    declaredTypes.set(
       name,
-      types.find((type) => type === given) ?? (yield* notFound("type", given, types))
+      types.find((type) => type === typeName) ?? (yield* notFound("type", typeName, types))
     )
   }
-  return headings.map(({ at, name, path, type }) => ({
-    at,
+  return headings.map(({ index, name, path, type }) => ({
+    index,
     path,
-    profile: new ColumnProfile(name, options, declared.get(name) ?? type ?? declared.get("*"))
+    profile: new ColumnProfile(
+      name,
+      options,
+      declaredTypes.get(name) ?? type ?? declaredTypes.get("*")
+    )
   }))
 })
 
@@ -173,7 +183,7 @@ const readHeader = Effect.fnUntraced(function* (
 const pathOf = (heading: string) => heading.replaceAll(/\.+(?=[\s)]|$)/g, "").split(".")
 
 interface Column {
-  readonly at: number
+  readonly index: number
   readonly path: ReadonlyArray<string>
   readonly parser: Parser
 }
@@ -184,18 +194,19 @@ const toDocument = (
   columns: ReadonlyArray<Column>
 ): Effect.Effect<Located, Unusable> => {
   const document: Record<string, Value> = {}
-  for (const { at, parser, path } of columns) {
-    const text = parser.type === "string" ? cells[at] : cells[at]?.trim()
+  for (const { index, parser, path } of columns) {
+    const text = parser.type === "string" ? cells[index] : cells[index]?.trim()
     if (!text) continue
     let parent = document
     for (const [depth, name] of path.entries()) {
       const isLast = depth === path.length - 1
-      if (!Object.hasOwn(parent, name) && name !== "__proto__")
-        parent[name] = isLast ? parser.parse(text)! : {}
-      else if (isLast || name === "__proto__" || !isObject(parent[name]))
+      const exists = Object.hasOwn(parent, name)
+      const overlaps = exists && (isLast || !isObject(parent[name]))
+      if (name === "__proto__" || overlaps)
         return failCommand(
           `line ${line}: the field "${path.join(".")}" is reserved, or overlaps another column; rename its column`
         )
+      if (!exists) parent[name] = isLast ? parser.parse(text)! : {}
       parent = parent[name] as Record<string, Value>
     }
   }

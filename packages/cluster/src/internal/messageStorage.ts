@@ -21,7 +21,7 @@ import {
   type CheckQuota,
   hashOf,
   ignoreObsolete,
-  local,
+  local as fromLocalReplica,
   open,
   reasonOf,
   Replies,
@@ -54,6 +54,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
     saveReply: yield* makeSaveReply(fence),
     clearReplies: Effect.fnUntraced(function* (id, options) {
       yield* clearReplies(String(id), options?.expectedReplyId?.toString())
+      // Only an unconditional clear forces a new delivery: a conditional one may have changed nothing.
       if (options?.expectedReplyId === undefined) yield* delivery.operations.resetRequests([id])
     }),
     clearAddress: (address) =>
@@ -68,7 +69,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
     withTransaction: (effect) => Transaction.run(documents, effect)
   })
 
-  // Replaces an oversized reply with the error, or Effect would rerun the handler forever (WF6).
+  // Saves `MessageTooLarge` in place of the reply, or Effect would rerun the handler forever (WF6).
   const failOversizedReply = Effect.fnUntraced(function* (
     reply: Reply.Reply<any>,
     defect: MessageTooLarge
@@ -116,9 +117,15 @@ const makeSaveRequest = Effect.fnUntraced(function* (
   checkQuota: CheckQuota
 ) {
   const { documents } = yield* Database
-  const { collection } = Requests
+  const insert = (document: Request) =>
+    Transaction.write(documents, [
+      { _tag: "AddDocument", collection: Requests.collection, document }
+    ])
 
-  /** Finds the request that this one duplicates, in the database or among the transaction's writes. */
+  /**
+   * Finds the request that this one duplicates, in the database or among the transaction's writes.
+   * `request.primaryKey` is the hash of `key`.
+   */
   const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
     if (key === null) return (yield* reads.getAll([request._id]))[0]
     for (const each of (yield* Transaction.bufferedWrites) ?? [])
@@ -143,24 +150,21 @@ const makeSaveRequest = Effect.fnUntraced(function* (
       deliverAt: deliverAt ?? 0,
       isPending: true
     }
-    // Normally the insert detects a duplicate, and a second iteration reads the original. If storage is full
-    // or a transaction defers the insert, the first iteration already reads.
     const quotaCheck = yield* Effect.result(checkQuota)
-    let readsFirst =
-      quotaCheck._tag === "Failure" || (yield* Transaction.bufferedWrites) !== undefined
-    for (; ; readsFirst = true) {
-      const original = readsFirst ? yield* findOriginal(document, key) : undefined
-      if (original !== undefined) {
-        const lastReceivedReply = yield* reads.lastReplyOf(original)
-        return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
-      }
-      yield* Effect.fromResult(quotaCheck)
-      const added = yield* Effect.result(
-        Transaction.write(documents, [{ _tag: "AddDocument", collection, document }])
-      )
+    // The insert itself detects a duplicate, unless the quota forbids it or a transaction defers it.
+    if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
+      const added = yield* Effect.result(insert(document))
       if (added._tag === "Success") return Success()
-      if (readsFirst || reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
+      if (reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
     }
+    const original = yield* findOriginal(document, key)
+    if (original !== undefined) {
+      const lastReceivedReply = yield* reads.lastReplyOf(original)
+      return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
+    }
+    yield* Effect.fromResult(quotaCheck)
+    yield* insert(document)
+    return Success()
   }, toPersistenceError)
 })
 
@@ -177,7 +181,7 @@ const makeSaveControl = Effect.gen(function* () {
       ignoreObsolete(documents.execute(updateOf(request.value, changes)))
     if (envelope._tag === "Interrupt") return yield* update({ set: { interrupt: envelope.id } })
     const { id, replyId } = envelope
-    const chunk = yield* replies.get(replyId, local)
+    const chunk = yield* replies.get(replyId, fromLocalReplica)
     if (Option.isNone(chunk)) return
     const { sequence } = chunk.value.document
     yield* update({
@@ -193,7 +197,7 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
   const requests = yield* open(Requests)
   return Effect.fnUntraced(function* (reply: Reply.Encoded) {
     const { id, requestId } = reply
-    const request = yield* requests.get(requestId, local)
+    const request = yield* requests.get(requestId, fromLocalReplica)
     // The request was deleted, so no reply is stored, and the handler's writes must not commit (WF4).
     if (Option.isNone(request)) return yield* Transaction.discard
     const { entityType, shard } = request.value.document
@@ -226,8 +230,8 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
 
 /** The most documents that one write deletes. */
 const matchesMax = 10_000
-/** Requests deleted per batch. A batch has at most 100 operations, and one deletes the replies. */
-const pageMax = 99
+/** A batch has at most 100 operations: one for each request, and one that deletes their replies. */
+const requestsPerBatchMax = 99
 
 const deleteReplies = (ids: ReadonlyArray<string>) =>
   ({
@@ -265,15 +269,18 @@ const makeDeletes = Effect.gen(function* () {
   /** Returns how many were deleted: none, if one of them has changed since it was read. */
   const deletePage = Effect.fnUntraced(
     function* (found: ReadonlyArray<Found<Request>>) {
-      const deletes = yield* Effect.forEach(found, ({ document, rev }) =>
+      const requestDeletions = yield* Effect.forEach(found, ({ document, rev }) =>
         requests.operations.delete(document._id, { ifRev: rev })
       )
-      const replies = {
+      const replyDeletion = {
         ...deleteReplies(found.map(({ document }) => document._id)),
         limit: matchesMax
       }
-      let written = yield* documents.execute({ _tag: "Batch", operations: [...deletes, replies] })
-      while (written.matched >= matchesMax) written = yield* documents.execute(replies)
+      let written = yield* documents.execute({
+        _tag: "Batch",
+        operations: [...requestDeletions, replyDeletion]
+      })
+      while (written.matched >= matchesMax) written = yield* documents.execute(replyDeletion)
       return found.length
     },
     Effect.catchIf(
@@ -288,7 +295,9 @@ const makeDeletes = Effect.gen(function* () {
   ) {
     let deleted = 0
     while (deleted < limit) {
-      const { found } = yield* requests.read(query, { limit: Math.min(pageMax, limit - deleted) })
+      const { found } = yield* requests.read(query, {
+        limit: Math.min(requestsPerBatchMax, limit - deleted)
+      })
       if (found.length === 0) break
       deleted += yield* deletePage(found)
     }

@@ -14,7 +14,8 @@ import type { NodeTable } from "../nodes/NodeTable.ts"
 type NodeDependencies = Database | LogMember | NodeTable
 
 /**
- * An extra layer that a node builds alongside its built-in handlers. A node has at most one.
+ * An extra layer that a node builds alongside its built-in handlers. A node has at most one: the
+ * results of two calls of `buildInNode` do not combine.
  *
  * @category references
  */
@@ -37,4 +38,4 @@ export const buildInNode = <A, R>(
     Effect.map(Effect.context<R>(), (outerContext) =>
       Layer.provide(layer, Layer.succeedContext(outerContext))
     )
-  ) as never
+  ) as never // The declared type claims `A`, although this layer provides only `Extension`.

@@ -1,4 +1,4 @@
-/** The top of the page: the verdict (the cloud's overall health), the toolbar, and the key metrics. */
+/** The top of the page: the verdict (the cloud's overall health), the toolbar, and the key figures. */
 import type { Status, Verdict } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, number, time } from "./format.ts"
@@ -8,6 +8,10 @@ import { columns } from "./nodes.ts"
 import { historyLength, sum } from "./series.ts"
 import { button, chart, icon, shapes } from "./widgets.ts"
 
+/** `copy` changes this label for a moment. `button` redraws the page before and after it awaits `copy`. */
+let copyLabel = "Copy as text"
+
+/** `status` is absent until a poll has succeeded. */
 export const verdictBand = ({ detail, level, summary }: Verdict, status?: Status) =>
   h(
     "header",
@@ -101,8 +105,6 @@ const reportOf = ({ atMs, events, nodes, verdict }: Status) =>
     "",
     ...events.slice(0, 10).map((event) => `${time(event.atMs)} ${event.text}`)
   ].join("\n")
-
-let copyLabel = "Copy as text"
 
 /** Uses `execCommand`, because `navigator.clipboard` is missing on plain HTTP. */
 const copy = async (text: string) => {

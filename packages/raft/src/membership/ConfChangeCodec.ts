@@ -6,14 +6,14 @@ import { Reader } from "../wire/Reader.ts"
 import { Writer } from "../wire/Writer.ts"
 import type { ConfChange, ConfChangeStep } from "./ConfChange.ts"
 
-const version = 1
+const formatVersion = 1
 // The positions in these two lists are stored in the log, so their order must not change.
 const transitions = ["Auto", "JointImplicit", "JointExplicit"] as const
 const kinds = ["AddVoter", "AddLearner", "Remove"] as const
 
 export const encodeChange = (change: ConfChange): Uint8Array => {
   const writer = new Writer(8 + 32 * change.changes.length)
-  writer.byte(version)
+  writer.byte(formatVersion)
   writer.byte(transitions.indexOf(change.transition))
   writer.varint(change.changes.length)
   for (const { kind, node } of change.changes) {
@@ -25,8 +25,9 @@ export const encodeChange = (change: ConfChange): Uint8Array => {
 
 /** Returns undefined if the bytes are malformed. */
 export const decodeChange = (bytes: Uint8Array): ConfChange | undefined => {
+  // After an error, the reader returns zeros and empty values, so one check at the end is enough.
   const reader = new Reader(bytes)
-  if (reader.byte() !== version) return undefined
+  if (reader.byte() !== formatVersion) return undefined
   const transition = transitions[reader.enumIndex(transitions.length)]!
   const changes: Array<ConfChangeStep> = []
   // Each step takes at least 2 bytes.

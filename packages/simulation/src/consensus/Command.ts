@@ -18,10 +18,12 @@ export interface Command {
 }
 
 const headerBytes = 24
+const kindCodes = { write: 1, compareAndSet: 2, filler: 3 }
 
+/** `operation` must not be a read, because reads do not go through the log. */
 export const encodeCommand = (operation: Operation, paddingBytes: number): Uint8Array => {
   const numbers = new Uint32Array(headerBytes / 4 + (paddingBytes >> 2))
-  numbers[0] = operation.kind === "write" ? 1 : 2
+  numbers[0] = operation.kind === "write" ? kindCodes.write : kindCodes.compareAndSet
   numbers[1] = operation.session
   numbers[2] = operation.seq
   numbers[3] = operation.key
@@ -31,13 +33,18 @@ export const encodeCommand = (operation: Operation, paddingBytes: number): Uint8
 }
 
 export const decodeCommand = (data: Uint8Array): Command => {
-  const [kind, session, seq, key, value, expected] = new Uint32Array(
+  const [code, session, seq, key, value, expected] = new Uint32Array(
     data.buffer,
     data.byteOffset,
     headerBytes / 4
   )
   return {
-    kind: kind === 1 ? "write" : kind === 2 ? "compareAndSet" : "filler",
+    kind:
+      code === kindCodes.write
+        ? "write"
+        : code === kindCodes.compareAndSet
+          ? "compareAndSet"
+          : "filler",
     session: session!,
     seq: seq!,
     key: key!,
@@ -46,10 +53,10 @@ export const decodeCommand = (data: Uint8Array): Command => {
   }
 }
 
-/** Filler uses session 0, which no client has. `seq` must exceed that of all earlier filler commands. */
+/** Filler uses session 0, which no client has. `seq` must grow, or the command counts as a retry. */
 export const encodeFiller = (seq: number): Uint8Array => {
   const numbers = new Uint32Array(headerBytes / 4)
-  numbers[0] = 3
+  numbers[0] = kindCodes.filler
   numbers[2] = seq
   return new Uint8Array(numbers.buffer)
 }

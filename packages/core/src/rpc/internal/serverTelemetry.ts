@@ -24,9 +24,9 @@ export interface ServerTelemetry {
     endedMs: number,
     response: Response | undefined
   ) => void
-  /** A percentile of the durations of a service's completed requests, in ms. */
+  /** The duration at `quantile` (0 to 1), in ms. Omits requests with one of the `incompleteErrorTypes`. */
   readonly percentile: (service: string, quantile: number) => number
-  /** The services whose handlers ended in the last 30 to 60 s, with any outcome. */
+  /** The latency of each service, over its requests that ended in the last 30 to 60 s with any outcome. */
   readonly recentLatencies: (nowMs: number) => ReadonlyArray<Latency>
 }
 
@@ -54,7 +54,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   const durations = new Map(
     Array.from(services, (name) => [name, new Map<string | undefined, Histogram.Histogram>()])
   )
-  const recent = new Map<string, Histogram.Sliding>()
+  const recentDurations = new Map<string, Histogram.Sliding>()
 
   const histogramOf = (service: string, errorType: string | undefined): Histogram.Histogram =>
     durations.get(service)!.get(errorType) ?? addHistogram(service, errorType)
@@ -98,11 +98,11 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
       const ms = endedMs - startedMs
       const cause = causeOf(response)
       Histogram.record(histogramOf(service, cause && Tracing.errorTypeOf(cause)), ms)
-      if (!recent.has(service)) recent.set(service, Histogram.makeSliding())
-      const [currentWindow] = Histogram.slide(recent.get(service)!, endedMs)
+      if (!recentDurations.has(service)) recentDurations.set(service, Histogram.makeSliding())
+      const [currentWindow] = Histogram.slide(recentDurations.get(service)!, endedMs)
       Histogram.record(currentWindow, ms)
     },
-    recentLatencies: (nowMs) => latenciesOf(recent, nowMs),
+    recentLatencies: (nowMs) => latenciesOf(recentDurations, nowMs),
     percentile: (service, quantile) => {
       const completed = Array.from(durations.get(service)!).flatMap(([errorType, histogram]) =>
         incompleteErrorTypes.has(errorType) ? [] : histogram
@@ -113,8 +113,9 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   return telemetry
 })
 
-const latenciesOf = (recent: ReadonlyMap<string, Histogram.Sliding>, nowMs: number) =>
-  Array.from(recent, ([name, sliding]): Latency => {
+/** Omits the services without recent requests, whose percentiles are 0. */
+const latenciesOf = (recentDurations: ReadonlyMap<string, Histogram.Sliding>, nowMs: number) =>
+  Array.from(recentDurations, ([name, sliding]): Latency => {
     const histograms = Histogram.slide(sliding, nowMs)
     return {
       name,

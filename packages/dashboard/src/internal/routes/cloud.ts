@@ -12,7 +12,7 @@ import type { Status } from "../api.ts"
 import type { Sampler } from "../sampler.ts"
 
 export const statusRoute = (
-  sampler: Sampler,
+  sampleStatus: Sampler,
   allowsCalls: boolean,
   supervisor: Supervisor["Service"] | undefined
 ): Route => ({
@@ -20,7 +20,11 @@ export const statusRoute = (
   path: "/api/status",
   permissions: [],
   handle: Effect.fnUntraced(function* (exchange) {
-    const status: Status = { ...(yield* sampler), allowsCalls, supervisor: supervisor?.status() }
+    const status: Status = {
+      ...(yield* sampleStatus),
+      allowsCalls,
+      supervisor: supervisor?.status()
+    }
     yield* exchange.sendJson(JSON.stringify(status))
   })
 })
@@ -54,20 +58,23 @@ export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean)
 
 const decodeFault = queryDecoder({ node: Schema.String, action: Schema.String })
 
-/** Asks the supervisor of the node processes for one of the actions that it currently offers for a node. */
+/** Performs an action on a node's process, if the supervisor currently offers that action for it. */
 export const faultRoute = ({ perform, status }: Supervisor["Service"]): Route => ({
   method: "POST",
   path: "/api/fault",
   permissions: [],
   handle: Effect.fnUntraced(function* (exchange) {
     const query = yield* decodeFault(exchange)
-    const node = status().processes.find(({ name }) => name === query.node)
-    const action = node?.actions.find((possible) => possible === query.action)
-    if (node === undefined || action === undefined)
+    const target = status().processes.find(({ name }) => name === query.node)
+    const action = target?.actions.find((offered) => offered === query.action)
+    if (target === undefined || action === undefined)
       return yield* Effect.fail(
-        new Problem(409, `cannot ${query.action} ${query.node}: it is ${node?.state ?? "unknown"}`)
+        new Problem(
+          409,
+          `cannot ${query.action} ${query.node}: it is ${target?.state ?? "unknown"}`
+        )
       )
-    yield* Effect.uninterruptible(perform(node.name, action))
+    yield* Effect.uninterruptible(perform(target.name, action))
     yield* exchange.sendJson(JSON.stringify(status()))
   })
 })

@@ -25,8 +25,8 @@ import { toJson } from "../storedTypes.ts"
 import { changesRoute, filterParameter } from "./changes.ts"
 import * as DocumentJson from "./documentJson.ts"
 
-/** A collection that the gateway serves. */
-interface Exposed {
+/** A collection that the gateway serves. `json` converts its documents and queries from and to JSON. */
+interface Resource {
   readonly name: string
   readonly schema: Schema.Top
   readonly collection: Collection.Client<Collection.Any, CallError>
@@ -38,16 +38,18 @@ export const collectionRoutes = (
   definition: Collection.Any
 ): ReadonlyArray<ApiRoute> => {
   const { collection: name, document: schema } = definition
-  const exposed = {
+  const resource = {
     name,
     schema,
     collection: client.collection(definition),
     json: DocumentJson.make(definition)
   }
-  return [
-    ...[find, add, get, replace, update, remove].map((route) => route(exposed)),
-    changesRoute(client, definition, exposed.json)
-  ].map((route) => ({ decode: rejectBody, ...route }))
+  const routes = [
+    ...[find, add, get, replace, update, remove].map((route) => route(resource)),
+    changesRoute(client, definition, resource.json)
+  ]
+  // A route without its own `decode` accepts no body.
+  return routes.map((route) => ({ decode: rejectBody, ...route }))
 }
 
 const readParameters = {
@@ -68,7 +70,7 @@ const decodeFind = queryDecoder(findParameters)
 const decodeRead = queryDecoder(readParameters)
 const rejectQuery = queryDecoder({})
 
-const find = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
+const find = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}`,
   permissions: [{ action: "read", name }],
@@ -104,7 +106,7 @@ const pageOf = (document: Schema.Top) =>
     )
   })
 
-const get = ({ collection, json, name, schema }: Exposed): ApiRoute => ({
+const get = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}/{id}`,
   permissions: [{ action: "read", name }],
@@ -138,7 +140,7 @@ const writeResult = {
   }).annotate({ identifier: "Written" })
 }
 
-const add = ({ collection, json, name }: Exposed): ApiRoute => ({
+const add = ({ collection, json, name }: Resource): ApiRoute => ({
   method: "POST",
   path: `/collections/${name}`,
   permissions: [{ action: "write", name }],
@@ -168,47 +170,47 @@ const add = ({ collection, json, name }: Exposed): ApiRoute => ({
   }
 })
 
-const replace = (exposed: Exposed): ApiRoute => ({
+const replace = (resource: Resource): ApiRoute => ({
   ...writeById(
-    exposed,
+    resource,
     "PUT",
     {
       id: "replace",
       summary: "Replace or add a document",
-      body: { type: jsonType, schema: exposed.json.NewDocument },
+      body: { type: jsonType, schema: resource.json.NewDocument },
       responses: { 200: writeResult, 201: writeResult }
     },
     (_, document, options) =>
-      exposed.collection.replace(document as never, { upsert: true, ...options })
+      resource.collection.replace(document as never, { upsert: true, ...options })
   ),
   decode: (body, exchange) =>
-    Effect.flatMap(idOf(exchange), (id) => exposed.json.document(body, id))
+    Effect.flatMap(idOf(exchange), (id) => resource.json.document(body, id))
 })
 
-const updateResult = ({ schema }: Exposed) => ({
+const updateResult = ({ schema }: Resource) => ({
   type: jsonType,
   schema: Schema.Struct({ ...writeResult.schema.fields, document: Schema.optionalKey(schema) })
 })
 
-const update = (exposed: Exposed): ApiRoute => ({
+const update = (resource: Resource): ApiRoute => ({
   ...writeById(
-    exposed,
+    resource,
     "PATCH",
     {
       id: "update",
       summary: "Update fields of a document",
       body: { type: jsonType, schema: DocumentJson.Update },
-      responses: { 200: updateResult(exposed), 201: updateResult(exposed) }
+      responses: { 200: updateResult(resource), 201: updateResult(resource) }
     },
     // The body holds both the operators and options such as `if`.
-    (id, body, options) => exposed.collection.update(id, body, { ...body, ...options })
+    (id, body, options) => resource.collection.update(id, body, { ...body, ...options })
   ),
-  decode: exposed.json.update
+  decode: resource.json.update
 })
 
-const remove = (exposed: Exposed): ApiRoute =>
-  writeById(exposed, "DELETE", { id: "delete", summary: "Delete a document" }, (id, _, options) =>
-    exposed.collection.delete(id, options)
+const remove = (resource: Resource): ApiRoute =>
+  writeById(resource, "DELETE", { id: "delete", summary: "Delete a document" }, (id, _, options) =>
+    resource.collection.delete(id, options)
   )
 
 /** `document` is present if the write asked for it with `returning`. */
@@ -216,13 +218,14 @@ type WriteOutcome = Pick<Written, "matched" | "modified" | "version"> & {
   readonly document?: { readonly _id: string } | undefined
 }
 
+/** The write options for `If-Match`: the document must exist and, unless the header is `*`, have `ifRev`. */
 interface Precondition {
   readonly upsert?: false
   readonly ifRev?: LogIndex
 }
 
 const writeById = (
-  { json, name }: Exposed,
+  { json, name }: Resource,
   method: ApiRoute["method"],
   operation: Pick<Operation, "id" | "summary"> & Partial<Operation>,
   write: (id: string, body: object, options: Precondition) => Effect.Effect<WriteOutcome, Failure>

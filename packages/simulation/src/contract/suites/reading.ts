@@ -1,8 +1,7 @@
 /**
  * Contract tests for reading a log: start position, backpressure, timestamps and rejected entries.
  *
- * `leader` and `other` are one log as seen from two nodes. `barrier` returns an index at or after every
- * acknowledged entry.
+ * `leader` and `other` are one log as seen from two nodes.
  */
 import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
@@ -29,6 +28,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
       const index = yield* append(leader, "c")
       const [entry] = yield* Fiber.join(pendingRead)
       assertEqual(entry!.index, from, "the read starts at the requested index")
+      // An internal entry of the log, or a copy from a retried append, may come first.
       assert(from <= index, "the read starts at or before the new entry")
     }
   ),
@@ -77,13 +77,14 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     const { leader, other } = yield* open({ retainedMaxBytes: 8192 })
     const tooLarge = yield* Effect.flip(other.append(new Uint8Array(1024 * 1024 + 1), { id: "1" }))
     assertEqual(tooLarge._tag, "TooLarge", "an oversized entry is rejected")
-    let acknowledged = 0
-    const fill = Effect.suspend(() => append(leader, `${acknowledged}`.padEnd(1000))).pipe(
-      Effect.tap(() => Effect.sync(() => void (acknowledged += 1)))
-    )
-    const overloadError = yield* Effect.flip(Effect.repeat(fill, { times: 100 }))
+    let acknowledgedCount = 0
+    const appendNext = Effect.suspend(() =>
+      append(leader, `${acknowledgedCount}`.padEnd(1000))
+    ).pipe(Effect.tap(() => Effect.sync(() => void (acknowledgedCount += 1))))
+    const overloadError = yield* Effect.flip(Effect.repeat(appendNext, { times: 100 }))
     assertEqual(overloadError._tag, "Overloaded", "a full log rejects appends")
+    // `append` retries, so the log may hold a command more than once.
     const storedCommands = deduplicate(textsOf(yield* read(leader, 1, yield* barrier(leader))))
-    assertEqual(storedCommands.length, acknowledged, "the log holds only acknowledged entries")
+    assertEqual(storedCommands.length, acknowledgedCount, "the log holds only acknowledged entries")
   })
 ]

@@ -3,7 +3,7 @@
  * random id; under a new one, Raft treats the node as a new member). Also quarantines a damaged log, by
  * moving its files to the subfolder `damaged-<n>`.
  *
- * `quarantine` first writes a new incarnation, atomically, and only then moves the files. A crash in
+ * `quarantine` writes a new incarnation, atomically, before it moves the log's files. A crash in
  * between therefore never leaves an empty log under an incarnation that has voted, which could then vote
  * twice in one term.
  */
@@ -69,18 +69,19 @@ export const createIdentity = Effect.fnUntraced(function* (
 
 /**
  * Moves the log's files to a new subfolder `damaged-<n>`, numbered after those in the folder's `listing`.
- * Returns the folder's new identity.
+ * The subfolder also gets a copy of the old identity file. Returns the folder's new identity.
  */
 export const quarantine = Effect.fnUntraced(function* (
   folder: Folder,
   owner: Owner,
   listing: ReadonlyArray<string>
 ) {
-  const number = 1 + Math.max(0, ...listing.map(damagedFolderNumber))
-  const old = yield* readFile(folder, fileName)
-  yield* folder.disk.makeDirectory(damagedFolder(folder, number).directory)
-  if (old !== undefined) yield* replaceFile(damagedFolder(folder, number), fileName, old)
-  return yield* finishQuarantine(folder, yield* createIdentity(folder, owner, number))
+  const quarantineNumber = 1 + Math.max(0, ...listing.map(damagedFolderNumber))
+  const target = damagedFolder(folder, quarantineNumber)
+  const oldIdentity = yield* readFile(folder, fileName)
+  yield* folder.disk.makeDirectory(target.directory)
+  if (oldIdentity !== undefined) yield* replaceFile(target, fileName, oldIdentity)
+  return yield* finishQuarantine(folder, yield* createIdentity(folder, owner, quarantineNumber))
 })
 
 /** Moves the files and clears `quarantineNumber`. Also runs at startup, after a crash in `quarantine`. */
