@@ -68,11 +68,11 @@ export const discover = Effect.gen(function* () {
 })
 
 const currentViews = Effect.gen(function* () {
-  const views = yield* Stream.runHead((yield* Client).nodes)
-  return [...Option.getOrThrow(views).values()]
+  const nodeTable = yield* Stream.runHead((yield* Client).nodes)
+  return [...Option.getOrThrow(nodeTable).values()]
 })
 
-/** The latest report of each node. */
+/** Discovers the nodes, and returns the latest report of each. */
 export const nodeViews = Effect.andThen(discover, currentViews)
 
 const describeError = (error: CallError) =>

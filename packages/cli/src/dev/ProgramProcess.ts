@@ -1,6 +1,6 @@
 /**
  * One process of the user's program under `distri dev`. The process preloads `agent.ts`, which reports the
- * version of each imported file over IPC, and blocks ports on request.
+ * version (inode, mtime and size) of each imported file over IPC, and blocks ports on request.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -42,7 +42,7 @@ export class ProgramProcess {
     })
     child.on("error", ({ message }) => end(message))
     child.on("close", (status, signal) => end(status ?? signal!))
-    // A process that the program has started may keep the output open.
+    // "close" waits for the output to end, and a process that the program has started may keep it open.
     child.on("exit", (status, signal) => setTimeout(end, 2000, status ?? signal!).unref())
     for (const input of [child.stdout!, child.stderr!])
       createInterface({ input }).on("line", (line) => {

@@ -66,9 +66,10 @@ const hexPrefix = "$hex:"
 
 /**
  * V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded
- * before parsing. A name that contains `hexPrefix` is encoded too, so that decoding restores it.
+ * before parsing. A name that contains `hexPrefix` is encoded too, so that decoding restores it. `source` is
+ * the JSON text of one name, or of a whole value that may contain such a name.
  */
-const needsHex = (text: string) => text.includes("\\") || text.includes(hexPrefix)
+const needsHex = (source: string) => source.includes("\\") || source.includes(hexPrefix)
 
 /** Encodes the field names that need it. A field name is a string literal that a colon follows. */
 const hexEncodeNames = (text: string) =>
@@ -119,15 +120,15 @@ export const exactNumber = (text: Value) => {
 export const finiteNumber = (text: Value) =>
   /\d/.test(String(text)) && Number.isFinite(Number(text)) ? Number(text) : undefined
 
-const string = (text: Value) => (typeof text === "string" ? text : undefined)
+const asString = (text: Value) => (typeof text === "string" ? text : undefined)
 
-const date = (operand: Value) => {
+const toDate = (operand: Value) => {
   const parsed = typeof operand === "number" ? new Date(operand) : parseDate(String(operand))
   return Number.isFinite(parsed?.getTime()) ? parsed : undefined
 }
 
 /** A UUID (subtype 4) becomes its hyphenated string, so that it can be an id. */
-const binary = (operand: Value) => {
+const decodeBinary = (operand: Value) => {
   const { base64, subType } = isObject(operand) ? operand : { base64: operand, subType: "00" }
   const bytes = typeof base64 === "string" ? Base64.decode(base64) : undefined
   return Number(subType) === 4 && bytes?.length === 16
@@ -142,12 +143,12 @@ const unsupported = () => undefined
 /** The converter for each type wrapper. It returns undefined if the operand cannot be stored. */
 const converters = new Map<string, (operand: Value) => Value | undefined>(
   Object.entries({
-    $oid: string,
-    $uuid: string,
-    $symbol: string,
-    $date: date,
-    $binary: binary,
-    $bytes: binary,
+    $oid: asString,
+    $uuid: asString,
+    $symbol: asString,
+    $date: toDate,
+    $binary: decodeBinary,
+    $bytes: decodeBinary,
     $numberInt: exactNumber,
     $numberLong: exactNumber,
     $numberDecimal: exactNumber,
@@ -155,7 +156,7 @@ const converters = new Map<string, (operand: Value) => Value | undefined>(
     $undefined: () => null,
     $timestamp: (fields: Value) => fields,
     $regularExpression: (fields: Value) => fields,
-    $code: string,
+    $code: asString,
     $minKey: unsupported,
     $maxKey: unsupported
   })

@@ -76,7 +76,7 @@ class Splitter {
       const character = chunk[at]!
       if (character === "\n") this.#line += 1
       if (this.#depth > 0) {
-        this.#track(character)
+        this.#updateDepth(character)
         if (this.#depth === 0)
           parts.push({
             line: this.#current.line,
@@ -104,13 +104,14 @@ class Splitter {
   }
 
   end(): Array<Part> {
+    // An unclosed document goes to the parser, which reports the error.
     if (this.#depth > 0) return [this.#current]
     return this.#isInArray
       ? [{ line: this.#line, issue: "the array is not closed, so the input is incomplete" }]
       : []
   }
 
-  #track(character: string): void {
+  #updateDepth(character: string): void {
     if (this.#isEscaped) this.#isEscaped = false
     else if (character === '"') this.#isInString = !this.#isInString
     else if (this.#isInString) this.#isEscaped = character === "\\"

@@ -110,7 +110,7 @@ export class PeerServices extends Services {
 }
 
 /** Counts the calls of each peer on this node, in fixed windows of a minute. */
-const makeRateLimiter = (limit: RateLimited["what"], perMinute: number) => {
+const makeRateLimiter = (what: RateLimited["what"], perMinute: number) => {
   let window = { endMs: -Infinity, counts: new Map<PeerId, number>() }
   return Effect.gen(function* () {
     const { id } = yield* currentPeer
@@ -118,7 +118,7 @@ const makeRateLimiter = (limit: RateLimited["what"], perMinute: number) => {
     if (nowMs >= window.endMs) window = { endMs: nowMs + 60_000, counts: new Map() }
     const count = window.counts.get(id) ?? 0
     if (count >= perMinute)
-      return yield* new RateLimited({ what: limit, retryAfterMs: window.endMs - nowMs })
+      return yield* new RateLimited({ what, retryAfterMs: window.endMs - nowMs })
     window.counts.set(id, count + 1)
   })
 }
@@ -127,8 +127,8 @@ const makeRateLimiter = (limit: RateLimited["what"], perMinute: number) => {
 const longPollsMax = 64
 
 /**
- * Limits the long polls of each peer. Peers learn of connection requests by long polling, and share the
- * node's slots for it, so one peer that took them all would make the others unreachable.
+ * Limits the long polls of each peer. Peers learn of connection requests by long polling, so one peer that
+ * used up the service's `concurrency` on this node would make the others unreachable.
  */
 const makeLongPollLimiter = () => {
   const counts = new Map<PeerId, number>()

@@ -3,8 +3,9 @@
  *
  * ```
  *   protocol 1   SchemaBinary of the head's schema
- *   protocol 2   request   target | size | remainingMs | seen | log | has key u8 | key | traceparent, if any
+ *   protocol 2   request   target | size | remainingMs | seen | log | has key u8 | key | trace, if any
  *                target    length u16be | mode and flags u8 | service | fingerprint | params
+ *                trace     tag u8 | traceparent
  *                reply     outcome u8 | size | load | refusal: length u16be, SchemaBinary
  *                load      inFlight | queued | meanMs | version | log
  * ```
@@ -28,13 +29,13 @@ export const nameMaxLength = 256
 export const paramsMaxLength = 16_384
 
 const Name = Schema.String.check(Schema.isMaxLength(nameMaxLength))
-const Count = Schema.Number.check(
+const NonNegative = Schema.Number.check(
   Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 )
 
 /**
- * The part of the head that all requests to a service share. Reuse one object per service, because it caches
- * its encoding in `encoded`.
+ * The part of the head that all requests to a service share. Reuse one object per service: when protocol 2
+ * first writes a target, it caches the bytes in `encoded`.
  *
  * `mode` is the encoding of both the request body and the reply body:
  * - `bytes`: the caller's raw bytes.
@@ -68,11 +69,11 @@ export type Target = typeof Target.Type & { encoded?: Uint8Array }
  */
 export const RequestHead = Schema.Struct({
   target: Target,
-  size: Count,
-  remainingMs: Count,
+  size: NonNegative,
+  remainingMs: NonNegative,
   idempotencyKey: Schema.UndefinedOr(Name),
   log: Name,
-  seen: Count
+  seen: NonNegative
 })
 /** @category models */
 export interface RequestHead extends Omit<typeof RequestHead.Type, "target"> {
@@ -88,11 +89,11 @@ export interface RequestHead extends Omit<typeof RequestHead.Type, "target"> {
  * @category schemas
  */
 export const LoadHead = Schema.Struct({
-  inFlight: Count,
-  queued: Count,
-  meanMs: Count,
+  inFlight: NonNegative,
+  queued: NonNegative,
+  meanMs: NonNegative,
   log: Schema.String,
-  version: Count
+  version: NonNegative
 })
 /** @category models */
 export type LoadHead = typeof LoadHead.Type
@@ -108,7 +109,7 @@ export type LoadHead = typeof LoadHead.Type
  */
 export const ReplyHead = Schema.Struct({
   outcome: Schema.Literals(["success", "failure", "refused", "open"]),
-  size: Count,
+  size: NonNegative,
   load: LoadHead,
   refusal: Schema.optionalKey(RpcError)
 })
@@ -132,6 +133,7 @@ export interface HeadCodec {
   readonly hasFirstChunkInReply: boolean
 }
 
+/** A `SchemaBinary` codec for `schema`. On invalid input, `encode` throws and `decode` returns a failure. */
 export const binaryCodec = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
   const binary = SchemaBinary.toCodec(schema) as unknown as Schema.Codec<S["Type"], Uint8Array>
   return {
@@ -143,13 +145,13 @@ export const binaryCodec = <S extends Schema.Codec<unknown, unknown>>(schema: S)
 const getOrThrowMalformed = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
   Result.isSuccess(decoded) ? decoded.success : Bytes.throwMalformed(decoded.failure.message)
 
-const { idempotencyKey: Key, target: _, ...sharedFields } = RequestHead.fields
+const { idempotencyKey: _key, target: _target, ...fieldsOfBothProtocols } = RequestHead.fields
 const requestV1 = binaryCodec(
   Schema.Struct({
     ...Target.fields,
-    ...sharedFields,
+    ...fieldsOfBothProtocols,
     mode: Schema.Literals(["typed", "bytes"]),
-    idempotencyKey: Schema.optionalKey(Key.members[0])
+    idempotencyKey: Schema.optionalKey(Name)
   })
 )
 const replyV1 = binaryCodec(ReplyHead)

@@ -33,11 +33,11 @@ const excessConnectionsMax = 64
 type RemoteKind = "node" | "peer"
 
 /**
- * `credentials` is called for each connection. `keyMismatchMessage` is the reason in the dial error if the
+ * `getCredentials` is called for each connection. `keyMismatchMessage` is the reason in the dial error if the
  * remote certificate belongs to another cloud.
  */
 export const makeTransport = Effect.fnUntraced(function* (
-  credentials: () => Credentials.Credentials,
+  getCredentials: () => Credentials.Credentials,
   remoteKind: RemoteKind,
   keyMismatchMessage: string
 ) {
@@ -51,20 +51,20 @@ export const makeTransport = Effect.fnUntraced(function* (
       noDelay: true,
       onread: readBuffer.onread
     }
-    const socket = yield* connect(connectOptions, credentials(), remoteKind)
+    const socket = yield* startClientHandshake(connectOptions, getCredentials(), remoteKind)
     yield* NetTransport.awaitConnected(socket, "secureConnect", address, (error) =>
       describeDialError(error, keyMismatchMessage)
     )
     return yield* NetSocket.fromNet(
       socket,
       readBuffer,
-      remoteKind === "node" ? nodeProof : proofOf(socket, credentials())
+      remoteKind === "node" ? nodeProof : proofOf(socket, getCredentials())
     )
   })
   return Transport.make({
     isProven: true,
     dial: NetTransport.dial(limits, open),
-    listen: (address) => NetTransport.listen(limits, makeAccept(limits, credentials), address)
+    listen: (address) => NetTransport.listen(limits, makeAccept(limits, getCredentials), address)
   })
 })
 
@@ -76,7 +76,7 @@ export const secureStream = Effect.fnUntraced(function* (
 ) {
   const socket = yield* side === "callee"
     ? serverHandshake(stream, credentials)
-    : Effect.flatMap(connect({ socket: stream }, credentials, "peer"), (socket) =>
+    : Effect.flatMap(startClientHandshake({ socket: stream }, credentials, "peer"), (socket) =>
         awaitSecure(socket, "secureConnect")
       )
   return yield* NetSocket.fromNet(socket, undefined, proofOf(socket, credentials))
@@ -87,7 +87,7 @@ const nodeProof: Proof = { _tag: "Node" }
 const proofOf = (socket: tls.TLSSocket, credentials: Credentials.Credentials) =>
   Credentials.proofOf(credentials, socket.getPeerX509Certificate())
 
-const connect = (
+const startClientHandshake = (
   connectOptions: tls.ConnectionOptions,
   { context }: Credentials.Credentials,
   remoteKind: RemoteKind
@@ -141,8 +141,9 @@ export class TlsHandshakeFailed extends Data.TaggedError("TlsHandshakeFailed")<{
 /** Accepts the sockets of one listener. Each socket closes with its scope, even during its handshake. */
 const makeAccept = (
   { connectionsMax }: TransportLimits.TransportLimits,
-  credentials: () => Credentials.Credentials
+  getCredentials: () => Credentials.Credentials
 ): NetTransport.Accept => {
+  // Each handshake holds a permit until the next tick and starts only then, which limits the starts per tick.
   const handshakePermits = Semaphore.makeUnsafe(handshakesPerTickMax)
   let openCount = 0
   const countConnection = Effect.acquireRelease(
@@ -155,8 +156,8 @@ const makeAccept = (
       connectionCount > connectionsMax + excessConnectionsMax
         ? Effect.fail(new TlsHandshakeFailed({ message: "there are too many connections" }))
         : awaitClientHello(rawSocket).pipe(
-            Effect.andThen(handshakePermits.withPermit(nextTick)),
-            Effect.andThen(serverHandshake(rawSocket, credentials())),
+            Effect.andThen(handshakePermits.withPermit(yieldToEventLoop)),
+            Effect.andThen(serverHandshake(rawSocket, getCredentials())),
             Effect.timeoutOrElse({
               duration: handshakeTimeout,
               orElse: () =>
@@ -164,11 +165,13 @@ const makeAccept = (
             })
           )
     ).pipe(Effect.onError(() => Effect.sync(() => rawSocket.destroy())))
-    return yield* NetSocket.fromNet(socket, undefined, proofOf(socket, credentials()))
+    return yield* NetSocket.fromNet(socket, undefined, proofOf(socket, getCredentials()))
   })
 }
 
-const nextTick = Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
+const yieldToEventLoop = Effect.callback<void>(
+  (resume) => void setImmediate(() => resume(Effect.void))
+)
 
 /** The first byte of every TLS handshake record. */
 const handshakeRecordType = 22

@@ -44,7 +44,7 @@ interface Options {
 /** Events between two checks of the real-time budget. Reading the clock costs more than an event. */
 const realTimeCheckInterval = 4_096
 
-const externalWakeupsMax = 20
+const externalWakeupNamesMax = 20
 
 /** The number of dispatched tasks at which the ready queue drops them from its array. */
 const compactionThreshold = 1_024
@@ -54,6 +54,7 @@ export class SimKernel {
   /** The number of events (dispatched tasks) so far. */
   eventCount = 0
   stopReason: StopReason | undefined = undefined
+  /** A hash of the events so far, which reveals that two runs differ (SIM1). */
   readonly hash = new EventHash()
   private readonly options: Options
   private readonly realStartMs: number
@@ -170,13 +171,13 @@ export class SimKernel {
     }
     if (timer?.isCancelled === true) return
     this.countEvent(owner)
-    this.run(owner, run)
+    this.dispatch(owner, run)
   }
 
   /** Fibers catch their program's exceptions, so an exception here is a bug in a plain callback. */
-  private run(owner: SimProcess, task: () => void): void {
+  private dispatch(owner: SimProcess, run: () => void): void {
     try {
-      owner.deliver(task)
+      owner.deliver(run)
     } catch (cause) {
       const trace = cause instanceof Error ? cause.stack : String(cause)
       this.stop("Thrown", `a task of ${owner.name} threw: ${trace}`)
@@ -208,6 +209,6 @@ export class SimKernel {
   }
 
   private recordExternalWakeup(name: string): void {
-    if (this.externalWakeupNames.size < externalWakeupsMax) this.externalWakeupNames.add(name)
+    if (this.externalWakeupNames.size < externalWakeupNamesMax) this.externalWakeupNames.add(name)
   }
 }

@@ -82,7 +82,8 @@ const exclude = (fields: Fields, tree: FieldTree): Fields => {
     const value = fields[name]!
     const subtree = tree.get(name)
     if (subtree === undefined) {
-      if (!tree.has(name)) out[name] = value
+      const isExcluded = tree.has(name)
+      if (!isExcluded) out[name] = value
     } else if (isObject(value)) out[name] = exclude(value, subtree)
     else if (Array.isArray(value))
       out[name] = value.map((item: Value) => (isObject(item) ? exclude(item, subtree) : item))

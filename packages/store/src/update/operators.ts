@@ -2,7 +2,7 @@
  * The update operators that compute a field's new value, with MongoDB's semantics. Those for arrays are in
  * `arrayOperators.ts`. Every node must compute the same results and error texts, because both are stored.
  */
-import { parsePath, step } from "../filter/Path.ts"
+import { parsePath, step as resolveSegment } from "../filter/Path.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, date } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -40,7 +40,11 @@ export type Operator = (operand: Value) => Compute | Issue.Issue
 /** @category constructors */
 export const succeed = (value: Value | undefined): Computed => ({ _tag: "Value", value })
 
-/** Calls `make` with a copy of `operand`, if that value can be stored. @category combinators */
+/**
+ * If `operand` can be stored, calls `make` with a normalized copy of it. Otherwise returns the issue.
+ *
+ * @category combinators
+ */
 export const withStorable = <A>(operand: Value, make: (value: Value) => A): A | Issue.Issue => {
   const measured = Canonical.measure(operand)
   return measured._tag === "Issue" ? measured : make(normalizeValue(operand))
@@ -98,7 +102,7 @@ export const copyFrom = (source: string): Compute | Issue.Issue => {
   const path = parsePath(source)
   if (path._tag === "Issue") return Issue.make(path.issue)
   return (current, _, document) => {
-    const found = path.segments.reduce(step, document)
+    const found = path.segments.reduce(resolveSegment, document)
     return succeed(found === undefined ? current : found)
   }
 }

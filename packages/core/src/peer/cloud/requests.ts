@@ -24,7 +24,7 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
   const { requestsMax } = yield* PeerLimits
   const { id: viewer, name: viewerName } = yield* currentPeer
   const { contentId, ownerName } = yield* getCatalogEntry(payload.owner, payload.name)
-  // A request's id is the unique key of the grant that it asks for.
+  // A request's id equals the `slot` (the unique key) of the grant that it asks for.
   const _id = hashParts(payload.owner, viewer, payload.name)
   const grant = yield* findGrantBySlot(_id)
   // A grant for an older version of the resource does not prevent a new request.

@@ -44,7 +44,9 @@ export class LeaderMonitor {
     const { id, nowMs, view } = this.#options
     if (peer !== this.#remoteLeader) return false
     const others = view.configuration.voters.filter((voter) => voter !== peer)
-    return this.failureDetector.onSendFailed(nowMs(), others.indexOf(id))
+    // Voters campaign in this order. A learner gets -1, which is harmless: Raft does not let it campaign.
+    const rank = others.indexOf(id)
+    return this.failureDetector.onSendFailed(nowMs(), rank)
   }
 
   /**
@@ -85,9 +87,12 @@ export class LeaderMonitor {
 const deadAfterMs = 100
 /** Voters start campaigning this many ticks apart, to avoid split votes. */
 const staggerTicks = 2
-/** If the vote is split anyway, a candidate campaigns once more after this many ticks. */
+/** If the vote is split anyway, a candidate campaigns once more, this many ticks after it was first due. */
 const splitVoteTicks = 4
-/** After this many ticks the normal election timeout applies: perhaps only this node has lost the leader. */
+/**
+ * A voter retries its campaign for this many ticks. Then the normal election timeout applies: perhaps only
+ * this node has lost the leader.
+ */
 const campaignTicks = 10
 
 /**
@@ -98,8 +103,12 @@ const campaignTicks = 10
  * A false alarm is harmless: voters that are still in contact with the leader reject the campaign.
  */
 export class LeaderFailureDetector {
+  /** The time of the first failed send since `reset`. */
   #failedSinceMs: number | undefined = undefined
-  /** Ticks since this node was due to start campaigning. Negative before that. */
+  /**
+   * Ticks since this node was due to start campaigning; negative before that. Undefined until the leader is
+   * declared dead.
+   */
   #ticks: number | undefined = undefined
 
   /** Called when a message from the leader arrives, or a new leader is elected. */

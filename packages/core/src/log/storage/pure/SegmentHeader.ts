@@ -33,15 +33,15 @@ export interface SegmentHeader {
 }
 
 const saltOffset = markerBytes
-const sizeOffset = saltOffset + 4
-const checksumOffset = sizeOffset + 4
+const fileLengthOffset = saltOffset + 4
+const checksumOffset = fileLengthOffset + 4
 
 export const encodeSegmentHeader = ({ salt, bytes }: SegmentHeader): Uint8Array => {
   const page = new Uint8Array(pageBytes)
   writeMarker(page, magicNumbers.segment)
   const view = new DataView(page.buffer)
   view.setUint32(saltOffset, salt, true)
-  view.setUint32(sizeOffset, bytes, true)
+  view.setUint32(fileLengthOffset, bytes, true)
   view.setUint32(checksumOffset, Crc32c.of(page.subarray(0, checksumOffset)), true)
   return page
 }
@@ -59,5 +59,5 @@ export const decodeSegmentHeader = (
   const view = new DataView(page.buffer, page.byteOffset)
   if (view.getUint32(checksumOffset, true) !== Crc32c.of(page.subarray(0, checksumOffset)))
     return undefined
-  return { salt: view.getUint32(saltOffset, true), bytes: view.getUint32(sizeOffset, true) }
+  return { salt: view.getUint32(saltOffset, true), bytes: view.getUint32(fileLengthOffset, true) }
 }
