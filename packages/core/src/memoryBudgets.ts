@@ -8,8 +8,8 @@ const mebibyte = 1024 * 1024
 const baselineHeapBytes = 32 * mebibyte
 
 export const memoryBudgets = (heapBytes = Infinity) => {
-  const heapDividedBy = (divisor: number, mebibytesMax = Infinity) =>
-    Math.min(Math.ceil(heapBytes / divisor / mebibyte), mebibytesMax) * mebibyte
+  const heapDividedBy = (divisor: number, { capMiB = Infinity } = {}) =>
+    Math.min(Math.ceil(heapBytes / divisor / mebibyte), capMiB) * mebibyte
   return {
     /**
      * The database's state. Less than half of the heap, because a node that installs a snapshot from the
@@ -19,19 +19,19 @@ export const memoryBudgets = (heapBytes = Infinity) => {
     /** Recent changes to documents, from which a watch (a change stream) can resume. */
     changes: heapDividedBy(32),
     /** Old revisions of documents that cursors still read. */
-    cursors: heapDividedBy(16, 128),
+    cursors: heapDividedBy(16, { capMiB: 128 }),
     /** The groups of an aggregation. */
-    groups: heapDividedBy(16, 128),
+    groups: heapDividedBy(16, { capMiB: 128 }),
     /** Results of writes, kept for retries until the writer acknowledges them. */
-    results: heapDividedBy(16, 64),
+    results: heapDividedBy(16, { capMiB: 64 }),
     /** Request bodies that one database service processes at once. Decoding can expand them 50-fold. */
     decoding: heapDividedBy(256),
     /**
      * The default size of the retained Raft log, and of one segment file. The log gets a larger fraction of
      * a small heap, so that a follower can catch up after a short pause without a snapshot.
      */
-    log: Math.max(heapDividedBy(16, 64), heapDividedBy(8, 16)),
+    log: Math.max(heapDividedBy(16, { capMiB: 64 }), heapDividedBy(8, { capMiB: 16 })),
     /** Bodies of requests and replies. They live outside the heap, but their budget scales with it. */
-    bodies: heapDividedBy(4, 256)
+    bodies: heapDividedBy(4, { capMiB: 256 })
   }
 }

@@ -41,8 +41,8 @@ export interface RaftConfig {
   /** The most bytes of entries in flight to one follower. Default 4 MiB; at least `messageMaxBytes`. */
   readonly inflightMaxBytes: number
   /**
-   * The most proposed but unapplied bytes at the leader. Further proposals are rejected with `Overloaded`.
-   * Default 16 MiB.
+   * The most bytes of the leader's own entries that are uncommitted, or committed but not yet applied.
+   * Further proposals are rejected with `Overloaded`. Default 16 MiB.
    */
   readonly uncommittedMaxBytes: number
   /**
@@ -57,8 +57,8 @@ export interface RaftConfig {
    */
   readonly entryMaxBytes: number
   /**
-   * Returns committed entries before they are on the local disk. Only for the conformance tests against
-   * etcd-io/raft; not safe in production. Default false.
+   * The node outputs committed entries before they are on its own disk. Only for the conformance tests
+   * against etcd-io/raft; not safe in production. Default false.
    */
   readonly commitBeforePersist: boolean
   /** @internal Deliberate bugs, which only tests enable. */

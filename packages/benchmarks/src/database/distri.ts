@@ -1,4 +1,7 @@
-/** Distri in the database benchmarks: the store runs in this process, without a network. */
+/**
+ * Distri in the database benchmarks, in this process and without a network. The task `get` reads through the
+ * `Database` of a single node; the others call the store directly.
+ */
 import { apply } from "@distri/store/apply/apply"
 import type { Operation } from "@distri/store/command/Command"
 import { latest as language } from "@distri/store/command/Language"
@@ -58,8 +61,8 @@ export const makeFilledState = (count: number, indexes = ["age", "city"]): State
 export const readFirstPage = (state: State.State, filter: object): number => {
   const reader = Reader.open(state, { collection: "people", filter: filter as never })
   if (reader._tag !== "Reader") throw new Error(reader._tag)
-  const page = reader.next(Infinity)
-  return page._tag === "Page" ? page.page.found.length : 0
+  const result = reader.next(Infinity)
+  return result._tag === "Page" ? result.page.found.length : 0
 }
 
 const SingleNodeTransport = Layer.succeed(RaftTransport, {
@@ -86,7 +89,8 @@ const tasks: Tasks = {
   },
   find: () => {
     const state = makeFilledState(documentCount)
-    return loopSync(() => readFirstPage(state, { city: `city ${randomBelow(documentCount / 10)}` }))
+    const cityCount = documentCount / 10
+    return loopSync(() => readFirstPage(state, { city: `city ${randomBelow(cityCount)}` }))
   },
   get: async () => {
     const { documents } = await ManagedRuntime.make(NodeDatabase).runPromise(Database)

@@ -1,6 +1,6 @@
 /**
- * This node's part in the log: its status, and joining, leaving and leadership transfer. The members of the
- * log are its voters and learners.
+ * This node's part in the log: it reports the status, handles other nodes' Raft frames and join requests,
+ * transfers leadership, and removes members (voters and learners).
  *
  * The database uses `ReplicatedLog`; `CloudNode` uses this service. `membership/logMember.ts` implements
  * it.
@@ -52,8 +52,8 @@ export class LogMember extends Context.Service<
     readonly local: ReplicatedLog["Service"]
 
     /**
-     * Accepts a frame of Raft messages from the node `from`. Never blocks. Returns an `issue` if the frame
-     * is malformed.
+     * Accepts a frame of Raft messages from the node named `from`. Never blocks. Returns an `issue` if the
+     * frame is malformed.
      */
     readonly receive: (from: string, frame: Uint8Array) => RaftFrameResult
 
@@ -61,15 +61,18 @@ export class LogMember extends Context.Service<
     readonly join: (request: JoinRequest) => Effect.Effect<JoinResponse>
 
     /**
-     * Records that the member `id` has fetched a snapshot chunk from this node, so that the transfer does
-     * not time out.
+     * Records that a member has fetched a snapshot chunk from this node, so that the transfer does not time
+     * out.
      */
-    readonly recordSnapshotProgress: (id: string) => void
+    readonly recordSnapshotProgress: (memberId: string) => void
 
     /** Completes when every known address has refused connections for 2 s. */
     readonly awaitIsolated: Effect.Effect<void>
 
-    /** Completes when this node is a voter, or the leader has replied that it is not needed as a member. */
+    /**
+     * Completes when this node's role is settled: it is a voter, or the leader has replied that it is not
+     * needed as a member.
+     */
     readonly awaitRole: Effect.Effect<void>
 
     /** If this node is the leader, transfers leadership. Fails if no other voter takes over. */

@@ -12,7 +12,7 @@ import * as Auth from "./auth.ts"
 export type Settings = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (options: GatewayOptions) {
-  checkNames("option", options, optionNames)
+  rejectUnknownNames("option", options, optionNames)
   const { collections = [], hosts = [], origins = [], tls } = options
   const address = yield* Effect.fromResult(Address.parse(options.listen ?? "127.0.0.1:8080"))
   const services = servicesOf(options)
@@ -53,13 +53,14 @@ const optionNames: ReadonlyArray<keyof GatewayOptions> = [
   "drainTimeout"
 ]
 
-/** Rejects unknown names: ignoring a misspelled `authorize` would leave the gateway open. */
-const checkNames = (kind: string, given: object, names: ReadonlyArray<string>) => {
+/** Ignoring a misspelled `authorize` would leave the gateway open. */
+const rejectUnknownNames = (kind: string, given: object, names: ReadonlyArray<string>) => {
   const unknown = Object.keys(given).find((name) => !names.includes(name))
   if (unknown !== undefined)
     throw new TypeError(`no ${kind} is named ${unknown}; valid names: ${names.join(", ")}`)
 }
 
+/** The option `services` is a list, or an `RpcGroup`, which holds them in `requests`. */
 const servicesOf = ({ services = [] }: GatewayOptions) => {
   const list = "requests" in services ? Array.from(services.requests.values()) : services
   for (const { _tag: name } of list) {
@@ -96,7 +97,7 @@ const defaultLimits: GatewayLimits = {
 
 const limitsOf = (options: GatewayOptions): GatewayLimits => {
   const limits = { ...defaultLimits, ...options.limits }
-  checkNames("limit", limits, Object.keys(defaultLimits))
+  rejectUnknownNames("limit", limits, Object.keys(defaultLimits))
   for (const [name, value] of Object.entries(limits)) {
     if (!Number.isSafeInteger(value) || value < 1)
       throw new TypeError(`limits.${name} must be a positive whole number, not ${value}`)

@@ -27,7 +27,7 @@ export class PeerFolderRefused extends Schema.TaggedError<PeerFolderRefused>()(
 
 const PrivateKey = Schema.Uint8ArrayFromBase64.check(Schema.isMinLength(32), Schema.isMaxLength(32))
 
-/** A stored format. */
+/** A stored format: files that earlier releases wrote must stay readable. */
 const PeerFile = Schema.fromJsonString(
   Schema.Struct({
     format: Schema.Literal(1),
@@ -81,9 +81,9 @@ export const write = Effect.fnUntraced(function* (folder: string, content: PeerF
   yield* (yield* Disk).syncDirectory(folder)
 })
 
-const tryFs = <A>(folder: string, verb: string, run: () => Promise<A>) =>
+const tryFs = <A>(folder: string, action: "read" | "written", run: () => Promise<A>) =>
   Effect.tryPromise({
     try: run,
     catch: (error) =>
-      new PeerFolderRefused({ folder, issue: `cannot be ${verb}: ${(error as Error).message}` })
+      new PeerFolderRefused({ folder, issue: `cannot be ${action}: ${(error as Error).message}` })
   })

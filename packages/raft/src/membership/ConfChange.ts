@@ -8,13 +8,12 @@ export interface ConfChangeStep {
 }
 
 /**
- * A change of membership. One that touches at most one voter takes effect directly. Others go through a
- * joint configuration, in which decisions need a majority of both the old and the new voters. An empty
- * `changes` ends the joint configuration. `transition` selects how the change is applied:
+ * A change of membership. `transition` selects whether it takes effect directly, or goes through a joint
+ * configuration, in which decisions need a majority of both the old and the new voters:
  *
- * - `Auto`: directly if possible, otherwise like `JointImplicit`.
+ * - `Auto`: directly if it adds or removes at most one voter, otherwise like `JointImplicit`.
  * - `JointImplicit`: enters a joint configuration, which the leader leaves automatically.
- * - `JointExplicit`: enters a joint configuration, which the caller leaves by proposing an empty change.
+ * - `JointExplicit`: enters a joint configuration, which the caller leaves by proposing empty `changes`.
  *
  * @category models
  * @since 0.1.0

@@ -24,11 +24,9 @@ export const open = (
         ? failOperation("writeAt", file.path, "NoSpace")
         : Effect.sync(() => file.write(offset, bytes))
     })
-  // If a sync fails, `onFault` marks the written sectors as clean, so no later sync persists them.
-  const sync = (persist: () => void, onFault: () => void) =>
-    Effect.suspend(() =>
-      runWithHooks(process, "sync", file.path, () => Effect.sync(persist), onFault)
-    )
+  // A failed sync loses the written sectors: reads still return them, but no later sync persists them.
+  const runSync = (persist: () => void, lose: () => void) =>
+    Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(persist), lose))
   return {
     size: Effect.suspend(() =>
       runWithHooks(process, "size", file.path, () => Effect.succeed(file.size))
@@ -36,7 +34,7 @@ export const open = (
     readAt: (offset, length) =>
       runWithHooks(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
     writeAt,
-    sync: sync(
+    sync: runSync(
       () => file.sync(),
       () => file.loseWaiting()
     ),
@@ -44,7 +42,7 @@ export const open = (
     writeDurably: (offset, bytes) =>
       Effect.andThen(
         writeAt(offset, bytes),
-        sync(
+        runSync(
           () => file.syncWrite(offset, bytes.length),
           () => file.loseWrite(offset, bytes.length)
         )

@@ -41,9 +41,10 @@ const startsMax = 10_000
 
 export class Machine {
   startCount = 0
+  /** `process` and the program's `fiber` are undefined while the machine is down. */
   process: SimProcess | undefined = undefined
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
-  /** The services of the running node, once its layer is built. */
+  /** The services of the running node. `World` sets them once the node's layer is built. */
   services: Context.Context<any> | undefined = undefined
   private readonly options: Options
   /** Whether a crash is pending or a graceful shutdown has begun. */
@@ -52,7 +53,7 @@ export class Machine {
   /** The downtime before the next start. Set by `stop` and by a crash, and cleared by `boot`. */
   private restartAfterMs: number | undefined = undefined
   /** The faults that currently pause the process. */
-  private readonly pauses = new Set<object>()
+  private readonly pauseFaults = new Set<object>()
 
   constructor(options: Options) {
     this.options = options
@@ -105,8 +106,9 @@ export class Machine {
   crash(fault: CrashOptions): void {
     const { process } = this
     this.isTerminating = true
-    process?.afterTasks(fault.afterTasks, () => this.crashNow(process, fault))
-    if (fault.afterTasks === 0 && process !== undefined) this.crashNow(process, fault)
+    if (process === undefined) return
+    if (fault.afterTasks === 0) this.crashNow(process, fault)
+    else process.afterTasks(fault.afterTasks, () => this.crashNow(process, fault))
   }
 
   /** Interrupts the program, so that its finalizers run, and restarts it `downMs` after it has ended. */
@@ -119,14 +121,14 @@ export class Machine {
     process.kernel.enter(() => process.deliver(() => fiber.interruptUnsafe()))
   }
 
-  pause(cause: object): void {
-    this.pauses.add(cause)
+  pause(fault: object): void {
+    this.pauseFaults.add(fault)
     this.process?.pause()
   }
 
   /** Ends one pause. The process resumes when all pauses have ended. */
-  resume(cause: object): void {
-    if (this.pauses.delete(cause) && this.pauses.size === 0) this.process?.resume()
+  resume(fault: object): void {
+    if (this.pauseFaults.delete(fault) && this.pauseFaults.size === 0) this.process?.resume()
   }
 
   shiftWallClock(byMs: number): void {
@@ -138,7 +140,7 @@ export class Machine {
   heal(): void {
     this.process?.afterTasks(Infinity, () => {})
     this.isTerminating = this.restartAfterMs !== undefined
-    for (const cause of this.pauses) this.resume(cause)
+    for (const fault of this.pauseFaults) this.resume(fault)
     if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
   }
 

@@ -37,7 +37,7 @@ export type Aggregation = typeof Aggregation.Type
 /** A compiled aggregation. @category models */
 export interface Grouping {
   readonly _tag: "Grouping"
-  /** The ids of the groups that a document belongs to. */
+  /** The ids of the groups that a document belongs to: one for `parse`, any number for `parseDistinct`. */
   readonly idsOf: (document: Fields) => ReadonlyArray<Value>
   readonly fields: ReadonlyArray<ComputedField>
   readonly sort: Sort.Sort
@@ -90,8 +90,8 @@ export const parse = ({
  *
  * @category constructors
  */
-export const parseDistinct = (text: string): Grouping | QueryRefused => {
-  const path = parsePath(text)
+export const parseDistinct = (pathText: string): Grouping | QueryRefused => {
+  const path = parsePath(pathText)
   if (path._tag === "Issue") return invalidQuery("path", path.issue)
   const idsOf = (document: Fields) => {
     const ids: Array<Value> = []
@@ -109,8 +109,8 @@ const parseGroupBy = (groupBy: Aggregation["groupBy"]): Getter | QueryRefused =>
   if (groupBy.length > groupPathsMax)
     return invalidQuery("groupBy", `documents are grouped by at most ${groupPathsMax} paths`)
   const getters: Array<Getter> = []
-  for (const [at, text] of groupBy.entries()) {
-    const getter = parseGetter(text, `groupBy[${at}]`)
+  for (const [at, pathText] of groupBy.entries()) {
+    const getter = parseGetter(pathText, `groupBy[${at}]`)
     if ("issue" in getter) return getter
     getters.push(getter)
   }
@@ -137,10 +137,10 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
   return "issue" in input ? input : { name, input, makeAccumulator }
 }
 
-const parseGetter = (text: unknown, errorPath: string): Getter | QueryRefused => {
-  if (typeof text !== "string" || text.startsWith("$"))
+const parseGetter = (pathText: unknown, errorPath: string): Getter | QueryRefused => {
+  if (typeof pathText !== "string" || pathText.startsWith("$"))
     return invalidQuery(errorPath, `expected a path without a leading $, such as "address.city"`)
-  const path = parsePath(text)
+  const path = parsePath(pathText)
   if (path._tag === "Issue") return invalidQuery(errorPath, path.issue)
   return (document) => resolve(document, path.segments, 0)
 }
@@ -153,8 +153,8 @@ const resolve = (
 ): Value | undefined => {
   if (at === segments.length) return value
   const segment = segments[at]!
-  if (segment.index >= 0 || !Array.isArray(value))
-    return resolve(step(value, segment), segments, at + 1)
+  const isArrayIndex = segment.index >= 0
+  if (isArrayIndex || !Array.isArray(value)) return resolve(step(value, segment), segments, at + 1)
   return value
     .filter(isObject)
     .map((item) => resolve(item, segments, at))

@@ -39,7 +39,7 @@ interface Batch {
   readonly options: ReadOptions
   /** The context of the fiber that started the first read, without its span. */
   readonly context: Context.Context<never>
-  /** If the reads were started inside a handler, the deadline of the request being handled. */
+  /** If the reads were started inside a handler, the deadline of its request. Otherwise `Infinity`. */
   readonly deadlineMs: number
   /** When the reads' own timeout expires. */
   readonly timeoutAtMs: number
@@ -48,7 +48,7 @@ interface Batch {
 
 /** `Documents.get` of a client. */
 export const make = (call: Call, nowMs: () => number): Documents<CallError>["get"] => {
-  const reads = new ReadQueue(call, nowMs)
+  const queue = new ReadQueue(call, nowMs)
   return (collection, id, options = noOptions) =>
     Effect.withFiber((fiber) =>
       Effect.callback((resume) => {
@@ -58,7 +58,7 @@ export const make = (call: Call, nowMs: () => number): Documents<CallError>["get
           onResult: resume,
           cancelRequest: undefined
         }
-        reads.enqueue(fiber, collection, options, read)
+        queue.enqueue(fiber, collection, options, read)
         return cancel(read)
       })
     )
@@ -70,7 +70,7 @@ class ReadQueue {
   /** The batches of the current tick, not sent yet. */
   #pending: Array<Batch> = []
   /** The newest pending batch of each collection, which further reads may join. */
-  readonly #open = new Map<string, Batch>()
+  readonly #openBatches = new Map<string, Batch>()
   readonly #scheduler = new BatchScheduler(
     () => this.#flush(),
     () => this.#pending.length > 0
@@ -89,15 +89,15 @@ class ReadQueue {
     read: Read
   ): void {
     const { deadlineMs } = fiber.getRef(CurrentRequest)
-    const open = this.#open.get(collection)
+    const openBatch = this.#openBatches.get(collection)
     const canJoin =
-      open !== undefined &&
-      open.reads.length < batchMax &&
-      open.deadlineMs === deadlineMs &&
-      open.options.consistency === options.consistency &&
-      open.options.maxLag === options.maxLag &&
-      open.options.timeout === options.timeout
-    if (canJoin) return void open.reads.push(read)
+      openBatch !== undefined &&
+      openBatch.reads.length < batchMax &&
+      openBatch.deadlineMs === deadlineMs &&
+      openBatch.options.consistency === options.consistency &&
+      openBatch.options.maxLag === options.maxLag &&
+      openBatch.options.timeout === options.timeout
+    if (canJoin) return void openBatch.reads.push(read)
     const { currentDispatcher } = fiber
     const context = read.trace ? withoutSpan(fiber.context) : fiber.context
     if (this.#pending.length === 0)
@@ -105,33 +105,36 @@ class ReadQueue {
     const timeoutAtMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
     const batch = { collection, options, context, deadlineMs, timeoutAtMs, reads: [read] }
     this.#pending.push(batch)
-    this.#open.set(collection, batch)
+    this.#openBatches.set(collection, batch)
   }
 
   #flush(): void {
     const batches = this.#pending
     this.#pending = []
-    this.#open.clear()
+    this.#openBatches.clear()
     for (const batch of batches) this.#send(batch, batch.reads)
   }
 
   /** Sends a subset of a batch's reads, skipping the cancelled ones. */
   #send(batch: Batch, subset: ReadonlyArray<Read>): void {
     const reads = subset.filter(isAwaited)
-    if (reads.length > 1 && this.#nowMs() >= this.#batchingResumesAtMs) this.#request(batch, reads)
-    else this.#sendEach(batch, reads)
+    if (reads.length > 1 && this.#nowMs() >= this.#batchingResumesAtMs)
+      this.#startRequest(batch, reads)
+    else this.#sendOneByOne(batch, reads)
   }
 
-  #sendEach(batch: Batch, reads: ReadonlyArray<Read>): void {
-    for (const read of reads) this.#request(batch, [read])
+  #sendOneByOne(batch: Batch, reads: ReadonlyArray<Read>): void {
+    for (const read of reads) this.#startRequest(batch, [read])
   }
 
-  #request(batch: Batch, reads: ReadonlyArray<Read>): void {
-    const request = Effect.runForkWith(batch.context)(traceBatch(this.#fetch(batch, reads), reads))
+  #startRequest(batch: Batch, reads: ReadonlyArray<Read>): void {
+    const request = Effect.runForkWith(batch.context)(
+      traceBatch(this.#makeRequest(batch, reads), reads)
+    )
     this.#scheduler.track(request, reads, (exit) => this.#deliverResults(batch, reads, exit))
   }
 
-  #fetch(
+  #makeRequest(
     { collection, options, timeoutAtMs }: Batch,
     reads: ReadonlyArray<Read>
   ): Effect.Effect<ReadonlyArray<Found | null>, Failure> {
@@ -152,13 +155,13 @@ class ReadQueue {
     exit: Exit.Exit<ReadonlyArray<Found | null>, Failure>
   ): void {
     if (Exit.isSuccess(exit)) {
-      const all = exit.value
-      for (const [at, found] of all.entries())
+      const results = exit.value
+      for (const [at, found] of results.entries())
         reads[at]?.onResult?.(Exit.succeed(Option.fromNullOr(found)))
       // If the documents did not all fit into one reply, request the rest.
-      const rest = reads.slice(all.length)
+      const rest = reads.slice(results.length)
       // After an empty reply, resending the batch would make no progress.
-      return all.length > 0 ? this.#send(batch, rest) : this.#sendEach(batch, rest)
+      return results.length > 0 ? this.#send(batch, rest) : this.#sendOneByOne(batch, rest)
     }
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))
     const isBatchOnly = reads.length > 1 && error !== undefined && batchOnlyErrors.has(error._tag)
@@ -166,7 +169,7 @@ class ReadQueue {
     else {
       if (error._tag === "ServiceNotFound")
         this.#batchingResumesAtMs = this.#nowMs() + batchingPauseMs
-      this.#sendEach(batch, reads.filter(isAwaited))
+      this.#sendOneByOne(batch, reads.filter(isAwaited))
     }
   }
 }

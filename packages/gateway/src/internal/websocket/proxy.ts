@@ -35,11 +35,13 @@ export const make = Effect.fnUntraced(function* (
         timeout: yield* timeLeft,
         ...(sentKey && { idempotencyKey: scopedKey(user, sentKey) })
       }
-      return yield* forward(payload, user, options, () => users.get(name) ?? user)
+      // The access check of an open stream is repeated, for the user of the latest authentication.
+      const latestUser = () => users.get(name) ?? user
+      return yield* forward(payload, user, options, latestUser)
     }, Effect.catch(relayError))
     return [service._tag, handler]
   }
-  // The gateway replaces a service's own `callers` and `concurrency`, because the nodes enforce those.
+  // The gateway replaces a service's own `callers`, `always` and `concurrency`, which the nodes enforce.
   const group = RpcGroup.make(
     ...forwarders.map(({ service }) =>
       (service as unknown as Rpc.Rpc<string>).annotate(Service.OptionsAnnotation, {
@@ -67,15 +69,15 @@ const serviceForwarder = (
         : Effect.fail(new NotAuthorized({ service: service._tag, reason }))
     })
     yield* authorize
-    const { streamKind, output } = Parts.of(service)
+    const { streamKind, output: outputStreamItem } = Parts.of(service)
     if (streamKind === undefined) return yield* client.call(service, payload, options)
     // The caller enforces the idle timeout of its stream.
     const noTimeout = { ...options, timeout: Infinity }
-    const revoked = untilRevoked(authorize)
-    if (output === undefined)
-      return yield* Effect.raceFirst(client.call(service, payload, noTimeout), revoked)
+    const failOnRevocation = untilRevoked(authorize)
+    if (outputStreamItem === undefined)
+      return yield* Effect.raceFirst(client.call(service, payload, noTimeout), failOnRevocation)
     return client.stream(service as Service.AnyStreaming, payload, noTimeout).pipe(
-      Stream.interruptWhen(revoked),
+      Stream.interruptWhen(failOnRevocation),
       Stream.catch((error) => Stream.fromEffect(relayError(error)))
     )
   })

@@ -6,8 +6,8 @@
  *
  * - A new commit index waits to piggyback on the next entries.
  * - Entries wait if a quorum has committed the earlier ones without their recipient ("thrifty" replication).
- *   That follower then stores many entries with one sync. If it acknowledges the newest ones first, it takes
- *   the place of a slower follower in the quorum.
+ *   That follower then stores many entries with one sync. If it acknowledges the newest entries before a
+ *   follower in the quorum does, it takes that follower's place.
  *
  * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
@@ -27,6 +27,8 @@ const outboxMaxBytes = 1024 * 1024
 const frameMaxBytes = 1024 * 1024
 /** Messages are merged up to this size. */
 const mergedMaxBytes = 128 * 1024
+/** The estimated size of a message without its entries. */
+const messageOverheadBytes = 100
 /** The pause before an unreachable node is tried again. */
 const retryDelay = "50 millis"
 
@@ -48,12 +50,12 @@ interface Outbox {
   isDue: boolean
   /** Whether a background fiber is still sending earlier frames, or waiting after a failure. */
   isBlocked: boolean
-  /** When the last entries or commit index were queued, and whether more entries are likely to come soon. */
+  /** When the last entries or commit index were queued. */
   lastAppendAtMs: number
-  expectsMore: boolean
-  /** The last commit index that was queued, and whether it was reached without this node. */
-  commit: number
-  isOutsideQuorum: boolean
+  expectsMoreEntries: boolean
+  lastQueuedCommit: number
+  /** Whether a quorum reached `lastQueuedCommit` without the recipient. */
+  wasOutsideQuorum: boolean
   /** Until this time, entries are sent without delay. */
   eagerUntilMs: number
   /** The deadline for sending the delayed messages. `Infinity` if there are none. */
@@ -93,7 +95,10 @@ export class PeerSenders {
     outbox.isDue = true
   }
 
-  /** Called when `node` has asked for the commit index. The next `flush` sends it the delayed messages. */
+  /**
+   * Called when `node` has asked for the commit index. The next `flush` sends it the delayed messages, and
+   * its entries are not delayed for `eagerMs`.
+   */
   cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
     if (outbox === undefined) return
@@ -121,19 +126,20 @@ export class PeerSenders {
   /** Decides when `outbox` is sent, now that it holds another append. */
   #schedule(outbox: Outbox, { commit, entries, to }: App): void {
     const now = this.#options.nowMs()
-    if (commit > outbox.commit) outbox.isOutsideQuorum = this.#options.isOutsideQuorum(to)
-    outbox.commit = commit
+    if (commit > outbox.lastQueuedCommit)
+      outbox.wasOutsideQuorum = this.#options.isOutsideQuorum(to)
+    outbox.lastQueuedCommit = commit
     if (entries.length > 0)
-      outbox.expectsMore =
+      outbox.expectsMoreEntries =
         entries.length >= burstEntriesMin || now - outbox.lastAppendAtMs < burstGapMs
     outbox.lastAppendAtMs = now
-    if (outbox.expectsMore && (entries.length === 0 || canDelayEntries(outbox, now)))
+    if (outbox.expectsMoreEntries && (entries.length === 0 || canDelayEntries(outbox, now)))
       this.#delay(outbox, now + delayMaxMs)
     else outbox.isDue = true
   }
 
-  #delay(outbox: Outbox, untilMs: number): void {
-    outbox.flushAtMs = Math.min(outbox.flushAtMs, untilMs)
+  #delay(outbox: Outbox, deadlineMs: number): void {
+    outbox.flushAtMs = Math.min(outbox.flushAtMs, deadlineMs)
     if (this.#isTimerSet) return
     this.#isTimerSet = true
     this.#options.fork(this.#flushAt(outbox.flushAtMs))
@@ -213,18 +219,18 @@ const makeOutbox = (node: string): Outbox => ({
   isDue: false,
   isBlocked: false,
   lastAppendAtMs: -Infinity,
-  expectsMore: false,
-  commit: 0,
-  isOutsideQuorum: false,
+  expectsMoreEntries: false,
+  lastQueuedCommit: 0,
+  wasOutsideQuorum: false,
   eagerUntilMs: -Infinity,
   flushAtMs: Infinity
 })
 
 const canDelayEntries = (outbox: Outbox, nowMs: number): boolean =>
-  outbox.isOutsideQuorum && nowMs >= outbox.eagerUntilMs && outbox.bytes < mergedMaxBytes
+  outbox.wasOutsideQuorum && nowMs >= outbox.eagerUntilMs && outbox.bytes < mergedMaxBytes
 
 const endDelay = (outbox: Outbox): void => {
-  outbox.expectsMore = false
+  outbox.expectsMoreEntries = false
   if (outbox.messages.length > 0) outbox.isDue = true
 }
 
@@ -234,7 +240,7 @@ const addMessage = (outbox: Outbox, message: Message) => {
   const merged = merge(messages.at(-1), message)
   if (merged === undefined) messages.push(message)
   else messages[messages.length - 1] = merged
-  outbox.bytes += sizeOf(message)
+  outbox.bytes += estimateBytes(message)
 }
 
 /** Empties the outbox and returns its contents. */
@@ -259,7 +265,7 @@ const merge = (previous: Message | undefined, message: Message): Message | undef
     const { entries } = previous
     if (message.prevIndex !== previous.prevIndex + entries.length) return
     if (message.prevTerm !== (entries.at(-1)?.term ?? previous.prevTerm)) return
-    if (sizeOf(previous) + sizeOf(message) > mergedMaxBytes) return
+    if (estimateBytes(previous) + estimateBytes(message) > mergedMaxBytes) return
     return { ...previous, entries: [...entries, ...message.entries], commit: message.commit }
   }
   if (previous._tag === "AppResp" && message._tag === "AppResp") {
@@ -272,8 +278,7 @@ const merge = (previous: Message | undefined, message: Message): Message | undef
   return undefined
 }
 
-/** An estimate, which allows 100 bytes for everything but the entries. */
-const sizeOf = (message: Message): number =>
+const estimateBytes = (message: Message): number =>
   message._tag === "App"
-    ? message.entries.reduce((bytes, entry) => bytes + entryBytes(entry), 100)
-    : 100
+    ? message.entries.reduce((bytes, entry) => bytes + entryBytes(entry), messageOverheadBytes)
+    : messageOverheadBytes

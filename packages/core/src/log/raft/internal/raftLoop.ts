@@ -13,7 +13,7 @@ export class RaftLoop {
   readonly #defer: (task: () => void) => void
   #isScheduled = false
   #isIterating = false
-  /** Makes `run` die. Undefined while `run` is not active. */
+  /** Makes `run` die. Undefined while `run` is not active, which disables iterations. */
   #fail: ((defect: unknown) => void) | undefined
 
   constructor(iterate: () => void, defer: (task: () => void) => void) {
