@@ -46,7 +46,8 @@ const db = Command.make("db").pipe(
   ])
 )
 
-const Completions = GlobalFlag.Action({
+/** Effect's `--completions`, with a short placeholder in the help instead of the list of all shells. */
+const CompletionsFlag = GlobalFlag.Action({
   ...GlobalFlag.Completions,
   flag: Flag.withMetavar(GlobalFlag.Completions.flag, "SHELL")
 })
@@ -67,7 +68,7 @@ export const distri = Command.make("distri").pipe(
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),
-  Command.withGlobalFlags([AddressFlag, JsonFlag, Completions]),
+  Command.withGlobalFlags([AddressFlag, JsonFlag, CompletionsFlag]),
   // Logs go to stderr, because stdout may be redirected to a file.
   Command.provide(Layer.succeed(Logger.LogToStderr, true))
 )

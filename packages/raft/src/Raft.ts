@@ -33,7 +33,7 @@ import { onPersisted } from "./storage/persisted.ts"
 import * as Take from "./storage/take.ts"
 import { tick } from "./tick.ts"
 
-declare const state: unique symbol
+declare const brand: unique symbol
 
 /**
  * A node. Its state is private: `view` shows it, `step` changes it.
@@ -42,7 +42,7 @@ declare const state: unique symbol
  * @since 0.1.0
  */
 export interface Raft {
-  readonly [state]: State
+  readonly [brand]: State
 }
 
 const stateOf = (raft: Raft): State => raft as unknown as State
@@ -66,6 +66,7 @@ export const make = (config: RaftConfig, restored: Restored): Raft =>
 export const step = (raft: Raft, event: Event, env: { readonly random: () => number }): void => {
   const state = stateOf(raft)
   state.random = env.random
+  // `make` has no random source, so the first step draws the first timeout.
   if (state.randomizedElectionTicks === 0) drawElectionTimeout(state)
   switch (event._tag) {
     case "Ticked":

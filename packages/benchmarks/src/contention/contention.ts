@@ -4,7 +4,7 @@ import { cpu, p50, p99, perSecond } from "../metrics.ts"
 
 const moduleUrl = (file: string, task: string) => contenderUrl(import.meta.url, file, { task })
 
-const comparison = (task: string, title: string): Benchmark => ({
+const comparisonBenchmark = (task: string, title: string): Benchmark => ({
   name: `contention-${task}`,
   title,
   warmUpOperations: 10_000,
@@ -18,11 +18,15 @@ const comparison = (task: string, title: string): Benchmark => ({
 })
 
 export const contention: ReadonlyArray<Benchmark> = [
-  comparison("decrement", "Decrements of one counter, if it is above 0"),
-  comparison("take", "Dequeues the oldest of 10,000 jobs, with a one-minute visibility timeout"),
+  comparisonBenchmark("decrement", "Decrements of one counter, if it is above 0"),
+  comparisonBenchmark(
+    "take",
+    "Dequeues the oldest of 10,000 jobs, with a one-minute visibility timeout"
+  ),
   {
     name: "contention-sale",
     title: "64 buyers of 10 lamps",
+    // All buyers start at once, so a run lasts until the slowest has its answer.
     metrics: [
       { name: "slowest answer, ms", better: "less", compute: ({ seconds }) => seconds * 1000 }
     ],
@@ -36,4 +40,5 @@ export const contention: ReadonlyArray<Benchmark> = [
 
 /** The initial value of the counter in `decrement`, so high that it never reaches 0. */
 export const initialStock = 1e9
+/** The number of jobs in the queue of `take`. */
 export const jobCount = 10_000

@@ -19,19 +19,19 @@ const proposalBenchmark = (nodes: number): Benchmark => ({
   ])
 })
 
-/** `by` selects the quantity that `growth.ts` varies over `values`, and `loadLabel` labels it. */
+/** Here the `loads` are not concurrencies, but the values of `quantity` that `growth.ts` measures. */
 const growthBenchmark = (
-  by: string,
+  quantity: "retained" | "silent",
   loadLabel: string,
   title: string,
-  values: ReadonlyArray<number>
+  loads: ReadonlyArray<number>
 ): Benchmark => ({
-  name: `raft-${by}`,
+  name: `raft-${quantity}`,
   title,
   loadLabel,
   metrics: [entriesPerSecond],
-  loads: values,
-  contenders: [["distri", contenderUrl(import.meta.url, "growth", { by })]]
+  loads,
+  contenders: [["distri", contenderUrl(import.meta.url, "growth", { by: quantity })]]
 })
 
 export const raft: ReadonlyArray<Benchmark> = [

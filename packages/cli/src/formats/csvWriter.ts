@@ -25,15 +25,16 @@ const byteOrderMark = "\uFEFF"
 const changedOnImport = /^\s|\.[\s)]|(^|[\s.]|\(\))$/
 
 interface Column {
+  /** Undefined as long as all values of the column are blank. */
   type: Type | undefined
   /** Whether the heading declares the type, as in `zip.string()`, because the reader would infer another. */
   isDeclared: boolean
 }
 
-/** The first column is `_id`. The others are sorted by their position in `fields`, and then by name. */
+/** The first column is `_id`. The others are sorted by their position in `fieldOrder`, and then by name. */
 export const toCsv = Effect.fnUntraced(function* <E, R>(
   documents: Stream.Stream<Fields, E, R>,
-  fields: ReadonlyArray<string>
+  fieldOrder: ReadonlyArray<string>
 ) {
   const columns = new Map<string, Column>([["_id", { type: "string", isDeclared: false }]])
   let hasBlanks = false
@@ -61,9 +62,9 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
       "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
     )
 
-  // A path that `fields` does not cover has the rank -1, so `_id` needs -2.
+  // A path that `fieldOrder` does not cover has the rank -1, so `_id` needs -2.
   const rank = (path: string) =>
-    path === "_id" ? -2 : fields.findIndex((field) => `${path}.`.startsWith(`${field}.`))
+    path === "_id" ? -2 : fieldOrder.findIndex((field) => `${path}.`.startsWith(`${field}.`))
   const sorted = [...columns].toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
   const header = sorted.map(([path, { isDeclared, type }]) =>
     escapeFormula(isDeclared ? `${path}.${type}()` : path)
@@ -90,7 +91,11 @@ const flatten = (fields: Fields, prefix = ""): Array<readonly [string, Value]> =
 
 const isBlank = (value: Value) => value === null || value === ""
 
-const parsers = parsersFor({})
+const nonStringParsers = parsersFor({})
+
+/** Whether the reader could infer a number, boolean, date or JSON from this text. */
+const looksLikeOtherType = (text: string) =>
+  nonStringParsers.some(({ parse }) => parse(text.trim()) !== undefined)
 
 /** Widens the column's type to include `value`. A column with values of several types holds JSON. */
 const widen = (column: Column, value: Value): void => {
@@ -99,9 +104,7 @@ const widen = (column: Column, value: Value): void => {
   const type = isIsoDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
   const isMixed = (column.type ?? type) !== type
   column.type = isMixed ? "json" : type
-  column.isDeclared ||=
-    isMixed ||
-    (typeof value === "string" && parsers.some(({ parse }) => parse(value.trim()) !== undefined))
+  column.isDeclared ||= isMixed || (typeof value === "string" && looksLikeOtherType(value))
 }
 
 const toCell = (value: Value, type: Type | undefined): string => {

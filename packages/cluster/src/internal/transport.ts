@@ -32,11 +32,16 @@ const longPollMs = 2000
 /** Either side closes a channel after at least this long without traffic from the other. */
 const idleTimeoutMs = 6000
 const messageBytesMax = 1024 * 1024
-/** In UTF-16 code units. A batch ends with the message that exceeds this total, so it stays below 2 MiB. */
-const batchLength = 256 * 1024
+/**
+ * A batch ends with the message that takes it past this many UTF-16 code units. That message has at most
+ * `messageBytesMax`, so the batch stays below the 2 MiB that `NodeRequests` carries.
+ */
+const batchLengthThreshold = 256 * 1024
 
 const codecFor = Schema.toCodecJson as CodecFor
 const features = { codecFor, supportsAck: true, supportsTransferables: false }
+
+type RequestId = string | number
 
 class Outbox {
   readonly #messages: Array<string> = []
@@ -49,7 +54,9 @@ class Outbox {
 
   takeBatch(): ReadonlyArray<string> {
     let length = 0
-    const last = this.#messages.findIndex((message) => (length += message.length) > batchLength)
+    const last = this.#messages.findIndex(
+      (message) => (length += message.length) > batchLengthThreshold
+    )
     const batch = this.#messages.splice(0, last === -1 ? Infinity : last + 1)
     if (this.#messages.length === 0) this.hasMessages.closeUnsafe()
     return batch
@@ -63,22 +70,22 @@ const makeServer = RpcServer.Protocol.make(
     // Distinguishes the channels of this process from those before a restart.
     const incarnation = yield* (yield* SecureRandom).ulid
     const disconnects = yield* Queue.make<number>()
-    const channels = new Map<number, { readonly outbox: Outbox; isActive: boolean }>()
+    const channels = new Map<number, { readonly outbox: Outbox; wasUsed: boolean }>()
     const context = yield* Effect.context<never>()
-    let lastId = 0
+    let lastChannelId = 0
 
-    const find = ([keyIncarnation, id]: ReadonlyArray<string>) => {
+    const useChannel = ([keyIncarnation, id]: ReadonlyArray<string>) => {
       const channel = keyIncarnation === incarnation ? channels.get(Number(id)) : undefined
       if (channel === undefined) return Effect.fail(new CallFailed({ started: false }))
-      channel.isActive = true
+      channel.wasUsed = true
       return Effect.succeed({ id: Number(id), outbox: channel.outbox })
     }
-    const open = Effect.sync(() => {
-      channels.set(++lastId, { outbox: new Outbox(), isActive: true })
-      return [incarnation, String(lastId)]
+    const handleOpen = Effect.sync(() => {
+      channels.set(++lastChannelId, { outbox: new Outbox(), wasUsed: true })
+      return [incarnation, String(lastChannelId)]
     })
-    const send = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
-      const { id } = yield* find(body)
+    const handleSend = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
+      const { id } = yield* useChannel(body)
       const [, , senderVersion, ...messages] = body
       // A message may refer to a request that the sender stored in the database. If this node's copy is
       // behind the sender's, catch up first, so that the runner finds the request.
@@ -87,30 +94,32 @@ const makeServer = RpcServer.Protocol.make(
       for (const message of messages) yield* deliver(id, JSON.parse(message))
       return []
     }, Effect.setContext(context))
-    const receive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
-      const { outbox } = yield* find(body)
+    const handleReceive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
+      const { outbox } = yield* useChannel(body)
       yield* Effect.timeoutOption(outbox.hasMessages.await, longPollMs)
       return outbox.takeBatch()
     })
-    yield* serve(topics.send, send)
-    yield* serve(topics.receive, receive)
-    yield* serve(topics.open, () => open)
+    yield* serve(topics.send, handleSend)
+    yield* serve(topics.receive, handleReceive)
+    yield* serve(topics.open, () => handleOpen)
 
     // Closes the channels that had no request since the previous pass.
     yield* Effect.sync(() => {
       for (const [id, channel] of channels) {
-        if (!channel.isActive && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
-        channel.isActive = false
+        if (!channel.wasUsed && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
+        channel.wasUsed = false
       }
     }).pipe(Effect.delay(idleTimeoutMs), Effect.forever, Effect.forkScoped)
 
     return {
       ...features,
       disconnects,
-      send: (id: number, response: RpcMessage.FromServerEncoded) =>
+      send: (channelId: number, response: RpcMessage.FromServerEncoded) =>
         Effect.map(
-          encodeResponse(response, (requestId) => deliver(id, { _tag: "Interrupt", requestId })),
-          (text) => channels.get(id)?.outbox.push(text)
+          encodeResponse(response, (requestId) =>
+            deliver(channelId, { _tag: "Interrupt", requestId })
+          ),
+          (text) => channels.get(channelId)?.outbox.push(text)
         ),
       end: () => Effect.void,
       clientIds: Effect.sync(() => new Set(channels.keys())),
@@ -148,8 +157,6 @@ const withoutFiberIds = (response: RpcMessage.FromServerEncoded): RpcMessage.Fro
   return { ...response, exit: { _tag: "Failure", cause } }
 }
 
-type RequestId = string | number
-
 /** The caller's end of a channel. It renumbers requests, since Effect's ids differ between simulations. */
 class Channel {
   readonly outbox = new Outbox()
@@ -162,7 +169,7 @@ class Channel {
     if (message._tag === "Request") {
       const wireId = ++this.lastWireId
       const encoded = toJson("a request", { ...message, id: wireId }, messageBytesMax)
-      // Eager, so that the channel cannot be replaced before it has recorded the request.
+      // Eager: if the fiber yielded here, the channel could end before it has recorded the request.
       return Effect.orDie(
         Effect.mapEager(encoded, (text) => {
           this.wireIds.set(message.id, wireId)
@@ -171,10 +178,10 @@ class Channel {
         })
       )
     }
-    const requestId = "requestId" in message ? this.wireIds.get(message.requestId) : undefined
-    if (requestId === undefined) return Effect.void
-    if (message._tag === "Interrupt") this.forget(requestId)
-    this.outbox.push(JSON.stringify({ ...message, requestId }))
+    const wireId = "requestId" in message ? this.wireIds.get(message.requestId) : undefined
+    if (wireId === undefined) return Effect.void
+    if (message._tag === "Interrupt") this.forget(wireId)
+    this.outbox.push(JSON.stringify({ ...message, requestId: wireId }))
     return Effect.void
   }
 
@@ -194,14 +201,15 @@ const makeClient = (node: string) =>
         Effect.timeout(nodes.call(node, topic, body), idleTimeoutMs)
       let channel = new Channel()
 
-      const send = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
+      const sendBatch = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
         yield* channel.outbox.hasMessages.await
         const batch = channel.outbox.takeBatch()
         yield* call(topics.send, [...key, String(yield* version), ...batch])
       })
-      const receive = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
+      const receiveBatch = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
         for (const text of yield* call(topics.receive, key)) {
           const response: RpcMessage.FromServerEncoded = JSON.parse(text)
+          // A response that belongs to no request, such as a defect of the server, ends the channel.
           if (!("requestId" in response)) return yield* new CallFailed({ started: true })
           const request = channel.requests.get(response.requestId)
           if (request === undefined) continue
@@ -222,7 +230,10 @@ const makeClient = (node: string) =>
       yield* Effect.gen(function* () {
         yield* channel.outbox.hasMessages.await
         const key = yield* call(topics.open, [])
-        return yield* Effect.raceFirst(Effect.forever(send(key)), Effect.forever(receive(key)))
+        return yield* Effect.raceFirst(
+          Effect.forever(sendBatch(key)),
+          Effect.forever(receiveBatch(key))
+        )
       }).pipe(Effect.catch(failRequests), Effect.forever, Effect.forkScoped)
 
       return {

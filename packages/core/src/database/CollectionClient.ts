@@ -24,8 +24,8 @@ export type { DeleteAllOptions, IfRevision, Operations, UpdateOptions } from "./
 export type { Changes } from "./TypedUpdate.ts"
 
 /**
- * The input of the schema's constructor: fields with a default may be omitted. If `_id` is omitted, the
- * document gets a new ULID.
+ * A document to add. As in the schema's constructor, fields with a default may be omitted. If `_id` is
+ * omitted, the document gets a new ULID.
  *
  * @category models
  * @since 0.1.0
@@ -34,7 +34,7 @@ export type NewDocument<S extends DocumentSchema> = WithoutId<S["~type.make.in"]
   readonly _id?: S["Type"]["_id"]
 }
 
-/** The input of the schema's constructor, with a required `_id`. @category models @since 0.1.0 */
+/** A document for `replace`: like `NewDocument`, but `_id` is required. @category models @since 0.1.0 */
 export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
   readonly _id: S["Type"]["_id"]
 }
@@ -99,7 +99,7 @@ export interface WatchOptions<Encoded> extends DecodeOptions {
  *
  * Writes are validated and encoded with the schema first: an invalid value fails with `InvalidDocument` and
  * its path before it reaches the log. Reads are decoded. If a stored document does not fit the schema,
- * `get` fails with `DocumentDecodeError`; other reads report that document and return the rest.
+ * `get` fails with `DocumentDecodeError`; by default, other reads skip that document (see `OnUndecodable`).
  *
  * **Gotchas**
  *
@@ -113,9 +113,9 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   extends CollectionWrites<S, E>, TypedQueries<S, E> {
   /**
    * Creates the collection and any missing indexes. Safe to repeat, even from several nodes at once. Never
-   * drops or changes anything. If the collection exists with a different `expires` or different limits,
-   * fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either message lists every
-   * difference.
+   * drops or changes anything. If the collection exists with a different `expires`, `documentsMax` or
+   * `bytesMax`, fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either message lists
+   * every difference.
    *
    * Not atomic: after a failure, the next call creates what is still missing.
    */
@@ -128,8 +128,8 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   readonly alter: Effect.Effect<Written, WriteError | E>
 
   /**
-   * Rewrites the documents that only an upgrade (`Collection.upgrade`) can read, while other writes go on.
-   * Emits the progress after each page. Safe to interrupt and to repeat.
+   * Rewrites the documents of earlier schemas (see `Collection.upgrade`) in the current one, while other
+   * writes go on. Emits the progress after each page. Safe to interrupt and to repeat.
    */
   readonly migrate: Stream.Stream<MigrationProgress, ReadError | WriteError | E>
 
@@ -176,7 +176,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
 
   /**
    * Streams all matches, reading pages on demand; `limit` is the page size. With `mode: "snapshot"` all
-   * pages show one version, and a consumer that is idle for 60 s gets `CursorExpired`.
+   * pages show one version of the database, and a consumer that is idle for 60 s gets `CursorExpired`.
    */
   readonly stream: (
     query?: QueryOf<S["Encoded"]>,
@@ -199,7 +199,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
    * Streams the collection's changes in log order. Ends only by failing.
    *
    * An event whose document does not fit the schema is skipped (see `onUndecodable`), so the consumer keeps
-   * its previous version of that document. A `left` event (the document no longer matches the filter) is
+   * its previous copy of that document. A `left` event (the document no longer matches the filter) is
    * still delivered, without `after`. `DocumentDecodeError.resume` resumes after the bad event; it is absent
    * for `initial` events, which have no tokens. A `before` that does not fit is omitted.
    */

@@ -2,9 +2,9 @@
  * The RPC services for language 2 of the log: conditional writes, update operators, writes by filter and
  * transactions. They are part of `DatabaseServices`.
  *
- * They have names of their own because a node of an earlier release would drop the fields that it does not
- * know, and run a conditional write unconditionally. By offering them, a node also announces that it
- * supports the language.
+ * They have names of their own (`distri/Execute` beside `Execute`), because a node of an earlier release
+ * would drop the fields that it does not know, and run a conditional write unconditionally. By offering
+ * them, a node also announces that it supports the language.
  */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
@@ -43,8 +43,8 @@ export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
 }) {}
 
 /**
- * These requests mostly wait for other transactions to finish. The concurrency is high, so that the requests
- * of those transactions do not queue behind the waiting ones.
+ * A request of a transaction mostly waits for other transactions to finish. The concurrency is high, so that
+ * waiting requests do not block the transactions that they wait for.
  */
 const transactionOptions = { ...writeOptions, repeat: "read", concurrency: 10_000 } as const
 

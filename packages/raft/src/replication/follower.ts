@@ -33,14 +33,15 @@ const respond = (
  * histories have diverged, and the node stops rather than spread the damage.
  */
 const checkCommittedPrefix = ({ log }: State, { prevIndex, prevTerm, entries }: App): void => {
-  checkCommitted(log, prevIndex, prevTerm)
+  checkTermIfCommitted(log, prevIndex, prevTerm)
   for (const { index, term } of entries) {
     if (index > log.commit) return
-    checkCommitted(log, index, term)
+    checkTermIfCommitted(log, index, term)
   }
 }
 
-const checkCommitted = (log: Log, index: LogIndex, term: Term): void => {
+/** Skips an entry that has been compacted, because its term is no longer known. */
+const checkTermIfCommitted = (log: Log, index: LogIndex, term: Term): void => {
   const committedTerm = index > log.commit ? undefined : log.term(index)
   invariant(
     committedTerm === undefined || committedTerm === term,

@@ -24,7 +24,10 @@ export interface RunOptions {
   readonly config?: Partial<Omit<RaftConfig, "id" | "injectedBugs">>
   /** Default: all. */
   readonly invariants?: ReadonlyArray<Invariant>
-  /** The function of `Schedule.ts` that generated these options. Used only to print the replay command. */
+  /**
+   * The function of `Schedule.ts` that generated these options. Used only to print the replay command.
+   * Default "swarm".
+   */
   readonly schedule?: "swarm" | "duels" | "isolations"
   /** Stops a run that does not end by itself. Default 10,000,000. */
   readonly eventsMax?: number
@@ -49,6 +52,7 @@ export interface RunStats {
   readonly appliedEntries: number
   /** Writes whose client received the result. */
   readonly acknowledgedWrites: number
+  /** Reads whose client received the result. */
   readonly reads: number
   /** Proposals and reads that Raft rejected. */
   readonly rejections: number

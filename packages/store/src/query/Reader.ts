@@ -69,9 +69,12 @@ export const open = (
 
 export const more: More = { _tag: "More" }
 
-const belongsToQuery = ({ position, query, uid }: Resume, { prepared, search }: Located): boolean =>
-  uid === search.collection.uid &&
-  query === prepared.fingerprint() &&
+const belongsToQuery = (
+  { position, query: queryFingerprint, uid: collectionUid }: Resume,
+  { prepared, search }: Located
+): boolean =>
+  collectionUid === search.collection.uid &&
+  queryFingerprint === prepared.fingerprint() &&
   position.values.length === prepared.sort.keys.length
 
 type Progress = More | PageRead | ReadRefused
@@ -81,13 +84,15 @@ class PageReader implements Reader<PageRead> {
 
   private readonly located: Located
   private readonly resume: Resume | undefined
-  private readonly page: PageBuilder
+  private readonly builder: PageBuilder
   /** An index in sort order, used if there are too many matches to sort in memory. */
   private fallback: AccessPath | undefined
   private matches: Matches
   /** Set if the matches must be sorted in memory. */
   private top: TopK | undefined
-  private matched = 0
+  /** How many matches have been read for sorting in memory. */
+  private matchCount = 0
+  /** Set if the last `next` paused in the middle of a computation, which the following call resumes. */
   private paused: Work.Paused<Progress> | undefined
 
   constructor(located: Located, limit: number, skip: number, resume: Resume | undefined) {
@@ -96,7 +101,7 @@ class PageReader implements Reader<PageRead> {
     const after = resume?.position
     this.located = located
     this.resume = resume
-    this.page = new PageBuilder(located, limit, skip)
+    this.builder = new PageBuilder(located, limit, skip)
     this.fallback = fallback
     this.matches = openMatches(search, access, prepared.sort, access.ordered ? after : undefined)
     // One match more than the page needs shows whether another page follows.
@@ -113,24 +118,24 @@ class PageReader implements Reader<PageRead> {
   }
 
   private readOrdered(): Work.Work<Progress> {
-    const { page, matches } = this
-    while (matches.next()) if (!page.add(matches.value)) return page.end(/* hasMore */ true)
-    return matches.ended ? page.end(/* hasMore */ false) : more
+    const { builder, matches } = this
+    while (matches.next()) if (!builder.add(matches.value)) return builder.end(/* hasMore */ true)
+    return matches.ended ? builder.end(/* hasMore */ false) : more
   }
 
   private readAndSort(top: TopK): Work.Work<Progress> {
-    const { page, matches } = this
+    const { builder, matches } = this
     while (matches.next()) {
-      this.matched += 1
-      if (this.matched > Limits.sortMax) return this.fallBack()
+      this.matchCount += 1
+      if (this.matchCount > Limits.sortMax) return this.fallBack()
       const added = top.add(matches.value)
       if (Work.isPaused(added)) return Work.andThen(added, () => more)
     }
     if (!matches.ended) return more
     const allFit = Work.andThen(top.sorted(), (sorted) =>
-      Work.reduce(sorted, true, (fits: boolean, stored) => fits && page.add(stored))
+      Work.reduce(sorted, true, (fits: boolean, stored) => fits && builder.add(stored))
     )
-    return Work.andThen(allFit, (fits) => page.end(!fits))
+    return Work.andThen(allFit, (fits) => builder.end(!fits))
   }
 
   private fallBack(): More | ReadRefused {

@@ -10,10 +10,13 @@ import type { Refused } from "../command/Refusal.ts"
 import * as Validate from "../command/validate.ts"
 import * as Collections from "../state/Collections.ts"
 import * as Footprint from "../state/Footprint.ts"
-import { ofKey, ofSession } from "../state/resultFingerprints.ts"
+import {
+  ofKey as fingerprintKey,
+  ofSession as fingerprintSession
+} from "../state/resultFingerprints.ts"
 import {
   byText,
-  empty,
+  empty as emptyState,
   emptyResults,
   type Collection,
   type StoredResult,
@@ -65,17 +68,17 @@ export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
       }
     },
     *finish() {
-      const found = yield* collections.finish()
-      if (typeof found === "string") return found
+      const restored = yield* collections.finish()
+      if (typeof restored === "string") return restored
       return {
         ...header,
         collections: Tree.fromSorted(
           byText,
-          found.map((collection) => [collection.name, collection] as const)
+          restored.map((collection) => [collection.name, collection] as const)
         ),
-        documents: found.reduce((sum, { documents }) => sum + documents.size, 0),
-        bytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
-        footprint: found.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
+        documents: restored.reduce((sum, { documents }) => sum + documents.size, 0),
+        bytes: restored.reduce((sum, { bytes }) => sum + bytes, 0),
+        footprint: restored.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
         ...sessions.finish(),
         ...(yield* keys.finish())
       }
@@ -89,10 +92,10 @@ const unknownRecord = "a record of an unknown kind"
 interface OpenCollection {
   readonly spec: Collections.CollectionSpec
   /** The log index of its last change. */
-  readonly version: LogIndex
+  readonly changedIndex: LogIndex
   /** An empty collection of this `spec`, used to validate documents. */
   readonly empty: Collection
-  readonly stored: Array<Stored>
+  readonly documents: Array<Stored>
 }
 
 const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
@@ -104,8 +107,8 @@ const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
   /** Finishes the open collection: builds its indexes, which also validates their keys. */
   function* close(): Work.Steps<string | undefined> {
     if (open === undefined) return
-    const { spec, stored, version } = open
-    const restored = yield* Work.wait(Collections.restore(spec, version, stored))
+    const { changedIndex, documents, spec } = open
+    const restored = yield* Work.wait(Collections.restore(spec, changedIndex, documents))
     if (restored._tag !== "Put") return describeRefusal(`the collection "${spec.name}"`, restored)
     finished.push(restored.collection)
     open = undefined
@@ -118,7 +121,7 @@ const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
       if (issue !== undefined) return issue
       const decoded = decodeCollection(record)
       if (decoded._tag === "Failure") return decoded.failure.message
-      const [, uid, version, name, options, indexes] = decoded.success
+      const [, createdIndex, changedIndex, name, options, indexes] = decoded.success
       const refused = Validate.check({
         _tag: "CreateCollection",
         collection: name,
@@ -126,26 +129,26 @@ const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
         ...options
       })
       if (refused !== undefined) return describeRefusal("a collection", refused)
-      if (uid > version || version > snapshotIndex)
+      if (createdIndex > changedIndex || changedIndex > snapshotIndex)
         return `the collection "${name}" refers to a later entry than the snapshot`
       const previous = finished.at(-1)
       if (previous !== undefined && previous.name >= name) return "collections are out of order"
-      const spec = { uid, name, options, indexes }
-      open = { spec, version, empty: Collections.make(spec), stored: [] }
+      const spec = { uid: createdIndex, name, options, indexes }
+      open = { spec, changedIndex, empty: Collections.make(spec), documents: [] }
       previousId = ""
       return
     }),
     addDocument: (record: ReadonlyArray<Value>): string | undefined => {
       if (open === undefined) return "a document outside of a collection"
-      const { empty, stored } = open
+      const { documents, empty } = open
       const [, rev, document] = record
-      if (record.length !== 3 || !isLogIndexUpTo(rev, open.version) || !isDocument(document))
+      if (record.length !== 3 || !isLogIndexUpTo(rev, open.changedIndex) || !isDocument(document))
         return `malformed document record in "${empty.name}"`
       const { _id: id } = document
       if (id <= previousId) return `documents of "${empty.name}" are out of order`
       const checked = Collections.toStored(empty, document, rev)
       if (checked._tag !== "Stored") return describeRefusal(`"${id}" of "${empty.name}"`, checked)
-      stored.push(checked.stored)
+      documents.push(checked.stored)
       previousId = id
       return
     },
@@ -168,7 +171,7 @@ const describeRefusal = (what: string, refused: Refused) =>
 
 const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
-  let sessions = empty.sessions
+  let sessions = emptyState.sessions
   let resultBytes = 0
   let open:
     | { readonly id: string; readonly session: Omit<Session, "results" | "resultBytes"> }
@@ -186,7 +189,7 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
     sessions = Tree.set(sessions, open.id, session, edit)
     // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
     // hash all sessions without a pause.
-    ofSession(open.id, session)
+    fingerprintSession(open.id, session)
     results = []
   }
 
@@ -208,6 +211,7 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
       if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
       if (index > snapshotIndex)
         return `a result of session "${open.id}" refers to a later entry than the snapshot`
+      // The sequence number identifies a session's command, so its operation needs no fingerprint.
       const storedResult = { index, time, fingerprint: 0, result }
       results.push([seq, storedResult])
       return
@@ -222,20 +226,20 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
 /** Builds the results of one-shot commands, which have an idempotency key instead of a session. */
 const makeKeysBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
-  let { keys, keysFootprint, keysSum } = empty
+  let { keys, keysFootprint, keysSum } = emptyState
   const order: Array<readonly [number, string]> = []
   return {
     add: (record: Value): string | undefined => {
       const decoded = decodeKey(record)
       if (decoded._tag === "Failure") return decoded.failure.message
-      const [, name, index, time, fingerprint, result] = decoded.success
+      const [, ownerAndKey, index, time, fingerprint, result] = decoded.success
       if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
       if (index > snapshotIndex)
         return "a result of a one-shot command refers to a later entry than the snapshot"
-      order.push([index, name])
+      order.push([index, ownerAndKey])
       const storedResult = { index, time, fingerprint, result }
-      keys = Tree.set(keys, name, storedResult, edit)
-      keysSum = Fingerprint.add(keysSum, ofKey(name, storedResult))
+      keys = Tree.set(keys, ownerAndKey, storedResult, edit)
+      keysSum = Fingerprint.add(keysSum, fingerprintKey(ownerAndKey, storedResult))
       keysFootprint += Footprint.ofReturned(result)
       return keys.size === order.length ? undefined : "two results of the same one-shot command"
     },
@@ -244,7 +248,7 @@ const makeKeysBuilder = (snapshotIndex: LogIndex) => {
         keys,
         keysSum,
         keysFootprint,
-        keyOrder: yield* Work.wait(Tree.build(empty.keyOrder.compare, order))
+        keyOrder: yield* Work.wait(Tree.build(emptyState.keyOrder.compare, order))
       }
     }
   }

@@ -36,8 +36,8 @@ export const make = (runCall: RunCall): Calls => {
         options,
         decodeReply
       )
-    const request = codec.encode(payload)
-    return isSuccessExit(request) ? run(request.value) : Effect.flatMap(request, run)
+    const encoded = codec.encode(payload)
+    return isSuccessExit(encoded) ? run(encoded.value) : Effect.flatMap(encoded, run)
   }
   const makeStreamingCall = (
     method: "stream" | "upload",
@@ -52,11 +52,11 @@ export const make = (runCall: RunCall): Calls => {
   const upload = (...args: CallArguments) => Streaming.result(makeStreamingCall("upload", args))
   return {
     call: (...args: CallArguments) =>
-      Effect.withFiber(({ context }) =>
-        ServiceCodec.of(args[0]).streamKind === undefined
-          ? send(context, args, decodeResult)
-          : upload(...args)
-      ),
+      Effect.withFiber(({ context }) => {
+        const hasStream = ServiceCodec.of(args[0]).streamKind !== undefined
+        // If the service returns a stream, `upload` dies with a message that points to `stream`.
+        return hasStream ? upload(...args) : send(context, args, decodeResult)
+      }),
     callDetailed: (...args: CallArguments) =>
       Effect.withFiber(({ context }) => send(context, args, decodeDetailed)),
     stream: (...args: CallArguments) => Streaming.items(makeStreamingCall("stream", args)),

@@ -53,22 +53,22 @@ export const make = Effect.fnUntraced(function* (
     read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
       const refused = checkSkipAndLimit(skip)
       if (refused !== undefined) return Effect.fail(new InvalidQuery(refused))
-      const page = {
+      const pageOptions = {
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
         ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       }
       const definedQuery = { ...pickDefined(query), collection: query.collection }
-      const readAt = (options: CallOptions) =>
+      const readPage = (options: CallOptions) =>
         skip === 0 && !searchesText(query.filter)
-          ? call(ReadCollection, { query: definedQuery, ...page }, options)
-          : call(Find, { ...definedQuery, ...page, skip }, options)
-      const read = readAt(callOptions(timeout)).pipe(
+          ? call(ReadCollection, { query: definedQuery, ...pageOptions }, options)
+          : call(Find, { ...definedQuery, ...pageOptions, skip }, options)
+      const read = readPage(callOptions(timeout)).pipe(
         Effect.catchTag("CursorElsewhere", ({ home }) =>
           // `home` is the address of the node that holds the cursor's snapshot. It comes from the cursor,
           // which is untrusted input, so dial only known nodes.
           Effect.flatMap(isKnownAddress(home), (isKnown) =>
             isKnown
-              ? readAtHome(home, readAt, callOptions(timeout))
+              ? readAtHome(home, readPage, callOptions(timeout))
               : Effect.fail(new CursorExpired())
           )
         )
@@ -93,6 +93,7 @@ export const make = Effect.fnUntraced(function* (
     },
     describe: (collection, { timeout } = {}) =>
       call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
+        // Nodes of an earlier release do not offer this service.
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
     explain: (query, { timeout, ...readOptions } = {}) => {
