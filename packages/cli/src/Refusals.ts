@@ -7,7 +7,7 @@ import * as Schema from "effect/Schema"
 import { nodeViews, withClient } from "./Connection.ts"
 import { describe, note, report } from "./Output.ts"
 
-const name = Argument.String("NAME").pipe(
+const nameArgument = Argument.String("NAME").pipe(
   Argument.filter(
     Schema.is(RefusableName),
     () =>
@@ -18,7 +18,7 @@ const name = Argument.String("NAME").pipe(
 
 export const refuse = Command.make(
   "refuse",
-  { name },
+  { name: nameArgument },
   Effect.fnUntraced(function* ({ name }) {
     const { call } = yield* Client
     const connectedNames = (yield* nodeViews).map(({ info }) => `node/${info.node}`)
@@ -40,7 +40,7 @@ export const refuse = Command.make(
 
 export const allow = Command.make(
   "allow",
-  { name },
+  { name: nameArgument },
   Effect.fnUntraced(function* ({ name }) {
     const { call } = yield* Client
     yield* call(Allow, { name })

@@ -8,15 +8,15 @@ interface NodeCrypto {
   readonly createHash: (algorithm: "sha256") => Sha256.Sha256
 }
 
-const native = (
+const nodeCrypto = (
   globalThis as {
     readonly process?: { readonly getBuiltinModule?: (name: string) => NodeCrypto | undefined }
   }
 ).process?.getBuiltinModule?.("node:crypto")
 
 export const make = (): Sha256.Sha256 => {
-  if (native === undefined) return Sha256.make()
-  const hash = native.createHash("sha256")
+  if (nodeCrypto === undefined) return Sha256.make()
+  const hash = nodeCrypto.createHash("sha256")
   // `digest` returns a `Buffer`, which does not compare equal to a `Uint8Array` with the same bytes.
   return { update: (bytes) => hash.update(bytes), digest: () => new Uint8Array(hash.digest()) }
 }

@@ -1,4 +1,4 @@
-/** LokiJS in the benchmark of live queries. Its views have no `limit`, so this one sorts all documents. */
+/** LokiJS in the benchmark of live queries. Its views have no `limit`, so the view sorts all documents. */
 import Loki from "lokijs"
 import { makePeople, randomBelow, type Person } from "../database/documents.ts"
 import { selectSizedTask } from "../database/task.ts"

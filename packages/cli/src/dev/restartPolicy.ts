@@ -10,8 +10,8 @@ export const nextRestarts = <Node extends { readonly state: ProcessState }>(
   nodes: ReadonlyArray<Node>,
   isOutdated: (node: Node) => boolean
 ): ReadonlyArray<Node> => {
-  const down = nodes.filter(({ state }) => state === "starting" || state === "failed")
-  if (down.length > 0) return down.filter(isOutdated)
+  const startingOrFailed = nodes.filter(({ state }) => state === "starting" || state === "failed")
+  if (startingOrFailed.length > 0) return startingOrFailed.filter(isOutdated)
   const next = nodes.find((node) => node.state === "running" && isOutdated(node))
   return next ? [next] : []
 }

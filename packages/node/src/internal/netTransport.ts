@@ -44,27 +44,27 @@ export const dial =
       { remote: address, limits }
     )
 
-/** Listens on `requested`. Pass `host` if the host name has already been resolved. */
+/** Listens on `address`. Pass `host` if the host name has already been resolved. */
 export const listen = Effect.fnUntraced(function* (
   limits: TransportLimits,
-  accept: Accept,
-  requested: Address.Address,
-  host: string = Address.parts(requested).host
+  toByteSocket: Accept,
+  address: Address.Address,
+  host: string = Address.parts(address).host
 ): Effect.fn.Return<Listener, ListenFailed, Scope.Scope> {
-  const { port } = Address.parts(requested)
+  const { port } = Address.parts(address)
   const server = yield* NodeSocketServer.make({ host, port, noDelay: true }).pipe(
-    Effect.mapError((error) => toListenFailed(requested, error.reason.cause))
+    Effect.mapError((error) => toListenFailed(address, error.reason.cause))
   )
   const acceptor = yield* Acceptor.make(limits)
   const run: Listener["run"] = (handler) =>
     server
       .run(() =>
         Effect.flatMap(acceptedSocket, (socket) =>
-          acceptor.accept(accept(socket), remoteName(socket), handler)
+          acceptor.accept(toByteSocket(socket), remoteName(socket), handler)
         )
       )
       .pipe(Effect.orDie, Effect.ensuring(acceptor.closeAll))
-  return { address: boundAddress(requested, server.address), run }
+  return { address: boundAddress(address, server.address), run }
 })
 
 // The server provides the socket to each handler, but its type does not declare that.

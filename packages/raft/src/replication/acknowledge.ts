@@ -47,25 +47,25 @@ const onRejected = (
     hint.term > 0 ? state.log.findConflictByTerm(hint.index, hint.term).index : hint.index
   if (!progress.maybeDecrease(rejectedIndex, matchHint)) return
   if (progress.state === "replicate") progress.becomeProbe()
-  sendAppend(state, progress, true)
+  sendAppend(state, progress, /* sendIfEmpty */ true)
 }
 
 /** Also handles the acknowledgement that the leader sends to itself once its entries are on disk. */
 const onAccepted = (state: State, progress: Progress, message: AppResp): void => {
   const { index, from } = message
   invariant(index <= state.log.lastIndex, "RA4: a follower has no entries that its leader lacks")
-  const hasAdvanced =
-    progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe")
-  if (!hasAdvanced) return
+  const hasAdvanced = progress.maybeUpdate(index)
+  const confirmsProbe = progress.match === index && progress.state === "probe"
+  if (!hasAdvanced && !confirmsProbe) return
   resumeReplication(state, progress, index)
   if (advanceCommit(state)) {
     broadcastAppend(state)
   } else if (from !== state.id && progress.canBumpCommit(state.log.commit)) {
-    sendAppend(state, progress, true)
+    sendAppend(state, progress, /* sendIfEmpty */ true)
   }
   if (from === state.id) return
   // Fewer messages are in flight now, so several more may fit within the limit.
-  while (sendAppend(state, progress, false)) {}
+  while (sendAppend(state, progress, /* sendIfEmpty */ false)) {}
   if (from === state.transferee && progress.match === state.log.lastIndex) {
     sendTimeoutNow(state, from)
   }
@@ -77,7 +77,7 @@ const resumeReplication = (state: State, progress: Progress, index: number): voi
   else if (progress.state === "replicate") progress.inflights.freeUpTo(index)
   else if (progress.match + 1 >= state.log.firstIndex) {
     // The state is `snapshot`, and the follower has caught up with the retained log, with or without the
-    // snapshot that was sent.
+    // snapshot that was sent. `becomeProbe` caps `sentCommit`, which `becomeReplicate` does not.
     progress.becomeProbe()
     progress.becomeReplicate()
   }
@@ -90,7 +90,7 @@ export const onHeartbeatResponse = (state: State, message: HeartbeatResp): void 
   progress.isFlowPaused = false
   // The follower is reachable, so probe for entries that may have been lost.
   if (progress.match < state.log.lastIndex || progress.state === "probe") {
-    sendAppend(state, progress, true)
+    sendAppend(state, progress, /* sendIfEmpty */ true)
   }
   // `read` echoes the sequence number of the last read that waited for a quorum, or is 0.
   if (message.read > 0) {

@@ -35,10 +35,12 @@ export class Outbox {
     this.proposed.push({ token, first, last, term })
   }
 
+  /** Reports that a proposal or read was rejected. `leader` is undefined if this node knows none. */
   refuse(token: number, leader: IncarnationId | undefined, reason: RefusalReason): void {
     this.refused.push({ token, leader, reason })
   }
 
+  /** Whether any message is held until the current batch is durable. */
   get waitsForPersist(): boolean {
     return !this.afterPersist.isEmpty || !this.responsesToSelf.isEmpty
   }

@@ -11,9 +11,9 @@
  * A cache miss costs time but never correctness, so the whole cache is cleared when it exceeds its limit.
  */
 export class Visited {
-  private readonly limit: number
-  private readonly bitset: Uint16Array
-  /** How many words of `bitset` belong to required operations. */
+  private readonly cacheWordsMax: number
+  private readonly placedBits: Uint16Array
+  /** How many words of `placedBits` belong to required operations. */
   private readonly requiredWords: number
   /** Of the required words, those below `lowWord` are all ones, and those above `highWord` are all zeros. */
   private lowWord = 0
@@ -24,12 +24,12 @@ export class Visited {
   private nextStateId = 0
   private cacheWords = 0
 
-  /** `limit`: the size at which the cache is cleared, in 16-bit words. The default is about 256 MiB. */
-  constructor(requiredCount: number, optionalCount: number, limit = 1 << 27) {
-    this.limit = limit
+  /** The default of `cacheWordsMax` is about 256 MiB. */
+  constructor(requiredCount: number, optionalCount: number, cacheWordsMax = 1 << 27) {
+    this.cacheWordsMax = cacheWordsMax
     this.requiredWords = (requiredCount + 15) >> 4
-    this.bitset = new Uint16Array(this.requiredWords + ((optionalCount + 15) >> 4))
-    this.keyBuffer = new Uint16Array(this.bitset.length + 4)
+    this.placedBits = new Uint16Array(this.requiredWords + ((optionalCount + 15) >> 4))
+    this.keyBuffer = new Uint16Array(this.placedBits.length + keyHeaderWords)
   }
 
   /** The bit of the n-th optional operation. The n-th required operation has bit n. */
@@ -49,18 +49,18 @@ export class Visited {
 
   place(bit: number): void {
     const word = bit >> 4
-    this.bitset[word]! |= 1 << (bit & 15)
+    this.placedBits[word]! |= 1 << (bit & 15)
     if (word >= this.requiredWords) return
     if (word > this.highWord) this.highWord = word
-    while (this.lowWord <= this.highWord && this.bitset[this.lowWord] === 0xffff) this.lowWord++
+    while (this.lowWord <= this.highWord && this.placedBits[this.lowWord] === 0xffff) this.lowWord++
   }
 
   undo(bit: number): void {
     const word = bit >> 4
-    this.bitset[word]! &= ~(1 << (bit & 15))
+    this.placedBits[word]! &= ~(1 << (bit & 15))
     if (word >= this.requiredWords) return
     if (word < this.lowWord) this.lowWord = word
-    while (this.highWord >= 0 && this.bitset[this.highWord] === 0) this.highWord--
+    while (this.highWord >= 0 && this.placedBits[this.highWord] === 0) this.highWord--
   }
 
   /** Caches the current set of placed operations with a state. Returns false if the pair is not new. */
@@ -71,7 +71,7 @@ export class Visited {
     if (this.keys.size === sizeBefore) return false
     // The set entry, the string header and the entry in `stateIds` cost about 50 words.
     this.cacheWords += key.length + 50
-    if (this.cacheWords > this.limit) {
+    if (this.cacheWords > this.cacheWordsMax) {
       this.keys.clear()
       this.stateIds.clear()
       this.cacheWords = 0
@@ -81,15 +81,16 @@ export class Visited {
 
   /** Two words of `stateId`, two of `lowWord`, the words from `lowWord` to `highWord`, the optional words. */
   private key(stateId: number): string {
-    const { keyBuffer, bitset } = this
+    const { keyBuffer, placedBits } = this
     keyBuffer[0] = stateId
     keyBuffer[1] = stateId >>> 16
     keyBuffer[2] = this.lowWord
     keyBuffer[3] = this.lowWord >>> 16
-    let length = 4
-    for (let word = this.lowWord; word <= this.highWord; word++) keyBuffer[length++] = bitset[word]!
-    for (let word = this.requiredWords; word < bitset.length; word++)
-      keyBuffer[length++] = bitset[word]!
+    let length = keyHeaderWords
+    for (let word = this.lowWord; word <= this.highWord; word++)
+      keyBuffer[length++] = placedBits[word]!
+    for (let word = this.requiredWords; word < placedBits.length; word++)
+      keyBuffer[length++] = placedBits[word]!
     let key = ""
     // Convert in chunks, because the number of arguments of a call is limited.
     for (let from = 0; from < length; from += 8192) {
@@ -99,3 +100,6 @@ export class Visited {
     return key
   }
 }
+
+/** The words of `stateId` and `lowWord` at the start of a key. */
+const keyHeaderWords = 4

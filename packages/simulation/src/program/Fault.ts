@@ -6,6 +6,7 @@
 import * as Schema from "effect/Schema"
 
 const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
+/** A node (n1, n2, ...) or a client (c1, c2, ...). `Crash`, `Restart` and `Move` accept only nodes. */
 const MachineName = Schema.String
 
 /** `at` is when the fault begins, in simulated milliseconds since the start of the run. */
@@ -119,9 +120,9 @@ export const Restart = Schema.Struct({
 export type Restart = typeof Restart.Type
 
 /**
- * Moves nodes to new addresses permanently, and restarts them after `downMs`. `AddressPool` has twice as
- * many addresses as there are nodes, and each of `nodes` advances `by` positions in it. If a target address
- * is in use, the fault is skipped.
+ * Moves nodes to new addresses permanently, and restarts them after `downMs`. The simulator has a ring of
+ * twice as many addresses as nodes, and each of `nodes` advances `by` positions in it. If one of `nodes` is
+ * down or stopping, or a target address is in use, the fault is skipped.
  *
  * - `isKilled`: the machines lose power. Otherwise the nodes shut down gracefully.
  *

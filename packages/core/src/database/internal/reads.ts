@@ -29,12 +29,14 @@ import type { SnapshotPage } from "./watchStart.ts"
 /** `Database` and `Documents` describe the read methods. */
 export interface Reads
   extends ReadConsistency.ReadConsistency, Pick<Documents, "read" | "get" | "count" | "explain"> {
+  /** Like `get`, but returns `undefined` if the read would have to wait. */
   readonly getNow: (
     collection: string,
     id: string,
     options: ReadOptions,
     request: Request
   ) => Effect.Effect<Option.Option<Found>, ReadError> | undefined
+  /** If the documents exceed `pageMaxBytes`, returns only the first ones, but at least one. */
   readonly getAll: (
     collection: string,
     ids: ReadonlyArray<string>,
@@ -47,9 +49,9 @@ export interface Reads
 }
 
 /**
- * All pages of a snapshot cursor come from one version of the state, which this node retains ("pins") for the
- * cursor. Only this node can serve them, so the cursor includes `home`, this node's address (see
- * `snapshotCursors.ts`).
+ * `home` is this node's address. All pages of a snapshot cursor come from one version of the state, which
+ * this node retains ("pins") for the cursor. Only this node can serve them, so the cursor includes `home`
+ * (see `snapshotCursors.ts`).
  */
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
@@ -85,10 +87,10 @@ export const make = Effect.fnUntraced(function* (
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
     const { found, next } = page
     const log = mode === "snapshot" ? logId() : undefined
-    const version = { version: state.index, ...(log !== undefined && { log }) }
+    const position = { version: state.index, ...(log !== undefined && { log }) }
     if (next === undefined) {
       if (cursor?.pin !== undefined) cursors.close(cursor.pin.id)
-      return { found, ...version }
+      return { found, ...position }
     }
     let pin = cursor?.pin
     if (pin === undefined && mode === "snapshot") {
@@ -97,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
         return yield* new Overloaded({ retryAfterMs: 1000, reason: "memory" })
     }
     const nextCursor = { resume: next, ...(pin !== undefined && { pin }) }
-    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...version }
+    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...position }
   })
 
   return {
@@ -146,10 +148,10 @@ const lookUp = (
   collection: string,
   id: string
 ): Effect.Effect<Option.Option<Found>, ReadError> => {
-  const found = get(state, collection, id)
-  if (found._tag !== "Got") return reject(found)
-  if (found.stored === undefined) return Effect.succeedNone
-  const { document, rev } = found.stored
+  const result = get(state, collection, id)
+  if (result._tag !== "Got") return reject(result)
+  if (result.stored === undefined) return Effect.succeedNone
+  const { document, rev } = result.stored
   return Effect.succeed(Option.some({ document, rev }))
 }
 
@@ -162,9 +164,9 @@ const lookUpAll = (
   const all: Array<Found | null> = []
   let bytes = 0
   for (const id of ids) {
-    const found = get(state, collection, id)
-    if (found._tag !== "Got") return reject(found)
-    const { stored } = found
+    const result = get(state, collection, id)
+    if (result._tag !== "Got") return reject(result)
+    const { stored } = result
     bytes += stored?.bytes ?? 0
     if (bytes > pageMaxBytes && all.length > 0) break
     all.push(stored === undefined ? null : { document: stored.document, rev: stored.rev })
@@ -194,8 +196,8 @@ const documentsPerStep = Work.stepCost / Work.entryCost
 
 type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 
-const isReadResult = <A extends ReadResult>(step: A | ReadRefused): step is A =>
-  step._tag === "Page" || step._tag === "Counted" || step._tag === "Explanation"
+const isReadResult = <A extends ReadResult>(result: A | ReadRefused): result is A =>
+  result._tag === "Page" || result._tag === "Counted" || result._tag === "Explanation"
 
 const toRefusal = Schema.decodeSync(ReadRefusal)
 export const reject = (refused: ReadRefused) => Effect.fail(toRefusal(refused))

@@ -26,37 +26,37 @@ export interface InitialState {
 export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs: number): LogId =>
   LogId.make(initial === undefined ? uuid : `${initial.id}+${nowMs}+${uuid}`)
 
-/** The id of the initial state that `log` was restored from. Undefined if the log started empty. */
-export const initialStateOf = (log: string): string | undefined => /^(\w+)\+/.exec(log)?.[1]
+/** The id of the initial state that a log was restored from. Undefined if the log started empty. */
+export const initialStateOf = (logId: string): string | undefined => /^(\w+)\+/.exec(logId)?.[1]
 
-/** Whether the log id `log` is from a restore, and `other` is from an earlier restore or from none. */
-export const replaces = (log: string, other: string): boolean =>
-  restoredAtMs(log) > restoredAtMs(other)
+/** Whether `logId` is from a restore, and `otherLogId` is from an earlier restore or from none. */
+export const replaces = (logId: string, otherLogId: string): boolean =>
+  restoredAtMs(logId) > restoredAtMs(otherLogId)
 
-const restoredAtMs = (log: string) => Number(log.split("+")[1] ?? -Infinity)
+const restoredAtMs = (logId: string) => Number(logId.split("+")[1] ?? -Infinity)
 
 export const replacedError = (address: string): Error =>
   new Error(
     `the cloud at ${address} was restored from a backup, and the folder (data) of this node is from before that; to join it, move the folder away and restart this node. If it is a separate cloud, give it another name (cluster)`
   )
 
-/** Stores the snapshot, and adds it and `commands` to the Raft bootstrap state `empty`, as committed. */
+/** Stores the snapshot. Returns the Raft state to start from: the snapshot, then `commands`, committed. */
 export const install = Effect.fnUntraced(function* (
-  { commands, index, store, time }: InitialState,
-  empty: Restored
+  { commands, index, store: storeSnapshot, time }: InitialState,
+  bootstrapState: Restored
 ): Effect.fn.Return<Restored> {
-  const stored = yield* store
-  const { term } = empty.hardState
-  const entries = commands.map((data, at): Entry => ({
+  const stored = yield* storeSnapshot
+  const { term } = bootstrapState.hardState
+  const entries = commands.map((data, offset): Entry => ({
     kind: "command",
     term,
-    index: index + 1 + at,
+    index: index + 1 + offset,
     time,
     data
   }))
   return {
-    hardState: { ...empty.hardState, commit: index + entries.length },
-    snapshot: { ...empty.snapshot, ...stored, index, time },
+    hardState: { ...bootstrapState.hardState, commit: index + entries.length },
+    snapshot: { ...bootstrapState.snapshot, ...stored, index, time },
     entries
   }
 })

@@ -41,7 +41,7 @@ import { Signed } from "../Signed.ts"
 const _id = Schema.String
 /** The database deletes the document at this time, by the timestamps of the replicated log. Null: never. */
 const ExpiryTime = Schema.NullOr(Schema.DateTimeUtcFromDate)
-const indexOn = <const Key extends string>(key: Key, unique = false) => ({
+const indexOn = <const Key extends string>(key: Key, { unique = false } = {}) => ({
   name: key,
   keys: [key] as const,
   unique
@@ -57,7 +57,7 @@ export const collections = {
   /** `edition` is the version of the peer's catalog: it counts the changes to its published resources. */
   peers: Collection.make(`${systemPrefix}peers`, {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
-    indexes: [indexOn("name", true)]
+    indexes: [indexOn("name", { unique: true })]
   }),
   /** The invites that were used, each with the peer that used it. */
   invites: Collection.make(`${systemPrefix}invites`, {
@@ -96,7 +96,7 @@ export const collections = {
       changes: Schema.Natural,
       until: ExpiryTime
     }),
-    indexes: [indexOn("slot", true), indexOn("owner"), indexOn("viewer")],
+    indexes: [indexOn("slot", { unique: true }), indexOn("owner"), indexOn("viewer")],
     expires: "until"
   }),
   /** The shares of active grants. */
@@ -137,14 +137,14 @@ export const collections = {
   })
 }
 
-type Collections = typeof collections
-export type Stored<Name extends keyof Collections> = Collection.Type<Collections[Name]>
+type CollectionsByName = typeof collections
+export type Stored<Name extends keyof CollectionsByName> = Collection.Type<CollectionsByName[Name]>
 
 export type Operation = Effect.Effect<SingleOperation, InvalidDocument>
 
 export class Directory extends Context.Service<
   Directory,
-  { readonly [Name in keyof Collections]: Collection.Client<Collections[Name]> } & {
+  { readonly [Name in keyof CollectionsByName]: Collection.Client<CollectionsByName[Name]> } & {
     /** The name of the cloud. */
     readonly cloud: string
     /** Waits until the collections exist. */
@@ -160,6 +160,7 @@ export class Directory extends Context.Service<
   static readonly layer = Layer.effect(
     Directory,
     Effect.gen(function* () {
+      // `time` is optional in the type only: `Database.layer` provides it.
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
       const creationFiber = yield* Collections.ensure(Object.values(collections))
@@ -171,7 +172,7 @@ export class Directory extends Context.Service<
       // entry that changes nothing.
       const readLogTime = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
       return Directory.of({
-        ...(clients as unknown as Pick<Directory["Service"], keyof Collections>),
+        ...(clients as unknown as Pick<Directory["Service"], keyof CollectionsByName>),
         cloud: local.info.cluster,
         awaitCollections: Fiber.join(creationFiber),
         commit: (...all) =>
@@ -191,11 +192,11 @@ export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
 
 /** Reads `clock` at most once a second, and adds the time that has passed since. */
 const extrapolateClock = <E>(clock: Effect.Effect<number, E>) => {
-  let last = { timeMs: 0, atMs: -Infinity }
+  let last = { clockMs: 0, monotonicMs: -Infinity }
   return Effect.gen(function* () {
-    if ((yield* monotonicMs) - last.atMs > 1000)
-      last = { timeMs: yield* clock, atMs: yield* monotonicMs }
-    return last.timeMs + (yield* monotonicMs) - last.atMs
+    if ((yield* monotonicMs) - last.monotonicMs > 1000)
+      last = { clockMs: yield* clock, monotonicMs: yield* monotonicMs }
+    return last.clockMs + (yield* monotonicMs) - last.monotonicMs
   })
 }
 
@@ -214,31 +215,31 @@ export const currentPeer = Effect.flatMap(PeerIdentity, (identity) =>
   identity._tag === "Client" ? Effect.succeed(identity) : Effect.die("the caller has no client key")
 )
 
-const StoreError = Schema.Union([WriteError, ReadError, WatchError, DocumentDecodeError])
-type StoreError = typeof StoreError.Type
-const isStoreError = Schema.is(StoreError)
+const ReadOrWriteError = Schema.Union([WriteError, ReadError, WatchError, DocumentDecodeError])
+type ReadOrWriteError = typeof ReadOrWriteError.Type
+const isReadOrWriteError = Schema.is(ReadOrWriteError)
 
 /**
  * Runs a handler again if another write came between its reads and its commit. Also handles the database's
- * other errors: see `beforeRetry`.
+ * other errors: see `backOffOrFail`.
  */
 export const retryOnConflict = <A, E, R>(
   body: Effect.Effect<A, E, R>
-): Effect.Effect<A, Exclude<E, StoreError> | DatabaseError, R | Directory> =>
+): Effect.Effect<A, Exclude<E, ReadOrWriteError> | DatabaseError, R | Directory> =>
   body.pipe(
     Effect.catch((error) =>
-      isStoreError(error)
-        ? Effect.andThen(beforeRetry(error), () => retryOnConflict(body))
-        : Effect.fail(error as Exclude<E, StoreError>)
+      isReadOrWriteError(error)
+        ? Effect.andThen(backOffOrFail(error), () => retryOnConflict(body))
+        : Effect.fail(error as Exclude<E, ReadOrWriteError>)
     )
   )
 
 /** Backs off if this node can retry the body. Otherwise sends the caller to another node, or fails. */
-const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Directory> => {
+const backOffOrFail = (error: ReadOrWriteError): Effect.Effect<void, DatabaseError, Directory> => {
   const backoff = Effect.flatMap(Random.nextIntBetween(1, 20), Effect.sleep)
   switch (error._tag) {
     case "BatchRefused":
-      return beforeRetry(error.reason)
+      return backOffOrFail(error.reason)
     case "RevisionMismatch":
     case "DuplicateKey":
     case "DocumentNotFound":
@@ -254,10 +255,10 @@ const beforeRetry = (error: StoreError): Effect.Effect<void, DatabaseError, Dire
       ).pipe(
         Effect.timeoutOrElse({
           duration: "5 seconds",
-          orElse: () => beforeRetry(new Unavailable({ reason: "Joining" }))
+          orElse: () => backOffOrFail(new Unavailable({ reason: "Joining" }))
         })
       )
-    // A redirect ends the handler. If it returns instead, the caller gets the error.
+    // A redirect ends the handler. If there is none, as when too little time is left, the call fails.
     case "Unavailable":
       return Effect.andThen(redirectUnavailable(error), error)
     case "Ambiguous":

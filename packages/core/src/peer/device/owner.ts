@@ -67,26 +67,26 @@ export const publish = Effect.fnUntraced(function* (
     const catalog = yield* Stream.runCollect(
       streamPages((after) => call(Protocol.ListCatalog, { owner: id, after }))
     )
-    const listed = new Set(catalog.map(({ contentId }) => contentId))
-    const withdrawn = catalog
+    const listedContentIds = new Set(catalog.map(({ contentId }) => contentId))
+    const remove = catalog
       .map(({ name }) => name)
       .filter((name) => !desired.has(name) && !keep(name))
-    const remove = withdrawn.slice(0, Protocol.publishBatchMax)
-    const put = [...desired.values()]
-      .filter(({ contentId }) => !listed.has(contentId))
       .slice(0, Protocol.publishBatchMax)
-    const isDone = put.length + remove.length === 0
-    const unused = isDone ? yield* files.listUnused(listed) : []
-    if (isDone && unused.length === 0) return true
+    const put = [...desired.values()]
+      .filter(({ contentId }) => !listedContentIds.has(contentId))
+      .slice(0, Protocol.publishBatchMax)
+    const isUpToDate = put.length + remove.length === 0
+    const unused = isUpToDate ? yield* files.listUnused(listedContentIds) : []
+    if (isUpToDate && unused.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
     // Publish even if only files remain to delete: that increments the catalog's version, so the
     // cloud rejects a delayed call that would list one of those files.
     yield* call(Protocol.Publish, { edition: catalogVersion, put, remove })
     yield* Effect.forEach(unused, files.remove)
-    return isDone
+    return isUpToDate
   })
-  yield* Effect.repeat(retryOnConflict(publishBatch), { until: (isDone) => isDone })
+  yield* Effect.repeat(retryOnConflict(publishBatch), { until: (isUpToDate) => isUpToDate })
   return { changed: [...changed], removed: [...removed] } satisfies Published
 })
 
@@ -217,7 +217,7 @@ const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
 
 /** Rejects unknown options. In JavaScript, the typo `{ revoked: true }` would otherwise be ignored. */
 const checkOptions = <A extends object>(
-  operation: string,
+  method: string,
   options: A,
   ...allowed: ReadonlyArray<keyof A>
 ) =>
@@ -225,18 +225,17 @@ const checkOptions = <A extends object>(
   !Predicate.isDate(options) &&
   Object.keys(options).every((key) => allowed.includes(key as keyof A))
     ? Effect.succeed<A>(options)
-    : Effect.fail(invalidPayload(operation, `its options are { ${allowed.join(", ")} }`))
+    : Effect.fail(invalidPayload(method, `its options are { ${allowed.join(", ")} }`))
 
-const invalidPayload = (service: string, issue: string) => new InvalidPayload({ service, issue })
+const invalidPayload = (method: string, issue: string) =>
+  new InvalidPayload({ service: method, issue })
 
-const parseExpiryMs = (operation: string, time: DateTime.DateTime | Date | null) => {
+const parseExpiryMs = (method: string, time: DateTime.DateTime | Date | null) => {
   if (time === null) return Effect.succeed(null)
   // Reject strings and numbers: a duration would be misread as a time long ago.
-  const valid =
+  const parsed =
     DateTime.isDateTime(time) || Predicate.isDate(time) ? DateTime.make(time) : Option.none()
-  return Option.isSome(valid)
-    ? Effect.succeed(DateTime.toEpochMillis(valid.value))
-    : Effect.fail(
-        invalidPayload(operation, "expires takes a Date or a DateTime, or null for never")
-      )
+  return Option.isSome(parsed)
+    ? Effect.succeed(DateTime.toEpochMillis(parsed.value))
+    : Effect.fail(invalidPayload(method, "expires takes a Date or a DateTime, or null for never"))
 }

@@ -21,19 +21,19 @@ export type LossCheck = (value: unknown) => Effect.Effect<unknown, Schema.Schema
 export const noLossCheck: LossCheck = () => Exit.void
 
 export const lossCheckOf = (schema: Schema.Top): LossCheck => {
-  const encoded = Schema.toEncoded(schema)
+  const encodedSchema = Schema.toEncoded(schema)
   // A shortcut: `CompactCodec` supports only schemas without untyped parts.
-  if (compact(schema) !== undefined || !hasUntypedPart(encoded)) return noLossCheck
+  if (compact(schema) !== undefined || !hasUntypedPart(encodedSchema)) return noLossCheck
   const encode = Schema.encodeUnknownEffect(schema as unknown as Schema.Codec<unknown>)
   const check = Schema.decodeUnknownEffect(
-    Schema.make<Schema.Codec<unknown>>(withLossChecks(encoded.ast))
+    Schema.make<Schema.Codec<unknown>>(withLossChecks(encodedSchema.ast))
   )
   return (value) => {
-    const encodedValue = encode(value)
-    return isSuccessExit(encodedValue)
-      ? check(encodedValue.value)
-      : // A schema violation is reported when the value is encoded for sending.
-        Effect.matchEffect(encodedValue, { onSuccess: check, onFailure: () => Exit.void })
+    const encodeResult = encode(value)
+    // Fast path: the encoding has succeeded synchronously.
+    if (isSuccessExit(encodeResult)) return check(encodeResult.value)
+    // A schema violation is reported when the value is encoded for sending.
+    return Effect.matchEffect(encodeResult, { onSuccess: check, onFailure: () => Exit.void })
   }
 }
 
@@ -74,7 +74,7 @@ const findLoss = (
   const description = describeLoss(value)
   if (description !== undefined) return { path, issue: `JSON would lose ${description}` }
   if (typeof value !== "object" || value === null) return undefined
-  // JSON turns `undefined` and holes in an array into `null`. An `undefined` property counts as absent.
+  // In an array, `undefined` or a hole is a loss: JSON makes it `null`. In an object, it counts as absent.
   const members = Array.isArray(value)
     ? Array.from(value).entries()
     : Object.entries(value).filter(([, member]) => member !== undefined)

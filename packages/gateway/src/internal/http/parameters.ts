@@ -6,6 +6,7 @@ import type { Exchange } from "./exchange.ts"
 import { badRequest, type Problem } from "./problem.ts"
 import type { Parameters } from "./route.ts"
 
+/** The schema of a string parameter or header, with its description for the OpenAPI document. */
 export const text = (description: string) => Schema.String.annotate({ description })
 
 export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2s` or `500ms`.") }
@@ -35,10 +36,13 @@ export const callOptions = (exchange: Exchange): Effect.Effect<CallOptions, Prob
   const timeout = exchange.header("request-timeout")
   if (!timeout) return Effect.succeed(options)
   const [, amount, unit = "s"] = /^([\d.]+) ?(ms|s|m)?$/.exec(timeout) ?? []
-  options.timeout = Number(amount) * unitMs[unit]!
-  return options.timeout > 0
-    ? Effect.succeed(options)
-    : Effect.fail(badRequest(`Request-Timeout is a duration like 2s or 500ms, not "${timeout}"`))
+  const timeoutMs = Number(amount) * unitMs[unit]!
+  if (Number.isNaN(timeoutMs) || timeoutMs <= 0)
+    return Effect.fail(
+      badRequest(`Request-Timeout is a duration like 2s or 500ms, not "${timeout}"`)
+    )
+  options.timeout = timeoutMs
+  return Effect.succeed(options)
 }
 
 /**

@@ -28,7 +28,7 @@ interface Read {
 }
 
 /** A write that was appended in `term`, and waits until its index is applied. */
-interface Waiter {
+interface AppendedWrite {
   readonly term: Term
   readonly request: Request
 }
@@ -39,11 +39,11 @@ export class Requests {
    * Writes that wait for their log indexes, by token: the number by which Raft's output refers to a request.
    */
   private readonly proposedWrites = new Map<number, ReadonlyArray<Request>>()
-  private readonly waiters = new Map<LogIndex, Array<Waiter>>()
-  /** Reads that wait for their read index, by token. */
-  private readonly pendingReads = new Map<number, Read>()
-  /** Reads that wait until their read index is applied. */
-  private indexedReads: Array<{ readonly request: Request; readonly index: LogIndex }> = []
+  /** An index has several writes if it was assigned again in a later term. */
+  private readonly appendedWrites = new Map<LogIndex, Array<AppendedWrite>>()
+  /** Keyed by token. */
+  private readonly readsAwaitingIndex = new Map<number, Read>()
+  private readsAwaitingApply: Array<{ readonly request: Request; readonly index: LogIndex }> = []
   private readonly process: Process
 
   constructor(process: Process) {
@@ -71,25 +71,27 @@ export class Requests {
     for (const { token, first, term } of proposed) {
       const requests = this.proposedWrites.get(token) ?? []
       this.proposedWrites.delete(token)
-      requests.forEach((request, offset) => this.addWaiter(first + offset, { term, request }))
+      requests.forEach((request, offset) =>
+        this.addAppendedWrite(first + offset, { term, request })
+      )
     }
     for (const { token, leader } of refused) {
       // `leader` is an incarnation id, which has the node's name before the slash.
       const reply: Reply = { _tag: "Refused", leader: leader?.split("/")[0] }
       for (const request of this.proposedWrites.get(token) ?? []) request.sendReply(reply)
-      this.pendingReads.get(token)?.request.sendReply(reply)
+      this.readsAwaitingIndex.get(token)?.request.sendReply(reply)
       this.proposedWrites.delete(token)
-      this.pendingReads.delete(token)
+      this.readsAwaitingIndex.delete(token)
     }
     for (const { token, index } of reads) this.onReadIndex(token, index)
   }
 
-  /** `result` is undefined if the entry has none, as for a duplicate of an old write. That gets no reply. */
+  /** If the entry has no `result`, as for a duplicate of an old write, its write gets no reply. */
   onApplied(entry: Entry, result: number | undefined): void {
-    const waiters = this.waiters.get(entry.index)
-    if (waiters !== undefined) {
-      this.waiters.delete(entry.index)
-      for (const { term, request } of waiters) {
+    const writes = this.appendedWrites.get(entry.index)
+    if (writes !== undefined) {
+      this.appendedWrites.delete(entry.index)
+      for (const { term, request } of writes) {
         if (term !== entry.term) request.sendReply({ _tag: "Refused", leader: undefined })
         else if (result !== undefined) {
           request.sendReply({ _tag: "Done", result, index: entry.index })
@@ -101,15 +103,15 @@ export class Requests {
 
   /** Drops the writes that an installed snapshot skipped. Their outcome is unknown, so they get no reply. */
   onSnapshotInstalled(): void {
-    for (const index of this.waiters.keys()) {
-      if (index <= this.process.stateMachine.appliedIndex) this.waiters.delete(index)
+    for (const index of this.appendedWrites.keys()) {
+      if (index <= this.process.stateMachine.appliedIndex) this.appendedWrites.delete(index)
     }
     this.serveReads()
   }
 
   private requestReadIndex(request: Request): void {
     const token = this.process.cloud.nextToken()
-    this.pendingReads.set(token, {
+    this.readsAwaitingIndex.set(token, {
       request,
       acknowledgedIndex: this.process.cloud.history.acknowledgedIndex
     })
@@ -131,19 +133,19 @@ export class Requests {
     })
   }
 
-  private addWaiter(index: LogIndex, waiter: Waiter): void {
+  private addAppendedWrite(index: LogIndex, write: AppendedWrite): void {
     if (this.process.injectedBugs.acknowledgeBeforeCommit === true) {
-      return waiter.request.sendReply({ _tag: "Done", result: 1, index })
+      return write.request.sendReply({ _tag: "Done", result: 1, index })
     }
-    const waiters = this.waiters.get(index)
-    if (waiters === undefined) this.waiters.set(index, [waiter])
-    else waiters.push(waiter)
+    const writes = this.appendedWrites.get(index)
+    if (writes === undefined) this.appendedWrites.set(index, [write])
+    else writes.push(write)
   }
 
   private onReadIndex(token: number, index: LogIndex): void {
-    const read = this.pendingReads.get(token)
+    const read = this.readsAwaitingIndex.get(token)
     if (read === undefined) return
-    this.pendingReads.delete(token)
+    this.readsAwaitingIndex.delete(token)
     const { request, acknowledgedIndex } = read
     this.process.cloud.emit({
       _tag: "ReadIndexAssigned",
@@ -151,20 +153,20 @@ export class Requests {
       index,
       acknowledgedIndex
     })
-    this.indexedReads.push({ request, index })
+    this.readsAwaitingApply.push({ request, index })
     this.serveReads()
   }
 
   private serveReads(): void {
-    if (this.indexedReads.length === 0) return
+    if (this.readsAwaitingApply.length === 0) return
     const { stateMachine, injectedBugs } = this.process
     const isReady = (index: LogIndex) =>
       index <= stateMachine.appliedIndex || injectedBugs.readBeforeApplied === true
-    for (const { request, index } of this.indexedReads) {
+    for (const { request, index } of this.readsAwaitingApply) {
       if (!isReady(index)) continue
       const result = stateMachine.read(request.operation.key)
       request.sendReply({ _tag: "Done", result, index })
     }
-    this.indexedReads = this.indexedReads.filter(({ index }) => !isReady(index))
+    this.readsAwaitingApply = this.readsAwaitingApply.filter(({ index }) => !isReady(index))
   }
 }
