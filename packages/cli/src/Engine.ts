@@ -36,6 +36,7 @@ const flags = {
 type Flags = Command.Command.Config.Infer<typeof flags>
 
 const isUrl = (location: string) => location.includes("://")
+const hasPort = (location: string) => /:\d+(\/|,|$)/.test(location)
 
 /** The NATS client is an optional dependency. */
 const loadJetStream = Effect.tryPromise({
@@ -46,12 +47,14 @@ const loadJetStream = Effect.tryPromise({
     })
 })
 
-/** The connection and stream options. The credentials file is limited to 1 MiB. */
+const credentialsMaxMiB = 1
+
 const natsOptions = Effect.fnUntraced(function* (
   servers: string,
   { creds, maxBytes, replicas }: Flags
 ) {
-  const credentials = creds && new TextDecoder().decode(yield* Files.readAll(Files.read(creds), 1))
+  const credentials =
+    creds && new TextDecoder().decode(yield* Files.readAll(Files.read(creds), credentialsMaxMiB))
   return { servers, credentials, maxBytes, replicas: replicas && (Number(replicas) as 1 | 3 | 5) }
 })
 
@@ -82,13 +85,13 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
     "the snapshot",
     args
   )
-  const changed = (yield* nodeStats)
+  const changedCollection = (yield* nodeStats)
     .filter(hasReplied)
     .flatMap(({ collections }) => collections)
     .find(({ version }) => version > backup.version)
-  if (changed === undefined) return backup
+  if (changedCollection === undefined) return backup
   return yield* failCommand(
-    `the copy has version ${backup.version}, but ${changed.name} was written to after that. To lose no write, delete the copy, stop all writers, and copy again`
+    `the copy has version ${backup.version}, but ${changedCollection.name} was written to after that. To lose no write, delete the copy, stop all writers, and copy again`
   )
 }, Effect.provide(CloudClient))
 
@@ -104,17 +107,18 @@ const copy = Command.make(
   "copy",
   flags,
   Effect.fnUntraced(function* (args) {
-    if (!isUrl(args.to) && /:\d+(\/|,|$)/.test(args.to))
+    if (!isUrl(args.to) && hasPort(args.to))
       return yield* failCommand(
         "--to looks like an address; write a stream as nats://HOST:PORT/STREAM"
       )
+    // The copy has no backup file, so the report omits `file`.
     const { json, text } = summarize("", yield* copyDatabase(args))
-    const next = isUrl(args.to)
+    const nextStep = isUrl(args.to)
       ? "start them with the option engine, and without a data folder"
       : `give each node a copy of ${args.to} as its data folder (DISTRI_DATA), and start them without the option engine`
     yield* report(
       { ...json, file: undefined },
-      `copied and verified ${text}\nLater writes are not in the copy. Stop all nodes, then ${next}.`
+      `copied and verified ${text}\nLater writes are not in the copy. Stop all nodes, then ${nextStep}.`
     )
   })
 ).pipe(

@@ -24,7 +24,8 @@ import * as Streams from "./internal/streams.ts"
 import type { JetStreamError, JetStreamOptions } from "./JetStreamOptions.ts"
 
 /**
- * The value for the option `engine` of `CloudNode`. Creates the streams if they do not exist. Fails if a
+ * The value for the option `engine` of `CloudNode`. Creates two NATS streams if they do not exist: `stream`
+ * for the entries, and one with the suffix `_state` for the leader's lease and the snapshots. Fails if a
  * setting of the server or of a stream could lose acknowledged writes, and names the setting.
  *
  * @category layers

@@ -52,12 +52,12 @@ export const isReady = <A>(work: Work<A>): work is A => !shouldYield() && !isPau
 
 /** Runs work until it ends or has spent `cost`. @category running */
 export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {
-  const outer = budget.left
+  const outerBudget = budget.left
   budget.left = cost
   try {
     return run()
   } finally {
-    budget.left = outer
+    budget.left = outerBudget
   }
 }
 
@@ -73,7 +73,7 @@ const pauseThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B>
   new Paused(() => (isPaused(work) ? andThen(work.resume(), next) : next(work)))
 
 /**
- * Runs work that cannot pause. If `cost` exceeds the remaining budget, defers it to the next step.
+ * Runs work that cannot pause. If `cost` uses up the remaining budget, defers it to the next step.
  *
  * @category constructors
  */
@@ -97,7 +97,11 @@ export const orElse = <A>(run: () => Work<A>, recover: (thrown: unknown) => Work
   }
 }
 
-/** Like `Array.reduce`, with pauses between items and inside them. @category combinators */
+/**
+ * Like `Array.reduce`, with pauses between items and inside them. Starts at the item with index `from`.
+ *
+ * @category combinators
+ */
 export const reduce = <A, B>(
   items: ReadonlyArray<A>,
   initial: B,

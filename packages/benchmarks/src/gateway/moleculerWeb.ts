@@ -1,18 +1,17 @@
 /** moleculer-web in the gateway benchmark: one JSON route, without logs, metrics or validation. */
 import { createRequire } from "node:module"
 import { freePorts } from "../freePorts.ts"
-import { makeBroker, people } from "../request/moleculer.ts"
+import { makeBroker, people as echoService } from "../request/moleculer.ts"
 import { isRemote, startRemote } from "./remoteService.ts"
 
 export { connect } from "./httpClient.ts"
 
 export const serve = async () => {
-  const remoteUrl = isRemote(import.meta.url)
-    ? `127.0.0.1:${await startRemote("moleculer")}/server`
-    : ""
+  const isServiceRemote = isRemote(import.meta.url)
+  const remoteUrl = isServiceRemote ? `127.0.0.1:${await startRemote("moleculer")}/server` : ""
   const [port, brokerPort] = (await freePorts(2)) as [number, number]
   const broker = makeBroker("gateway", brokerPort, remoteUrl)
-  if (remoteUrl === "") broker.createService(people)
+  if (!isServiceRemote) broker.createService(echoService)
   const route = {
     path: "/call",
     aliases: { "POST Echo": "people.echo" },

@@ -12,11 +12,14 @@ const pipeline = (...stages: Array<Record<string, unknown>>) =>
   queryTask((people) => aggregate(people, stages))
 
 /** Searches for a random street. Like Distri's search it ignores case, but it does not ignore accents. */
-const search = (anchor: string) =>
+const search = (anchor: "^" | "") =>
   queryTask((people) => {
     const $regex = new RegExp(anchor + randomStreet(people.length), "i")
     return find(people, { "address.street": { $regex } }).all()
   })
+
+const searchPrefix = search("^")
+const searchSubstring = search("")
 
 export const connect = selectSizedTask(import.meta.url, {
   group: pipeline({
@@ -39,8 +42,8 @@ export const connect = selectSizedTask(import.meta.url, {
       .limit(10)
       .all()
   ),
-  contains: search(""),
+  contains: searchSubstring,
   // Named after the indexes that Distri uses for these searches. mingo has no indexes.
-  folded: search("^"),
-  suffixes: search("")
+  folded: searchPrefix,
+  suffixes: searchSubstring
 })

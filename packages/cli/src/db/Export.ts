@@ -10,7 +10,7 @@ import { force, optionalFlag, textFlag } from "../Flags.ts"
 import { toCsv } from "../formats/csvWriter.ts"
 import { toArray, toLines } from "../formats/jsonRecords.ts"
 import { describe, plural, report } from "../Output.ts"
-import { print, StandardStreams, failCommand, warn } from "../Program.ts"
+import { print, StandardStreams, failCommand, warn as printToStderr } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { consistencyOf, queryFlags, queryOf, results, suggestCollection } from "./Arguments.ts"
 
@@ -18,6 +18,7 @@ const formats = ["jsonl", "json", "csv"] as const
 
 /** Matches `users.csv`, but neither a JSON filter nor `@filter.json`. */
 const fileNamePattern = /^[^@{].*\.\w+$/
+const unsupportedExtensionPattern = /\.(gz|zip|xlsx?|tsv)$/i
 
 export const exportCommand = Command.make(
   "export",
@@ -35,7 +36,7 @@ export const exportCommand = Command.make(
       return yield* failCommand(
         `the second argument is a filter; to write a file, use --out ${flags.filter}`
       )
-    if (/\.(gz|zip|xlsx?|tsv)$/i.test(out))
+    if (unsupportedExtensionPattern.test(out))
       return yield* failCommand(
         `cannot write the format of ${out}; name a .jsonl, .json or .csv file, or use a pipe`
       )
@@ -46,15 +47,18 @@ export const exportCommand = Command.make(
       yield* (yield* Client).documents.count(query.collection, query.filter, options)
     )
     let exported = 0
-    const found = results(query, limit, { ...options, mode: "snapshot" }).pipe(
+    const countedResults = results(query, limit, { ...options, mode: "snapshot" }).pipe(
       Stream.mapArray((page) => {
         exported += page.length
         return page
       })
     )
+    const writesToStdout = out === "-"
     // A progress display would mix with the documents on the terminal.
-    const isTerminal = out === "-" && (yield* StandardStreams).stdout.isTTY
-    const documents = isTerminal ? found : Progress.ofItems(found, "exporting", total)
+    const writesToTerminal = writesToStdout && (yield* StandardStreams).stdout.isTTY
+    const documents = writesToTerminal
+      ? countedResults
+      : Progress.ofItems(countedResults, "exporting", total)
     const text =
       format === "csv"
         ? toCsv(documents, flags.fields)
@@ -65,7 +69,7 @@ export const exportCommand = Command.make(
     yield* report(
       { collection: query.collection, exported },
       `exported ${plural(exported, "document")}`,
-      out === "-" ? warn : print
+      writesToStdout ? printToStderr : print
     )
   }, suggestCollection)
 ).pipe(

@@ -3,8 +3,8 @@
  *
  * A node sends its own report (UpdateInfo) first on each connection. If the receiver is already connected to
  * another process with that name, it replies with the report of that process and closes the connection. The
- * newcomer dials the address in the report, and stops with `NameTaken` if a process with its name answers
- * there.
+ * newcomer dials the address in the report. If a process with its name answers there and has priority
+ * (`NameConflict.mustStop`), the newcomer stops with `NameTaken`.
  *
  * **Gotchas**: if a machine fails without closing its connections, its process keeps the name for 10 s.
  */
@@ -106,7 +106,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { nodes } = yield* NodeTable
   /** The current report of this node. */
   const ownReport = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
-  const { holderOf, ...holders } = yield* makeHolders(self, ownReport)
+  const { claim, release, conflictingHolder } = yield* makeHolderTable(self, ownReport)
   const unsupported = yield* Deferred.make<never, NamesNotKnown>()
 
   const rejectionReason = (report: UpdateInfo) => {
@@ -118,7 +118,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
       return error.message
     }
     // A conflict over this node's own name is handled by `checkOwnName`.
-    const holder = node === self.node ? undefined : holderOf(report)
+    const holder = node === self.node ? undefined : conflictingHolder(report)
     return holder === undefined ? undefined : conflictMessage(holder)
   }
 
@@ -126,13 +126,17 @@ const make = Effect.fnUntraced(function* (options: Options) {
     self,
     rejectionReason,
     unsupported: Deferred.await(unsupported),
-    ...holders,
+    claim,
+    release,
     ...(yield* makeConflictCheck(options, ownReport))
   })
 })
 
 /** Tracks which process holds each name, among the processes that are connected to this node. */
-const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: () => UpdateInfo) {
+const makeHolderTable = Effect.fnUntraced(function* (
+  self: UpdateInfo,
+  ownReport: () => UpdateInfo
+) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const holders = new Map<
@@ -141,7 +145,7 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
   >()
 
   /** If a different, live process holds the name in `report`, returns the report of that process. */
-  const holderOf = (report: UpdateInfo): UpdateInfo | undefined => {
+  const conflictingHolder = (report: UpdateInfo): UpdateInfo | undefined => {
     if (report.node === self.node)
       return NameConflict.isSame(report, self) ? undefined : ownReport()
     const holder = holders.get(report.node)
@@ -155,9 +159,10 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
 
   const claim: NameRegistry["Service"]["claim"] = (inbound, report) =>
     Effect.suspend(() => {
-      const holder = holderOf(report)
+      const holder = conflictingHolder(report)
       if (holder !== undefined) {
-        const { body, head } = encodeNode(holder, 0)
+        const reportAgeMs = 0
+        const { body, head } = encodeNode(holder, reportAgeMs)
         const refusal = new MalformedFrame({ issue: conflictMessage(holder) })
         return Effect.andThen(inbound.connection.send(head, body), refusal)
       }
@@ -169,11 +174,11 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
       holders.set(report.node, { report, connections: new Set([inbound]) })
       // Drop the previous holder's connections, so that it has to reconnect if it resumes. A graceful close
       // would wait for that silent process and delay the new holder.
-      const closing = Array.from(
+      const disconnects = Array.from(
         existing?.connections ?? [],
-        ({ connection: { close, cut = close } }) => cut
+        ({ connection }) => connection.cut ?? connection.close
       )
-      return Effect.all(closing, { concurrency: "unbounded", discard: true })
+      return Effect.all(disconnects, { concurrency: "unbounded", discard: true })
     })
 
   const release = (inbound: InboundConnection) => {
@@ -181,7 +186,7 @@ const makeHolders = Effect.fnUntraced(function* (self: UpdateInfo, ownReport: ()
       if (connections.delete(inbound) && connections.size === 0) holders.delete(node)
   }
 
-  return { claim, release, holderOf }
+  return { claim, release, conflictingHolder }
 })
 
 const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} already uses this name`
@@ -197,9 +202,9 @@ const makeConflictCheck = Effect.fnUntraced(function* (
   const transport = yield* Transport
   const scope = yield* Effect.scope
   const conflict = yield* Deferred.make<never, NameTaken>()
-  const verifying = new Set<string>()
+  const addressesBeingVerified = new Set<string>()
 
-  const resolveConflict = (report: UpdateInfo): Effect.Effect<void> => {
+  const stopIfOutranked = (report: UpdateInfo): Effect.Effect<void> => {
     const { address, node } = report
     return !NameConflict.isSame(report, self) && NameConflict.mustStop(ownReport(), report)
       ? Effect.asVoid(Deferred.fail(conflict, new NameTaken({ name: node, address })))
@@ -208,23 +213,23 @@ const makeConflictCheck = Effect.fnUntraced(function* (
 
   const verify = (address: Address.Address) =>
     ClientConnection.open(address, { cluster, node: self.node }, (report, _, from) =>
-      from === self.node && report.node === from ? resolveConflict(report) : Effect.void
+      from === self.node && report.node === from ? stopIfOutranked(report) : Effect.void
     ).pipe(
       Effect.andThen(Effect.sleep("3 seconds")),
       Effect.scoped,
       Effect.ignore,
-      Effect.ensuring(Effect.sync(() => verifying.delete(address))),
+      Effect.ensuring(Effect.sync(() => addressesBeingVerified.delete(address))),
       Effect.provideService(Transport, transport)
     )
 
   const checkOwnName: NameRegistry["Service"]["checkOwnName"] = (report, from) =>
     Effect.suspend(() => {
       // A report that comes from the other process itself needs no verification.
-      if (from === report.node) return resolveConflict(report)
+      if (from === report.node) return stopIfOutranked(report)
       const { address } = report
-      if (address === self.address || verifying.has(address) || !Address.is(address))
+      if (address === self.address || addressesBeingVerified.has(address) || !Address.is(address))
         return Effect.void
-      verifying.add(address)
+      addressesBeingVerified.add(address)
       return Effect.asVoid(Effect.forkIn(verify(address), scope))
     })
 

@@ -15,11 +15,11 @@ import * as Layer from "effect/Layer"
  * @since 0.1.0
  */
 export interface Memory {
-  /** The heap limit. The node assumes that the same amount is also available outside the heap. */
+  /** How large the heap may grow. The node assumes that the same amount is available outside the heap. */
   readonly heapBytes: number
   /**
    * How many more bytes the process can safely retain, measured at the last full garbage collection. Returns
-   * a new object after each garbage collection, so callers can detect a fresh measurement.
+   * a new object after each such collection, so callers can detect a fresh measurement.
    */
   readonly spare: () => { readonly bytes: number }
   /** Requests a full garbage collection, unless one ran recently. */
@@ -33,11 +33,12 @@ export interface Memory {
 export class Load extends Context.Service<
   Load,
   {
-    /**
-     * `eventLoopP99Ms`: 99th percentile of the event loop's delay over the last seconds.
-     * `heapRatio`: used heap / its limit, or used memory / the container's limit if that is more.
-     */
-    readonly sample: Effect.Effect<{ readonly eventLoopP99Ms: number; readonly heapRatio: number }>
+    readonly sample: Effect.Effect<{
+      /** The 99th percentile of the event loop's delay, over the last few seconds. */
+      readonly eventLoopP99Ms: number
+      /** The used fraction of the heap limit or of the container's memory limit, whichever is higher. */
+      readonly heapRatio: number
+    }>
 
     /** How many processors this process may use; the default weight of the node in placement. */
     readonly cores: number

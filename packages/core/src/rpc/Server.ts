@@ -37,6 +37,9 @@ import type { LoadHead } from "./Wire.ts"
 /** The types with which a connection submits a request and receives the reply. @category models */
 export type { Admit, Caller, OpenStream, Respond } from "./internal/requestTable.ts"
 
+const deadlineCheckEveryMs = 25
+const loadSampleEveryMs = 250
+
 /** Request counts and handler latencies, for the service `Stats`. @category models */
 export interface RequestStats {
   readonly counters: Readonly<Admission.Counters>
@@ -47,6 +50,7 @@ export interface RequestStats {
    * load.
    */
   readonly longLived: number
+  /** Measured since the server started. Omits the services with the option `always`. */
   readonly services: ReadonlyArray<{
     readonly name: string
     readonly completed: number
@@ -69,7 +73,8 @@ export const ServiceLimits = Context.Reference<Admission.Limits>(
 /**
  * Returns the id of this node's log, and its database version. Every reply includes them, so that the
  * caller's next read, on any node, can wait for that version. The function is called for every reply, so it
- * should return an `Exit`, which needs no fiber.
+ * should return an `Exit`, which needs no fiber. If the effect suspends, a handler's reply does not wait for
+ * it, and carries no version.
  *
  * @category references
  * @since 0.1.0
@@ -116,6 +121,7 @@ export class Server extends Context.Service<
     /** Whether `caller` may call the service of that name. */
     readonly mayCall: (service: string, caller: Principal) => boolean
     readonly requestStats: () => RequestStats
+    /** The latency of each service over the last 30 to 60 s. */
     readonly recentLatencies: () => ReadonlyArray<ServerTelemetry.Latency>
     /** Starts accepting requests. */
     readonly open: Effect.Effect<void>
@@ -146,7 +152,7 @@ const make = Effect.fnUntraced(function* (
   callers: ReadonlyMap<string, Callers>
 ) {
   const halt = yield* Halt
-  const processLoad = yield* Load
+  const loadMonitor = yield* Load
   const random = yield* SecureRandom.SecureRandom
   const getVersion = yield* DatabaseVersion
   const clock = yield* Clock.Clock
@@ -160,22 +166,20 @@ const make = Effect.fnUntraced(function* (
       Endpoint.make(service as Service.Any, node, context, random)
     ])
   )
-  const state = Admission.make(bulkheadOptionsOf(endpoints, processLoad), yield* ServiceLimits)
+  const state = Admission.make(bulkheadOptionsOf(endpoints, loadMonitor), yield* ServiceLimits)
   const telemetry = yield* ServerTelemetry.make(node, endpoints.keys())
-  const load = (service: string) =>
-    Effect.map(getVersion(), (version) => loadOf(state, service, version))
   const table = new RequestTable({
     node,
     state,
     nowMs,
-    load: (service) => loadOf(state, service, versionNow(getVersion(), fork)),
+    load: (service) => loadHeadOf(state, service, versionNow(getVersion(), fork)),
     telemetry,
     fork: (effect) => fork(halt.guard(effect))
   })
   yield* Effect.addFinalizer(() => table.interruptAll)
 
-  const hasRequests = yield* enforceDeadlines(state, table, nowMs)
-  const latestLoad = yield* samplePeriodically(processLoad.sample, state)
+  const hasRequests = yield* forkDeadlineLoop(state, table, nowMs)
+  const latestSample = yield* forkLoadSampler(loadMonitor, state)
   const { admit, mayCall } = makeAdmit({
     node,
     state,
@@ -185,7 +189,7 @@ const make = Effect.fnUntraced(function* (
       fork(Effect.logError(`the callers function of ${service} failed`, defect)),
     table,
     nowMs,
-    processLoad: latestLoad
+    processLoad: latestSample
   })
 
   return Server.of({
@@ -196,7 +200,7 @@ const make = Effect.fnUntraced(function* (
     recordProgress: (id) => Admission.recordProgress(state, id, nowMs()),
     start: (id, body, receivedMs) => table.start(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
-    load,
+    load: (service) => Effect.map(getVersion(), (version) => loadHeadOf(state, service, version)),
     connectionLimits: {
       requests: state.limits.connectionMax,
       bytes: state.limits.connectionBytesMax
@@ -236,7 +240,7 @@ const serviceInfosOf = (
   }))
 
 /** Forks the loop that enforces deadlines. The loop sleeps while idle: open the returned latch to wake it. */
-const enforceDeadlines = Effect.fnUntraced(function* (
+const forkDeadlineLoop = Effect.fnUntraced(function* (
   state: Admission.State,
   table: RequestTable,
   nowMs: () => number
@@ -251,9 +255,9 @@ const enforceDeadlines = Effect.fnUntraced(function* (
   return hasRequests
 })
 
-/** Runs `sample` periodically, and returns a getter for the latest value. */
-const samplePeriodically = Effect.fnUntraced(function* <A>(
-  sample: Effect.Effect<A>,
+/** Samples the load of the process periodically. Returns a getter for the latest sample. */
+const forkLoadSampler = Effect.fnUntraced(function* (
+  { sample }: Load["Service"],
   { requests }: Admission.State
 ) {
   let last = yield* sample
@@ -288,19 +292,16 @@ const bulkheadOptionsOf = (
     })
   )
 
-const deadlineCheckEveryMs = 25
-const loadSampleEveryMs = 250
-
 const awaitIdle = (state: Admission.State) =>
   Effect.sync(() => Admission.isIdle(state)).pipe(
     Effect.repeat({ until: (idle) => idle, schedule: Schedule.spaced("10 millis") }),
     Effect.asVoid
   )
 
-const loadOf = (
+const loadHeadOf = (
   { bulkheads, queued, running, longLived }: Admission.State,
   service: string,
-  version: Pick<LoadHead, "log" | "version">
+  version: LogVersion
 ): LoadHead => ({
   inFlight: running - longLived,
   queued,
@@ -317,7 +318,6 @@ const requestStats = (
   running,
   longLived,
   services: Array.from(bulkheads.values())
-    // Omits the services with the option `always`.
     .filter(({ isSheddable }) => isSheddable)
     .map(({ completed, service }) => ({
       name: service,

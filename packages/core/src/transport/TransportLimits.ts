@@ -1,7 +1,7 @@
 /**
  * The limits of a transport. A layer reads them once, when it is built.
  *
- * Together they bound the memory of a node: there are at most `ConnectionsMax` connections. Each buffers
+ * Together they bound the memory of a listener: it has at most `ConnectionsMax` connections. Each buffers
  * `OutgoingMaxBytes` or one longer frame for sending, and one incomplete frame for receiving. The buffer of
  * that frame is at most eight times the bytes received so far (`growthFactor` in `pure/Framing.ts`).
  */

@@ -9,9 +9,9 @@ export const noEntries: ReadonlyArray<Entry> = []
 /**
  * Holds the entries that are in memory, and compares them with the logs of other nodes.
  *
- * The array starts at index `baseIndex + 1`. The term at `baseIndex` is kept after compaction, because the
- * consistency check for the first retained entry needs it (Raft §7). Entries are immutable and are returned
- * without copying.
+ * `entries[0]` has the log index `baseIndex + 1`. The term at `baseIndex` is kept after compaction, because
+ * the consistency check for the first retained entry needs it (Raft §7). Entries are immutable and are
+ * returned without copying.
  */
 export class EntryBuffer {
   private baseIndex: LogIndex
@@ -69,10 +69,10 @@ export class EntryBuffer {
     index: LogIndex,
     term: Term
   ): { readonly index: LogIndex; readonly term: Term } {
-    let position = index
-    let localTerm = this.term(position)
-    while (localTerm !== undefined && localTerm > term) localTerm = this.term(--position)
-    return { index: position, term: localTerm ?? 0 }
+    let localIndex = index
+    let localTerm = this.term(localIndex)
+    while (localTerm !== undefined && localTerm > term) localTerm = this.term(--localIndex)
+    return { index: localIndex, term: localTerm ?? 0 }
   }
 
   /** The entries starting at `from` that fit into `maxBytes`. The first is included even if it is larger. */
@@ -89,8 +89,8 @@ export class EntryBuffer {
 
   /** Whether a change of membership is among the retained entries from `from` to `to`. */
   protected hasConfChange(from: LogIndex, to: LogIndex): boolean {
-    for (let position = Math.max(from, this.firstIndex); position <= to; position++) {
-      if (this.entry(position)?.kind === "confChange") return true
+    for (let index = Math.max(from, this.firstIndex); index <= to; index++) {
+      if (this.entry(index)?.kind === "confChange") return true
     }
     return false
   }

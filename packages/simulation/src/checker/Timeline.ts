@@ -1,6 +1,8 @@
 /** The calls and returns of the operations that `Search.ts` has not yet placed in its candidate order. */
 import type { Operation } from "./Operation.ts"
 
+const isCall = (event: number): boolean => (event & 1) === 0
+
 /**
  * Calls and returns in time order, as a doubly linked list. The search unlinks an operation when placing it,
  * and relinks it at the same position when backtracking.
@@ -22,20 +24,16 @@ export class Timeline {
     this.sentinel = 2 * operations.length
     this.next = new Int32Array(this.sentinel + 1)
     this.previous = new Int32Array(this.sentinel + 1)
-    const timeOf = (event: number): number => {
-      const operation = operations[event >> 1]!
-      return (event & 1) === 0 ? operation.called : operation.returned
-    }
+    const operationOf = (event: number) => operations[event >> 1]!
+    const timeOf = (event: number): number =>
+      isCall(event) ? operationOf(event).called : operationOf(event).returned
     const events = Array.from({ length: this.sentinel }, (_, event) => event)
-      .filter((event) => (event & 1) === 0 || !isOptional(operations[event >> 1]!))
-      // No subtraction, because Infinity - Infinity is NaN. At equal times calls sort before returns, so that
-      // the operations overlap.
+      .filter((event) => isCall(event) || !isOptional(operationOf(event)))
+      // At equal times, which may be Infinity, calls sort before returns, so that the operations overlap.
       .toSorted((left, right) =>
-        timeOf(left) < timeOf(right)
-          ? -1
-          : timeOf(left) > timeOf(right)
-            ? 1
-            : (left & 1) - (right & 1)
+        timeOf(left) === timeOf(right)
+          ? Number(isCall(right)) - Number(isCall(left))
+          : timeOf(left) - timeOf(right)
       )
     let last = this.sentinel
     for (const event of events) {

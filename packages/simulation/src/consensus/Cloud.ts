@@ -83,10 +83,10 @@ export class Cloud implements World {
     return this.nodes.find((node) => node.name === name)
   }
 
-  /** Registers the process under its current id, and unregisters the id `oldId`. */
-  updateId(process: Process, oldId: IncarnationId | undefined): void {
+  /** Registers the node under its current id, and unregisters the id `oldId`. */
+  updateId(node: Process, oldId: IncarnationId | undefined): void {
     if (oldId !== undefined) this.byId.delete(oldId)
-    this.byId.set(process.id, process)
+    this.byId.set(node.id, node)
   }
 
   /** A unique number, by which Raft's output refers to a proposal or a read. */
@@ -98,8 +98,8 @@ export class Cloud implements World {
     this.journal.add(this, event)
   }
 
-  canLoseDisk(process: Process): boolean {
-    return canLoseDisk(this, process)
+  canLoseDisk(node: Process): boolean {
+    return canLoseDisk(this, node)
   }
 
   send(from: Process, message: Message): void {
@@ -125,26 +125,30 @@ export class Cloud implements World {
     const peer = message.to
     const random = this.transferRandoms[from.nodeIndex]![nodeIndexOf(peer)]!
     const transferMs = random.between(transferMinMs, transferMaxMs)
-    const fails = random.chance(transferFailRatio) && this.isFaultPhase
+    const isFaultInjected = random.chance(transferFailRatio) && this.isFaultPhase
     const isAcknowledged = random.chance(0.9) || !this.isFaultPhase
     const { index, reference } = message.snapshot
     from.schedule(transferMs, () => {
       const contents = from.disk.readSnapshot(reference)
       const arrives =
+        !isFaultInjected &&
         to !== undefined &&
         to.id === peer &&
         to.isUp &&
         contents !== undefined &&
         this.network.isConnected(from.nodeIndex, to.nodeIndex) &&
         this.network.isConnected(to.nodeIndex, from.nodeIndex)
-      if (arrives && !fails) {
+      if (arrives) {
         to.run(() => {
           to.disk.storeSnapshot(message.snapshot, contents)
           to.step({ _tag: "Received", message })
         })
       }
-      const isSent = arrives && !fails && isAcknowledged
-      from.step({ _tag: isSent ? "SnapshotSent" : "SnapshotFailed", peer, index })
+      from.step({
+        _tag: arrives && isAcknowledged ? "SnapshotSent" : "SnapshotFailed",
+        peer,
+        index
+      })
     })
   }
 }

@@ -14,8 +14,8 @@ const clusterSizes = [3, 5, 7] as const
 /** Leaves the faults to `Swarm.ts`, which draws them from the seed. */
 export const swarm: Schedule = (seed) => ({ seed, nodes: clusterSizes[seed % 3]! })
 
-const nodeNames = (nodes: number): ReadonlyArray<string> =>
-  Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
+const nodeNames = (nodeCount: number): ReadonlyArray<string> =>
+  Array.from({ length: nodeCount }, (_, index) => `n${index + 1}`)
 
 /**
  * Frequent competing elections, with crashes and fast restarts. This exposes bugs that vote twice after a
@@ -24,8 +24,8 @@ const nodeNames = (nodes: number): ReadonlyArray<string> =>
  */
 export const duels: Schedule = (seed) => {
   const random = new Random(seed, "duels")
-  const nodes = random.pick([3, 3, 5] as const)
-  const names = nodeNames(nodes)
+  const nodeCount = random.pick([3, 3, 5] as const)
+  const names = nodeNames(nodeCount)
   const intervalMs = random.pick([20, 60, 150])
   const durationMs = 400 * intervalMs
   const faults: Array<Fault> = []
@@ -33,7 +33,7 @@ export const duels: Schedule = (seed) => {
     faults.push(drawDuelFault(random, Math.round(at), names))
   }
   const config = { preVote: false, checkQuorum: false }
-  return { schedule: "duels", seed, nodes, durationMs, faults, config }
+  return { schedule: "duels", seed, nodes: nodeCount, durationMs, faults, config }
 }
 
 const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>): Fault => {
@@ -61,13 +61,13 @@ const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>)
 }
 
 /**
- * Repeatedly cuts off one or two nodes, often including the leader. The old leader still receives client
+ * Repeatedly cuts off one or two random nodes. If the leader is among them, it still receives client
  * requests while the other nodes elect a new one.
  */
 export const isolations: Schedule = (seed) => {
   const random = new Random(seed, "isolations")
-  const nodes = random.pick([3, 3, 5] as const)
-  const names = nodeNames(nodes)
+  const nodeCount = random.pick([3, 3, 5] as const)
+  const names = nodeNames(nodeCount)
   const durationMs = 40_000
   const faults: Array<Fault> = []
   for (let at = 1_500; at < durationMs; at += random.integer(1_000, 6_000)) {
@@ -80,7 +80,7 @@ export const isolations: Schedule = (seed) => {
     })
   }
   const config = { preVote: random.chance(0.5), checkQuorum: random.chance(0.5) }
-  return { schedule: "isolations", seed, nodes, durationMs, faults, config }
+  return { schedule: "isolations", seed, nodes: nodeCount, durationMs, faults, config }
 }
 
 /** Keyed by the values of the option `--schedule` of `pnpm simulate raft`. */

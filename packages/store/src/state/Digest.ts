@@ -13,6 +13,18 @@ import * as Work from "../Work.ts"
 import { ofSessions } from "./resultFingerprints.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
 
+/** Scratch space for two 53-bit numbers. Hashing them as strings would take ten times as long. */
+const units = new Uint16Array(8)
+
+/** Splits `value` into four 16-bit units. Each assignment truncates to the lowest 16 bits. */
+const writeUnits = (at: number, value: number) => {
+  const high = Math.floor(value / 2 ** 32)
+  units[at] = value
+  units[at + 1] = value >>> 16
+  units[at + 2] = high
+  units[at + 3] = high >>> 16
+}
+
 /**
  * Hashes a document's fingerprint (the hash of its content) with its revision (the log index of its last
  * change). `Collection.sum` is the sum of these hashes.
@@ -33,19 +45,19 @@ export const digestInSteps = (state: State): Work.Work<string> =>
   Work.andThen(ofSessions(state.sessions), (sessionsSum) => hashState(state, sessionsSum))
 
 const hashState = (state: State, sessionsSum: number): string => {
-  const { bytes, documents, index, keysSum, language, sessions, time } = state
+  const { bytes, documents, index: lastApplied, keys, keysSum, language, sessions, time } = state
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
     collectionSummary(collection)
   )
-  // `keys` holds the stored results of writes with an idempotency key, and `keysSum` sums their hashes.
   const hashedParts = [
-    index,
+    lastApplied,
     time,
     language,
     documents,
     bytes,
     sessions.size,
-    state.keys.size,
+    // `keys` holds the stored results of writes with an idempotency key, and `keysSum` sums their hashes.
+    keys.size,
     Fingerprint.add(keysSum, sessionsSum),
     collections
   ]
@@ -82,15 +94,3 @@ const indexSummary = ({ bytes, entries, keys, multi, name, unique }: Index) => [
   entries.size,
   bytes
 ]
-
-/** Scratch space for two 53-bit numbers. Hashing them as strings would take ten times as long. */
-const units = new Uint16Array(8)
-
-/** Splits `number` into four 16-bit units. Each assignment truncates to the lowest 16 bits. */
-const writeUnits = (at: number, number: number) => {
-  const high = Math.floor(number / 2 ** 32)
-  units[at] = number
-  units[at + 1] = number >>> 16
-  units[at + 2] = high
-  units[at + 3] = high >>> 16
-}

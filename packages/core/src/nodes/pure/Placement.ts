@@ -4,8 +4,8 @@
  *
  * If every client picked the least loaded node from the same reports, all would overload that node. Two
  * random candidates spread the requests. A client also counts its own requests in flight, which no report
- * shows yet. If a report is several times older than the service's mean handler time, it is stale, and the
- * client probes both candidates: it asks them for their current load.
+ * shows yet. If a report is several times older than the service's mean handler time, it is stale. Unless the
+ * service is fast, the client then probes both candidates: it asks them for their current load.
  *
  * `score = expected latency x (reported in flight + queued + own in flight + 1) / capacity`
  *
@@ -54,14 +54,14 @@ export type Choice =
       readonly retryAfterMs: number | undefined
     }
 
-interface Request {
+interface ScoreInput {
   readonly service: string
   readonly nowMs: number
   /** Returns numbers in [0, 1). */
   readonly random: () => number
 }
 
-interface ChoiceRequest extends Request {
+interface ChoiceInput extends ScoreInput {
   /** Nodes with a live connection. */
   readonly candidates: ReadonlyArray<NodeView>
   /** Nodes that this request has already tried. */
@@ -69,14 +69,14 @@ interface ChoiceRequest extends Request {
 }
 
 /** Chooses a node. The request counts as in flight only after `recordStart`. */
-export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice => {
+export const choose = (state: NodeStats.State, request: ChoiceInput): Choice => {
   const { nowMs, random, service } = request
   NodeStats.prune(state, nowMs)
   const usable = usableCandidates(state, request)
   if (usable.length === 0) return explainNoChoice(state, request)
   if (usable.length === 1) return { _tag: "Chosen", node: usable[0]!.info.node }
 
-  const { trialNode, eligible } = withoutOutliers(state, request, usable)
+  const { trialNode, eligible } = applyCircuitBreakers(state, request, usable)
   if (trialNode !== undefined) return { _tag: "Chosen", node: trialNode.info.node }
   if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
   const a = drawByCapacity(eligible, random)
@@ -97,7 +97,7 @@ export const choose = (state: NodeStats.State, request: ChoiceRequest): Choice =
  */
 export const chooseByScore = (
   state: NodeStats.State,
-  { nodes: [a, b], nowMs, random, service }: Request & { readonly nodes: Pair }
+  { nodes: [a, b], nowMs, random, service }: ScoreInput & { readonly nodes: Pair }
 ): NodeId => {
   const loadA = NodeStats.reportedRequests(state, a, service, nowMs)
   const loadB = NodeStats.reportedRequests(state, b, service, nowMs)
@@ -112,13 +112,14 @@ export const chooseByScore = (
 
 /**
  * The candidates that can take the request; `suspect` ones (recently silent or disconnected) only if none is
- * `up`. Returns the same array if all are usable.
+ * `up`.
  */
 const usableCandidates = (
   state: NodeStats.State,
-  request: ChoiceRequest
+  request: ChoiceInput
 ): ReadonlyArray<NodeView> => {
   const { candidates } = request
+  // Count first, so that the common case allocates no array.
   let usableCount = 0
   for (const view of candidates)
     if (view.status === "up" && skipReason(state, request, view) === undefined) usableCount++
@@ -132,7 +133,7 @@ type SkipReason = "excluded" | "notReady" | "down" | "serviceNotOffered" | "over
 
 const skipReason = (
   state: NodeStats.State,
-  { exclude, nowMs, service }: ChoiceRequest,
+  { exclude, nowMs, service }: ChoiceInput,
   { info, status }: NodeView
 ): SkipReason | undefined => {
   if (exclude.has(info.node)) return "excluded"
@@ -144,12 +145,13 @@ const skipReason = (
 }
 
 /**
- * Ejects nodes that keep failing (`Outlier.ts`), but never more than half of `usable`. `trialNode` is a node
- * whose ejection has ended: it gets this request, as in a half-open circuit breaker.
+ * `eligible` omits the nodes that are ejected because they keep failing (`Outlier.ts`), but at most half of
+ * `usable`: those whose ejections end last. `trialNode` is a node whose ejection has ended: it gets this
+ * request, as in a half-open circuit breaker.
  */
-const withoutOutliers = (
+const applyCircuitBreakers = (
   state: NodeStats.State,
-  { nowMs, service }: Request,
+  { nowMs, service }: ChoiceInput,
   usable: ReadonlyArray<NodeView>
 ): { readonly eligible: ReadonlyArray<NodeView>; readonly trialNode: NodeView | undefined } => {
   const outlierOf = (view: NodeView) => NodeStats.statsOf(state, view.info.node, service)?.outlier
@@ -185,7 +187,7 @@ const drawByCapacity = (
 
 const mean = (values: ReadonlyArray<number>) => values.reduce((a, b) => a + b, 0) / values.length
 
-const explainNoChoice = (state: NodeStats.State, request: ChoiceRequest): Choice => {
+const explainNoChoice = (state: NodeStats.State, request: ChoiceInput): Choice => {
   const { candidates, nowMs, service } = request
   const overloadedForMs = ({ info }: NodeView) =>
     (NodeStats.statsOf(state, info.node, service)?.overloadedUntilMs ?? nowMs) - nowMs
