@@ -18,7 +18,7 @@ export type Storage = "disk" | "memory"
 export interface Options extends SpawnOptions {
   /** Distinguishes processes of the same command. Default: the command. */
   readonly name?: string
-  /** The command to suggest if the program is missing: `apt-get install etcd-server`. */
+  /** Set for an external server: the command that installs it, such as `apt-get install etcd-server`. */
   readonly installHint?: string
   /** The signal that stops the program. Default SIGTERM. */
   readonly stopSignal?: NodeJS.Signals
@@ -36,12 +36,9 @@ const folders: Array<string> = []
 let exitedCpuUs = 0
 let isClosed = false
 
-let onServerExit: (reason: Error) => void
-/**
- * Rejects when an external server (a program with the option `installHint`) exits, so that startup does not
- * wait for it forever.
- */
-export const externalServerExit = new Promise<never>((_, reject) => (onServerExit = reject))
+let rejectServerExit: (reason: Error) => void
+/** Rejects when an external server exits, so that startup does not wait for it forever. */
+export const externalServerExit = new Promise<never>((_, reject) => (rejectServerExit = reject))
 // Programs normally exit long after startup, when this rejection would be unhandled.
 externalServerExit.catch(() => {})
 
@@ -61,13 +58,15 @@ export const start = async (
     const hint = installHint === undefined ? error.message : `it is not installed: ${installHint}`
     throw new Error(`skipped, ${hint}`)
   })
-  const entry = { name, child, stopSignal }
-  runningPrograms.add(entry)
+  const program = { name, child, stopSignal }
+  runningPrograms.add(program)
   child.once("exit", (status) => {
-    runningPrograms.delete(entry)
+    runningPrograms.delete(program)
     if (installHint === undefined) return
     const hint = `to get another version: ${installHint}`
-    onServerExit(new Error(`skipped, ${command} exited with code ${status} at startup; ${hint}`))
+    rejectServerExit(
+      new Error(`skipped, ${command} exited with code ${status} at startup; ${hint}`)
+    )
   })
   return child
 }
@@ -134,10 +133,11 @@ export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
 const cpuUsOf = (pid: number): number => {
   const stat = readOrEmpty(`/proc/${pid}/stat`)
   // The name may contain spaces, so split after it. Indexes 11 to 14 are utime, stime, cutime and cstime.
+  // The last two count the children that have exited and been waited for.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-  const ownTicks = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)
+  const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0)
   const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
-  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), ownTicks * tickUs)
+  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), ticks * tickUs)
 }
 
 /** /proc reports times in hundredths of a second on every machine that Node.js runs on. */

@@ -58,7 +58,7 @@ export class ClientNameRefused extends Schema.TaggedError<ClientNameRefused>()(
  */
 export interface CloudKey {
   readonly _tag: "Cloud"
-  /** The signing key derived from each line of the key file. The first one signs. */
+  /** The private key derived from each line of the key file. All are trusted, but only the first signs. */
   readonly signers: Arr.NonEmptyReadonlyArray<crypto.KeyObject>
 }
 
@@ -146,7 +146,7 @@ export const makeClient = (name: string, key: CloudKey): Effect.Effect<string, C
     return Effect.succeed(`${privatePem}${certify(name, privateKey, key)}`)
   })
 
-/** Issues a client certificate for the key `subject`. Returns it and the CA certificates, as PEM. */
+/** Issues a client certificate for the client's key `subject`. Returns it and the CA certificates, as PEM. */
 export const certify = (name: string, subject: crypto.KeyObject, { signers }: CloudKey): string => {
   const clientCertificate = Certificate.make({
     subject,
@@ -208,13 +208,14 @@ const parseClientKey = (text: string): Result.Result<ClientKey, string> => {
     ([, label = "", body = ""]) =>
       Certificate.pem(label, Buffer.from(body.replaceAll("\\n", ""), "base64"))
   )
+  // All failures get one fixed message, so that no error can quote the key.
   return Result.mapError(
     Result.try(() => {
-      const [privatePem = "", certificate = "", first = "", ...others] = pemBlocks
+      const [privatePem = "", certificate = "", firstCaPem = "", ...otherCaPems] = pemBlocks
       const privateKey = crypto.createPrivateKey(privatePem)
       const clientCertificate = new crypto.X509Certificate(certificate)
       const name = clientNameIn(clientCertificate)
-      const authorities = [first, ...others] as const
+      const authorities = [firstCaPem, ...otherCaPems] as const
       const isSigned = authorities.some((caPem) =>
         clientCertificate.verify(new crypto.X509Certificate(caPem).publicKey)
       )

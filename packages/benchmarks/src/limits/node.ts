@@ -7,25 +7,26 @@ import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 import "../log/node.ts"
 
 /**
- * A step is the main thread's CPU time between two timer ticks. `ms` excludes the garbage collection that
- * Node.js reports, but not incremental marking and sweeping.
+ * The longest stall: the most CPU time that the main thread used between two timer ticks. `ms` excludes the
+ * garbage collection that Node.js reports, but not incremental marking and sweeping.
  */
 export interface LongestStep {
   readonly ms: number
   readonly withGcMs: number
 }
 
-interface Step {
+/** The time between two timer ticks. */
+interface Interval {
   readonly startMs: number
   readonly endMs: number
   readonly cpuMs: number
 }
 
 const tickMs = 2
-/** Steps up to this CPU time are not stalls. */
+/** An interval with more CPU time than this is a stall. */
 const stallThresholdMs = 3
 
-const steps: Array<Step> = []
+const intervals: Array<Interval> = []
 const gcEntries: Array<PerformanceEntry> = []
 new PerformanceObserver((list) => gcEntries.push(...list.getEntries())).observe({ type: "gc" })
 
@@ -37,29 +38,29 @@ const readClocks = () => {
 let last = readClocks()
 setInterval(() => {
   const next = readClocks()
-  steps.push({ startMs: last.wallMs, endMs: next.wallMs, cpuMs: next.cpuMs - last.cpuMs })
+  intervals.push({ startMs: last.wallMs, endMs: next.wallMs, cpuMs: next.cpuMs - last.cpuMs })
   last = next
 }, tickMs).unref()
 
 /** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
-const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Step) => {
-  const gcEntriesInStep = gcEntries.filter(
+const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Interval) => {
+  const gcEntriesInInterval = gcEntries.filter(
     ({ startTime }) => startTime >= startMs && startTime < endMs
   )
   return (
     cpuMs *
-    (1 - gcEntriesInStep.reduce((sum, { duration }) => sum + duration, 0) / (endMs - startMs))
+    (1 - gcEntriesInInterval.reduce((sum, { duration }) => sum + duration, 0) / (endMs - startMs))
   )
 }
 
 process.on("message", () => {
-  const longSteps = steps.splice(0).filter(({ cpuMs }) => cpuMs > stallThresholdMs)
+  const stalls = intervals.splice(0).filter(({ cpuMs }) => cpuMs > stallThresholdMs)
   const longest: LongestStep = {
-    ms: Math.max(0, ...longSteps.map(cpuMsWithoutGc)),
-    withGcMs: Math.max(0, ...longSteps.map(({ cpuMs }) => cpuMs))
+    ms: Math.max(0, ...stalls.map(cpuMsWithoutGc)),
+    withGcMs: Math.max(0, ...stalls.map(({ cpuMs }) => cpuMs))
   }
   gcEntries.length = 0
-  // Excludes this handler's own time from the next step.
+  // Excludes this handler's own time from the next interval.
   last = readClocks()
   process.send?.(longest)
 })

@@ -6,13 +6,15 @@ import { loopEffect } from "../closedLoop.ts"
 import { cpu, cpuByProcess, perSecond } from "../metrics.ts"
 import { person } from "../request/Message.ts"
 
+const clientAndServerCpu = cpuByProcess.slice(0, 2)
+
 export const stream: Benchmark = {
   name: "stream",
   title: "A stream of items of 100 bytes",
   loads: [1, 64, 4096],
   loadLabel: "in each chunk of the source",
   warmUpOperations: 200_000,
-  metrics: [perSecond("items/s"), cpu, ...cpuByProcess.slice(0, 2)],
+  metrics: [perSecond("items/s"), cpu, ...clientAndServerCpu],
   contenders: [
     ["distri", contenderUrl(import.meta.url, "distri")],
     ["Effect RPC, TCP", contenderUrl(import.meta.url, "effectRpc")]

@@ -37,7 +37,7 @@ const execute = Effect.fnUntraced(function* (operation: UserOperation) {
 })
 
 /** Parses to the field `ifRev` of a command, or to no field if the flag is absent. */
-const revisionGuard = countFlag(
+const ifRevFlag = countFlag(
   "if-rev",
   "Fails unless the document is at this revision (distri db get --rev)"
 ).pipe(Flag.map((rev) => (rev === undefined ? {} : { ifRev: LogIndex.make(rev) })))
@@ -72,13 +72,13 @@ export const add = Command.make(
 const operators = operatorNames.map((name) => `$${name}`)
 
 /** Converts a MongoDB-style update to the fields of a command. An update without operators means `$set`. */
-const changesOf = Effect.fnUntraced(function* (given: Fields) {
-  const names = Object.keys(given)
-  if (!names.some((name) => name.startsWith("$"))) return { set: given }
+const toChangeFields = Effect.fnUntraced(function* (mongoUpdate: Fields) {
+  const names = Object.keys(mongoUpdate)
+  if (!names.some((name) => name.startsWith("$"))) return { set: mongoUpdate }
   for (const name of names)
     if (!operators.includes(name)) yield* notFound("operator", name, operators)
   return Object.fromEntries(
-    Object.entries(given).map(([name, operand]) => [
+    Object.entries(mongoUpdate).map(([name, operand]) => [
       name.slice(1),
       name === "$unset" && isObject(operand) ? Object.keys(operand) : operand
     ])
@@ -99,16 +99,25 @@ export const update = Command.make(
     replace: booleanFlag("replace", "Replaces the whole document with CHANGES"),
     upsert: booleanFlag("upsert", "Adds the document if it is missing"),
     condition: textFlag("if", "FILTER", "Fails unless the document matches this filter"),
-    guard: revisionGuard
+    ifRevField: ifRevFlag
   },
-  Effect.fnUntraced(function* ({ changes, condition, filter, guard, replace, yes, ...target }) {
-    // With --filter the only argument is CHANGES, which the parser puts into `id`.
+  Effect.fnUntraced(function* ({
+    changes,
+    condition,
+    filter,
+    ifRevField,
+    replace,
+    yes,
+    ...target
+  }) {
     if (filter !== undefined && target.id !== undefined && changes === undefined) {
-      if (replace || target.upsert || condition !== undefined || "ifRev" in guard)
+      if (replace || target.upsert || condition !== undefined || "ifRev" in ifRevField)
         return yield* failCommand(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
-      const counts = yield* updateAll(target.collection, filter, target.id, yes)
+      // With --filter the only argument is CHANGES, which the parser puts into `id`.
+      const changesArgument = target.id
+      const counts = yield* updateAll(target.collection, filter, changesArgument, yes)
       return yield* report(
         counts,
         `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
@@ -116,17 +125,18 @@ export const update = Command.make(
     }
     if (filter !== undefined || changes === undefined || looksLikeFilter(target.id))
       return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
-    const given = yield* readObject("CHANGES", changes)
-    const fields = replace ? { replace: given } : yield* changesOf(given)
+    const parsedChanges = yield* readObject("CHANGES", changes)
+    const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
     const written = yield* execute(
       yield* Schema.decodeUnknownEffect(UpdateDocument)({
         _tag: "UpdateDocument",
         ...target,
-        ...guard,
+        ...ifRevField,
         ...(condition !== undefined && { if: yield* readObject("--if", condition) }),
         ...fields
       })
     )
+    // Only an upsert succeeds without a match.
     const outcome =
       written.matched === 0 ? "added" : written.modified === 0 ? "unchanged:" : "updated"
     yield* report(written, `${outcome} ${target.id}`)
@@ -160,11 +170,11 @@ const updateAll = Effect.fnUntraced(function* (
     collection,
     filter,
     limit: matchesMax,
-    ...(yield* changesOf(yield* readObject("CHANGES", changesArgument)))
+    ...(yield* toChangeFields(yield* readObject("CHANGES", changesArgument)))
   })
   const progress = yield* Progress.counter(
     "updating",
-    yield* confirm("update", collection, filter, yes)
+    yield* requireConfirmation("update", collection, filter, yes)
   )
   const counts = { matched: 0, modified: 0 }
   const noteIfPartial = () =>
@@ -173,16 +183,16 @@ const updateAll = Effect.fnUntraced(function* (
       : note(
           `at least ${plural(counts.matched, "document")} already got the update, in the order of _id; exclude them if you repeat it`
         )
-  let position: { readonly cursor?: string } = {}
+  let cursorField: { readonly cursor?: string } = {}
   while (true) {
     const { matched, modified, next }: Omit<Written, "_tag"> = yield* Effect.onError(
-      execute({ ...operation, ...position }),
+      execute({ ...operation, ...cursorField }),
       noteIfPartial
     )
     counts.matched += matched
     counts.modified += modified
     if (next === undefined) return counts
-    position = { cursor: next }
+    cursorField = { cursor: next }
     yield* progress(matched)
   }
 }, Effect.scoped)
@@ -194,15 +204,15 @@ export const deleteCommand = Command.make(
     id: optionalArgument("ID", "The _id of the document"),
     filter: textFlag("filter", "FILTER", "Deletes all documents that match, instead of one"),
     yes,
-    guard: revisionGuard
+    ifRevField: ifRevFlag
   },
-  Effect.fnUntraced(function* ({ collection, filter, guard, id, yes }) {
+  Effect.fnUntraced(function* ({ collection, filter, id, ifRevField, yes }) {
     if (id !== undefined && filter === undefined && !looksLikeFilter(id))
       return yield* report(
-        yield* execute({ _tag: "DeleteDocument", collection, id, ...guard }),
+        yield* execute({ _tag: "DeleteDocument", collection, id, ...ifRevField }),
         `deleted ${id}`
       )
-    if (id !== undefined || filter === undefined || "ifRev" in guard)
+    if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
       return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
     const modified = yield* deleteAll(collection, yield* readObject("--filter", filter), yes)
     yield* report({ modified }, `deleted ${plural(modified, "document")}`)
@@ -217,7 +227,7 @@ export const deleteCommand = Command.make(
 )
 
 /** Returns the number of documents that match. Without --yes, fails with that number in the message. */
-const confirm = Effect.fnUntraced(function* (
+const requireConfirmation = Effect.fnUntraced(function* (
   action: "update" | "delete",
   collection: string,
   filter: Fields,
@@ -234,16 +244,18 @@ const confirm = Effect.fnUntraced(function* (
 const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
   const progress = yield* Progress.counter(
     "deleting",
-    yield* confirm("delete", collection, filter, yes)
+    yield* requireConfirmation("delete", collection, filter, yes)
   )
-  for (let deleted = 0; ; deleted += matchesMax) {
+  let deleted = 0
+  while (true) {
     const { modified } = yield* execute({
       _tag: "DeleteDocuments",
       collection,
       filter,
       limit: matchesMax
     })
-    if (modified < matchesMax) return deleted + modified
+    deleted += modified
+    if (modified < matchesMax) return deleted
     yield* progress(modified)
   }
 }, Effect.scoped)
@@ -252,7 +264,7 @@ export const drop = Command.make(
   "drop",
   { collection, yes },
   Effect.fnUntraced(function* ({ collection, yes }) {
-    yield* confirm("delete", collection, {}, yes)
+    yield* requireConfirmation("delete", collection, {}, yes)
     const written = yield* execute({ _tag: "DeleteCollection", collection })
     yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
   }, suggestCollection)
@@ -271,16 +283,17 @@ export const index = Command.make(
     fields: optionalArgument("FIELDS", "Creates an index on these fields, separated by commas"),
     name: textFlag("name", "NAME", "The name of the new index. Default: made from its fields"),
     unique: booleanFlag("unique", "The new index rejects two documents with the same values"),
-    dropped: textFlag("drop", "NAME", "Deletes this index")
+    indexToDrop: textFlag("drop", "NAME", "Deletes this index")
   },
-  Effect.fnUntraced(function* ({ collection, dropped, fields, name, unique }) {
+  Effect.fnUntraced(function* ({ collection, fields, indexToDrop, name, unique }) {
     // Rejects --unique or --name without FIELDS, and FIELDS in MongoDB's form, such as {city:1}.
     if (fields === undefined ? unique || name !== undefined : /[{:]/.test(fields))
       return yield* failCommand(
         `name the fields of the new index, as in: distri db index ${collection} city,age`
       )
     const operations: Array<SingleOperation> = []
-    if (dropped !== undefined) operations.push({ _tag: "DeleteIndex", collection, index: dropped })
+    if (indexToDrop !== undefined)
+      operations.push({ _tag: "DeleteIndex", collection, index: indexToDrop })
     if (fields !== undefined) {
       const defaultName = `by_${fields.replaceAll(/\W+/g, "_")}`.slice(0, 64)
       operations.push({

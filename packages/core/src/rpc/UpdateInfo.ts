@@ -103,7 +103,7 @@ export const LoadInfo = Schema.Struct({
 export type LoadInfo = typeof LoadInfo.Type
 
 /**
- * A service the node offers. `meanMs`: mean time of its handler here; 0 before the first call. `fingerprint`:
+ * A service the node offers. `meanMs`: mean time of its handler; 0 before the first call. `fingerprint`:
  * a hash of its schemas. `repeat`: whether a call may be retried (`Repeat` in `Access.ts`).
  *
  * @category schemas
@@ -163,7 +163,7 @@ const fields = Schema.Struct({
   /** The node's weight in placement. By default the number of cores. */
   capacity: Schema.Finite.check(Schema.isBetween({ minimum: 0.001, maximum: 100_000 })),
   services: Schema.Array(ServiceInfo).check(Schema.isMaxLength(1_000)),
-  /** Absent if unchanged since the previous report. */
+  /** Absent if unchanged since the previous report, or if the receiver may not see them. */
   collections: Schema.optionalKey(
     Schema.Array(CollectionInfo).check(Schema.isMaxLength(collectionsMax))
   ),
@@ -173,7 +173,10 @@ const fields = Schema.Struct({
   ),
   /** The wall clock when the report was made, in ms. */
   clock: Count,
-  /** A digest of the database at log position `index`: equal on all nodes, or they have diverged. */
+  /**
+   * A hash of the database at log index `index`. If two nodes report different hashes for one index, they
+   * have diverged. Absent in a `redacted` report.
+   */
   digest: Schema.optionalKey(
     Schema.Struct({ index: Count, value: Schema.String.check(Schema.isMaxLength(128)) })
   )
@@ -191,7 +194,8 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
   /**
    * Builds a report within the size limit, so that a node with many collections or services can still report.
    * Keeps as many of the most recently changed collections as fit. If the services alone exceed the limit,
-   * their mean times are set to 0.
+   * sets their mean times to 0, which is shorter as JSON. Throws if the report is still too large, or if it
+   * is too large and `collections` is absent.
    */
   static truncated(info: typeof fields.Type): UpdateInfo {
     const { collections, ...otherFields } = info
@@ -203,18 +207,18 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
       : withoutMeanTimes(otherFields)
     let freeBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
     const recent = collections.toSorted((a, b) => b.version - a.version).slice(0, collectionsMax)
-    const firstExcess = recent.findIndex(
-      (collection) => (freeBytes -= jsonBytesOf(collection) + 1) < 0
-    )
-    return new UpdateInfo({
-      ...rest,
-      collections: firstExcess === -1 ? recent : recent.slice(0, firstExcess)
-    })
+    const kept: Array<CollectionInfo> = []
+    for (const collection of recent) {
+      freeBytes -= jsonBytesOf(collection) + ",".length
+      if (freeBytes < 0) break
+      kept.push(collection)
+    }
+    return new UpdateInfo({ ...rest, collections: kept })
   }
 
   /**
-   * A string that differs between two reports if their content differs significantly. Omits fields that
-   * change in every report, such as `seq`.
+   * A string that differs between two reports if the change is worth sending. Omits fields that change in
+   * every report, such as `seq`.
    */
   static contentKey({
     load,
@@ -235,7 +239,7 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
       `${node} ${incarnation} ${state} ${role} ${services.length}`
   )
 
-  /** The same report without `collections`, which tells the receiver that they are unchanged. */
+  /** The same report without `collections`, for a receiver that has them already or may not see them. */
   static withoutCollections(info: UpdateInfo): UpdateInfo {
     const { collections: _, ...rest }: typeof fields.Type = info
     // The remaining fields are already validated.

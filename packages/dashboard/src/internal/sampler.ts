@@ -13,11 +13,12 @@ import type { Status } from "./api.ts"
 import type { Reply } from "./overview/nodes.ts"
 import * as Overview from "./overview/overview.ts"
 
+/** Returns the cloud's status as of the latest poll. Polls first if a poll is due. */
 export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "supervisor">>
 
 const timeout = "1500 millis"
-/** After a longer pause between two polls, the history starts again. */
-const pauseMaxMs = 65_000
+/** If a poll is overdue by more than this, the history starts again. */
+const overdueMaxMs = 65_000
 
 const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
@@ -34,10 +35,10 @@ export const makeSampler = Effect.fnUntraced(function* (
    * Polls if a poll was due at `requestedMs`, when the request arrived. So the requests that queued behind a
    * slow poll cause at most one more poll.
    */
-  const sample = Effect.fnUntraced(function* (requestedMs: number) {
+  const getStatus = Effect.fnUntraced(function* (requestedMs: number) {
     if (state === undefined || requestedMs >= nextPollMs) {
       const nowMs = yield* monotonicMs
-      const previous = nowMs - nextPollMs > pauseMaxMs ? undefined : state
+      const previous = nowMs - nextPollMs > overdueMaxMs ? undefined : state
       nextPollMs = nowMs + intervalMs
       state = Overview.step(previous, yield* poll(client))
     }
@@ -49,7 +50,7 @@ export const makeSampler = Effect.fnUntraced(function* (
   })
   // Forked, so that a page that closes does not interrupt the poll.
   const sampler: Sampler = Effect.flatMap(monotonicMs, (nowMs) =>
-    lock.withPermit(sample(nowMs))
+    lock.withPermit(getStatus(nowMs))
   ).pipe(Effect.withTracerEnabled(false), Effect.forkIn(scope), Effect.flatMap(Fiber.join))
   return sampler
 })
@@ -61,22 +62,23 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   const orUndefined = Effect.catch(({ message }: Error) =>
     Effect.sync(() => void (error ??= message))
   )
-  const reports = Effect.map(Stream.runHead(nodes), (views) =>
+  const readReports = Effect.map(Stream.runHead(nodes), (views) =>
     Array.from(Option.getOrThrow(views).values(), ({ info }) => info)
   )
   // Any call discovers the nodes, because a node sends all their reports before its first reply.
-  if ((yield* reports).length === 0) yield* orUndefined(call(StatsService, undefined, { timeout }))
+  if ((yield* readReports).length === 0)
+    yield* orUndefined(call(StatsService, undefined, { timeout }))
 
-  const ask = ({ address, services }: UpdateInfo): Effect.Effect<Reply, Error> => {
+  const fetchStats = ({ address, services }: UpdateInfo): Effect.Effect<Reply, Error> => {
     const options = { node: Address.make(address), timeout } as const
     return services.some(({ name }) => name === DetailedStats._tag)
       ? call(DetailedStats, undefined, options)
       : Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
   }
   const samples = yield* Effect.forEach(
-    yield* reports,
+    yield* readReports,
     (info) =>
-      Effect.map(orUndefined(ask(info)), (reply) => ({
+      Effect.map(orUndefined(fetchStats(info)), (reply) => ({
         info,
         // Another node may have taken over the address.
         reply: reply?.stats.node === info.node ? reply : undefined

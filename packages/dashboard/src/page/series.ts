@@ -12,7 +12,7 @@ export const append = (series: Series | undefined, value: number | undefined): S
 
 type Samples = ReadonlyArray<number | null | undefined>
 
-/** Skips missing samples. The result is undefined if all are missing. */
+/** Reduces the samples that are not missing to one number, or to undefined if all are missing. */
 const combine = (reducer: (a: number, b: number) => number) => (samples: Samples) => {
   const known = samples.filter((sample) => typeof sample === "number")
   return known.length === 0 ? undefined : known.reduce((a, b) => reducer(a, b))

@@ -3,7 +3,7 @@
  * change affects at most one voter, so that every old majority overlaps every new majority (Ongaro's
  * dissertation, §4.1). A larger change enters a joint configuration (Raft §6), in which decisions need a
  * majority of both the old voters (the outgoing half) and the new ones (the incoming half). A change without
- * steps leaves the joint configuration.
+ * steps ends the joint configuration.
  *
  * Only `applyChange` rejects a change that has no effect. The functions that it calls accept one.
  */
@@ -15,7 +15,7 @@ import { type Configuration, isJoint, sameConfiguration, sortedIds } from "./Con
  * Why a change is invalid.
  *
  * - `AlreadyJoint`: the change enters a joint configuration, but the configuration is already joint.
- * - `NotJoint`: the change leaves a joint configuration, but the configuration is not joint.
+ * - `NotJoint`: the change ends a joint configuration, but the configuration is not joint.
  * - `Joint`: the change is simple, but the configuration is joint.
  * - `NoVoters`: no voter would remain.
  * - `NoVotersYet`: there are no voters to form the outgoing half of a joint configuration.
@@ -55,11 +55,10 @@ export const applyChange = (
 
 const transition = (configuration: Configuration, change: ConfChange) => {
   if (change.changes.length === 0) return leaveJoint(configuration)
-  if (change.transition !== "Auto") {
-    return enterJoint(configuration, change.transition === "JointImplicit", change.changes)
-  }
+  const autoLeave = change.transition !== "JointExplicit"
+  if (change.transition !== "Auto") return enterJoint(configuration, autoLeave, change.changes)
   const next = applySimple(configuration, change.changes)
-  return next === "SeveralVoters" ? enterJoint(configuration, true, change.changes) : next
+  return next === "SeveralVoters" ? enterJoint(configuration, autoLeave, change.changes) : next
 }
 
 /**
@@ -101,7 +100,7 @@ export const leaveJoint = (configuration: Configuration): Configuration | ConfCh
   }
 }
 
-/** Each step removes its node from all three sets, then adds it to the set for its new role, if any. */
+/** Each step clears its node's role, then assigns the new one, if any. `votersOutgoing` does not change. */
 const applySteps = (
   configuration: Configuration,
   steps: ReadonlyArray<ConfChangeStep>

@@ -53,31 +53,30 @@ export class SimFile {
   sync(): void {
     this.resizeDurable(this.cachedSize)
     for (const sector of this.dirtySectors.keys()) this.persist(sector, this.cachedSector(sector))
-    this.loseWaiting()
+    this.markAllClean()
   }
 
   /** Persists only the sectors of one write, as `O_DSYNC` does. */
   syncWrite(offset: number, length: number): void {
     this.resizeDurable(Math.max(this.durableSize, offset + length))
     for (const sector of sectorsOf(offset, length)) this.persist(sector, this.cachedSector(sector))
-    this.loseWrite(offset, length)
+    this.markClean(offset, length)
   }
 
-  /** Marks the sectors of one write as clean, without persisting them. */
+  /** Simulates a failed `sync`: programs still see the unsynced bytes, but no later sync persists them. */
+  loseWaiting(): void {
+    this.markAllClean()
+  }
+
+  /** Simulates a failed `syncWrite`: like `loseWaiting`, for the sectors of one write. */
   loseWrite(offset: number, length: number): void {
-    for (const sector of sectorsOf(offset, length)) this.dirtySectors.delete(sector)
+    this.markClean(offset, length)
   }
 
   /**
-   * Marks all sectors as clean, without persisting them. On its own this simulates a failed sync: programs
-   * still see the unsynced bytes, but no later sync persists them.
+   * Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). With the
+   * same probability the file keeps one of its unsynced sizes. Bytes beyond the resulting size are lost.
    */
-  loseWaiting(): void {
-    this.dirtySectors = new Map()
-    this.unsyncedSizes = []
-  }
-
-  /** Keeps synced data, and each unsynced sector independently with probability `keepRatio` (SIM4). */
   crash(random: Random, keepRatio: number): void {
     const keepsGrowth = random.chance(keepRatio) && this.unsyncedSizes.length > 0
     if (keepsGrowth) this.resizeDurable(Math.max(this.durableSize, random.pick(this.unsyncedSizes)))
@@ -87,7 +86,7 @@ export class SimFile {
     }
     this.cachedBytes = this.durableBytes.slice(0, this.durableSize)
     this.cachedSize = this.durableSize
-    this.loseWaiting()
+    this.markAllClean()
   }
 
   /** Simulates bit rot in old data: flips one bit in both the cached and the durable contents. */
@@ -103,6 +102,15 @@ export class SimFile {
     copy.write(0, this.durableBytes.subarray(0, this.durableSize))
     copy.sync()
     return copy
+  }
+
+  private markClean(offset: number, length: number): void {
+    for (const sector of sectorsOf(offset, length)) this.dirtySectors.delete(sector)
+  }
+
+  private markAllClean(): void {
+    this.dirtySectors = new Map()
+    this.unsyncedSizes = []
   }
 
   private cachedSector(sector: number): Uint8Array {

@@ -18,17 +18,20 @@ import { some, type Segment } from "./Path.ts"
 // Read from the module once, because `test` runs for every document of a scan.
 const { entryCost, spend, stepCost } = Work
 
-type Sized = Pick<Stored, "document" | "bytes">
+type SizedDocument = Pick<Stored, "document" | "bytes">
 
 /** @category models */
 export interface Matcher {
   /** Tests a document without pausing. */
   readonly matches: (document: Document) => boolean
-  /** The maximum number of times that the filter traverses a document. */
+  /** The maximum number of times that the filter walks (traverses) a document. */
   readonly walks: number
   /** Returns the same result as `matches`, but can pause between clauses. */
-  readonly inSteps: (stored: Sized) => Work.Work<boolean>
-  /** The filter's paths, if it consists of one `$eq` or `$in` for each. An index on them covers it. */
+  readonly inSteps: (stored: SizedDocument) => Work.Work<boolean>
+  /**
+   * The paths that the filter tests, if all its clauses are `$eq` or `$in`, each on a different path. An
+   * index lookup may then replace the filter. Undefined otherwise.
+   */
   readonly equalityPaths?: ReadonlyArray<string> | undefined
 }
 
@@ -40,7 +43,7 @@ export const make = (node: Expression): Matcher => {
     walks: walksOf(node),
     equalityPaths: equalityPathsOf(node),
     inSteps: ({ bytes, document }) =>
-      Work.andThen((select ??= selectByNode(node))([document], bytes), isNonEmpty)
+      Work.andThen((select ??= compileSelect(node))([document], bytes), isNonEmpty)
   }
 }
 
@@ -55,7 +58,7 @@ export const of = (matches: Matcher["matches"]): Matcher => ({
 export const always: Matcher = of(() => true)
 
 /** Whether the filter is true of a document. @category predicates */
-export const test = (matcher: Matcher, stored: Sized): Work.Work<boolean> => {
+export const test = (matcher: Matcher, stored: SizedDocument): Work.Work<boolean> => {
   const cost = matcher.walks * stored.bytes
   if (cost > stepCost) return matcher.inSteps(stored)
   spend(entryCost + cost)
@@ -90,22 +93,22 @@ type Values = ReadonlyArray<Value>
 /** Returns the `values` that pass, in order. Traversing all of them once costs at most `bytes`. */
 type Select = (values: Values, bytes: number) => Work.Work<Values>
 
-const selectByNode = (node: Expression): Select => {
-  if (node._tag === "Field") return selectByTest(node.path.segments, node.test)
-  const parts = node.nodes.map(selectByNode)
+const compileSelect = (node: Expression): Select => {
+  if (node._tag === "Field") return compileFieldSelect(node.path.segments, node.test)
+  const parts = node.nodes.map(compileSelect)
   if (node._tag === "And") return all(parts)
   const none = all(parts.map(not))
   return node._tag === "Nor" ? none : not(none)
 }
 
-const selectByTest = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
+const compileFieldSelect = (segments: ReadonlyArray<Segment>, condition: Test): Select => {
   if (condition._tag === "Not")
-    return not(all(condition.tests.map((each) => selectByTest(segments, each))))
+    return not(all(condition.tests.map((each) => compileFieldSelect(segments, each))))
   if (condition._tag !== "ElemMatch") return where(ofTests(segments, [condition]))
   const parts =
     "node" in condition
-      ? [where(isObject), selectByNode(condition.node)]
-      : condition.tests.map((each) => selectByTest([], each))
+      ? [where(isObject), compileSelect(condition.node)]
+      : condition.tests.map((each) => compileFieldSelect([], each))
   return withElement(segments, all(parts))
 }
 
@@ -129,12 +132,13 @@ const not =
     Work.andThen(select(values, bytes), (passed) => {
       if (!isNonEmpty(passed)) return values
       // `passed` is a subsequence of `values`, so one pass over both finds the rest.
-      let at = 0
+      let nextPassed = 0
       const hasFailed = (value: Value) => {
-        if (value !== passed[at]) return true
-        at += 1
+        if (value !== passed[nextPassed]) return true
+        nextPassed += 1
         return false
       }
+      // `hasFailed` does not traverse a value, so the cost is one unit for each.
       return where(hasFailed)(values, values.length)
     })
 

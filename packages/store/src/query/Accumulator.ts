@@ -11,14 +11,14 @@ export interface Accumulator {
   result(): Value
 }
 
-/** @category constructors */
+/** For each operator, a function that makes a new accumulator. @category constructors */
 export const byOperator: ReadonlyMap<string, () => Accumulator> = new Map(
   Object.entries({
     $count: () => new Count(),
     $sum: () => new Sum(),
     $avg: () => new Average(),
-    $min: () => new Extreme(-1),
-    $max: () => new Extreme(1)
+    $min: () => new Extremum(-1),
+    $max: () => new Extremum(1)
   })
 )
 
@@ -61,10 +61,10 @@ class Average extends Sum {
 }
 
 /** The greatest value or, with the sign -1, the least. Ignores null and missing fields. */
-class Extreme implements Accumulator {
+class Extremum implements Accumulator {
   private readonly sign: 1 | -1
   private best: Value = null
-  /** The cost of a comparison with `best`, which may traverse all of it. */
+  /** The cost of a comparison with `best`, which may traverse all of it. 0 for primitives and dates. */
   private bestCost = 0
 
   constructor(sign: 1 | -1) {

@@ -16,7 +16,7 @@ export interface Options {
   readonly matcher: Matcher
   /** Documents that have expired by this log time are skipped. Undefined if the collection has no expiry. */
   readonly time: LogTime | undefined
-  /** Whether the candidates can contain a document more than once. */
+  /** Whether the candidates can contain a document more than once, as those of a multikey index can. */
   readonly multi: boolean
 }
 
@@ -38,7 +38,7 @@ export class Matches {
   private batch: ReadonlyArray<Stored> = []
   private position = 0
   /** Set while the filter is paused in the middle of a document. */
-  private pending: { readonly stored: Stored; readonly isMatch: Paused<boolean> } | undefined
+  private pending: { readonly stored: Stored; readonly filterResult: Paused<boolean> } | undefined
 
   constructor(candidates: Candidates, { matcher, multi, time }: Options) {
     this.candidates = candidates
@@ -57,7 +57,7 @@ export class Matches {
     const { pending } = this
     if (pending !== undefined) {
       this.pending = undefined
-      if (this.tryAccept(pending.stored, pending.isMatch.resume())) return true
+      if (this.tryAccept(pending.stored, pending.filterResult.resume())) return true
     }
     while (this.budget > 0 && !shouldYield()) {
       if (this.position === this.batch.length && !this.nextBatch()) return false
@@ -65,8 +65,8 @@ export class Matches {
       this.budget -= 1
       this.scanned += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
-      const isMatch = test(this.matcher, stored)
-      if (isMatch !== false && this.tryAccept(stored, isMatch)) return true
+      const filterResult = test(this.matcher, stored)
+      if (filterResult !== false && this.tryAccept(stored, filterResult)) return true
     }
     return false
   }
@@ -80,9 +80,10 @@ export class Matches {
     return true
   }
 
-  private tryAccept(stored: Stored, isMatch: Work<boolean>): boolean {
-    if (typeof isMatch !== "boolean") this.pending = { stored, isMatch }
-    if (isMatch !== true) return false
+  /** Makes `stored` the current document if it qualifies. If the filter has paused, sets `pending`. */
+  private tryAccept(stored: Stored, filterResult: Work<boolean>): boolean {
+    if (typeof filterResult !== "boolean") this.pending = { stored, filterResult }
+    if (filterResult !== true) return false
     if (this.time !== undefined && stored.expiresMs <= this.time) return false
     if (!this.markSeen(stored)) return false
     this.value = stored

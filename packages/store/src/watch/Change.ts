@@ -1,20 +1,22 @@
-/** Defines the change events that `apply` emits for watchers. */
+/** Defines the change events that applying a log entry emits for watchers. */
 import type { Stored } from "../state/State.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 
 /**
- * A change to one document. `op` is its position among the changes of the log entry `index`. `before` and
- * `after` are the document's old and new state, each absent if the document does not exist then.
+ * A change to one document. `before` and `after` are the document's old and new state, each absent if the
+ * document does not exist then.
  *
  * @category models
  */
 export interface Change {
+  /** The index of the log entry that made the change. */
   readonly index: LogIndex
+  /** The position among the changes of that entry, from 0. */
   readonly op: number
   readonly collection: string
   /**
-   * The log index at which the collection was created. It changes if the collection is dropped and created
-   * again.
+   * The collection's unique id: the log index at which it was created. It changes if the collection is
+   * dropped and created again.
    */
   readonly uid: LogIndex
   readonly id: string

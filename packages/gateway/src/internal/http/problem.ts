@@ -5,7 +5,7 @@ export const problemType = "application/problem+json"
 
 export type Headers = Readonly<Record<string, string>>
 
-interface Extras {
+interface ProblemOptions {
   /** Default: the status text without spaces, such as `NotFound`. */
   readonly code?: string | undefined
   /** The typed error of a service, as JSON. */
@@ -22,7 +22,7 @@ export class Problem {
   readonly json: string
   readonly headers: Headers
 
-  constructor(status: number, detail: string, { code, error, headers }: Extras = {}) {
+  constructor(status: number, detail: string, { code, error, headers }: ProblemOptions = {}) {
     const title = STATUS_CODES[status] ?? "Error"
     this.status = status
     this.detail = detail.slice(0, detailMaxLength)

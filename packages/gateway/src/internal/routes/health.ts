@@ -23,20 +23,21 @@ export const healthChecks = Effect.gen(function* () {
   const node = yield* Effect.serviceOption(CloudNode)
   const { documents } = Option.getOrElse(yield* Effect.serviceOption(Database), () => client)
   return {
-    ready: Option.isSome(node) ? nodeIsReady(node.value) : someNodeIsReady(client),
-    // Probes share a result, so their rate does not set the rate of log entries.
+    ready: Option.isSome(node) ? checkNodeReady(node.value) : checkSomeNodeReady(client),
+    // Probes share a result, so their rate does not set the rate of log entries. The check is
+    // uninterruptible, because the cache abandons a write once all its probes are interrupted.
     writes: Effect.uninterruptible(
-      yield* Effect.cachedWithTTL(writeCommits(documents), "500 millis")
+      yield* Effect.cachedWithTTL(checkWritesCommit(documents), "500 millis")
     )
   }
 })
 
-const nodeIsReady = ({ state }: CloudNode["Service"]): Check =>
+const checkNodeReady = ({ state }: CloudNode["Service"]): Check =>
   Effect.flatMap(state, (state) =>
     state === "ready" ? Effect.void : Effect.fail(`the node is ${state}`)
   )
 
-const someNodeIsReady = ({ nodes }: Client["Service"]): Check =>
+const checkSomeNodeReady = ({ nodes }: Client["Service"]): Check =>
   Stream.runForEach(Stream.take(nodes, 1), (views) =>
     Array.from(views.values()).some(({ info, status }) => status === "up" && info.state === "ready")
       ? Effect.void
@@ -47,7 +48,7 @@ const someNodeIsReady = ({ nodes }: Client["Service"]): Check =>
  * Commits a log entry that changes nothing: it deletes a document that does not exist, and the refusal proves
  * the commit. A read barrier is not enough: voters whose disks hang still confirm their leader.
  */
-const writeCommits = (documents: Documents<CloudError>): Check =>
+const checkWritesCommit = (documents: Documents<CloudError>): Check =>
   documents.execute({ _tag: "DeleteDocument", collection: "distri-health", id: "probe" }).pipe(
     Effect.timeout("1 second"),
     Effect.catch(({ _tag }) =>
