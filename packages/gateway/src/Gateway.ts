@@ -48,23 +48,24 @@ export class Gateway extends Context.Service<
     Gateway,
     InvalidAddress | ListenFailed | E,
     Client | Load | SecureRandom | R | Fallback.Requirements<RoutesR>
-    // The callbacks and routes run in the layer's context, which has the services that they require.
-  > => Tracing.detach(Layer.effect(Gateway, make(options as unknown as GatewayOptions)))
+  > =>
+    // The cast drops the requirements of the callbacks and routes: they run in the layer's context.
+    Tracing.detach(Layer.effect(Gateway, make(options as unknown as GatewayOptions)))
 }
 
 const make = Effect.fnUntraced(function* (options: GatewayOptions) {
   const settings = yield* Settings.make(options)
   const client = yield* Client
   const resources = makeResources(settings.limits)
-  const api = [
+  const documentedRoutes = [
     ...settings.services.map((service) => serviceRoute(client, service)),
     ...settings.collections.flatMap((collection) => collectionRoutes(client, collection)),
     ...(yield* healthRoutes),
     metricsRoute
   ]
   const routes = [
-    ...api,
-    ...(yield* openApiRoutes(api, options)),
+    ...documentedRoutes,
+    ...(yield* openApiRoutes(documentedRoutes, options)),
     yield* webSocketRoute(settings, resources)
   ]
   const fallback = options.routes && (yield* Fallback.make(options.routes, settings.limits))

@@ -6,7 +6,7 @@ import { Carrier } from "./Carrier.ts"
 import type { ImageError } from "./ImageError.ts"
 
 /**
- * Returns the original content of `file`, a PNG or a bare envelope that `Carrier.hide` made.
+ * Returns the original content of a `file` that `Carrier.hide` made: a PNG, or a bare envelope.
  *
  * A picture that was recompressed or resized fails with `NotDistri`. If the key belongs to another file, or
  * the encrypted bytes were altered, it fails with `WrongKeyOrTampered`.

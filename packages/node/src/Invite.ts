@@ -5,8 +5,9 @@
  *   distri-invite-1.CLAIMS.CERTIFICATE.SIGNATURE       each in base64url; the signature covers all before it
  * ```
  *
- * CLAIMS is JSON with the peer's name, the expiry and the node addresses. CERTIFICATE is the cloud's CA
- * certificate, so the device can authenticate a node before it sends the invite there.
+ * CLAIMS is JSON with the peer's name, the expiry, the node addresses, and a random id under which the cloud
+ * records the invite's use. CERTIFICATE is the cloud's CA certificate, so the device can authenticate a node
+ * before it sends the invite there.
  *
  * **Gotchas**: until it is used, an invite is a secret. The first device that uses it becomes the peer that
  * it names.

@@ -11,7 +11,7 @@ export interface Row {
   readonly line: number
 }
 
-const sampleRows = 50
+const sampleSize = 50
 
 /**
  * Detects the delimiter (from `prefix`, the beginning of `text`) and the header, unless `flags` sets them.
@@ -34,17 +34,17 @@ export const openTable = Effect.fnUntraced(function* (
   const allRows = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
   const sample = yield* allRows.pipe(
     Stream.filter(({ line }) => line >= (headerLine ?? 1)),
-    Stream.take(sampleRows),
+    Stream.take(sampleSize),
     Stream.runCollect
   )
   const header = headerLine === undefined ? findHeader(sample) : sample[0]
   if (header === undefined)
     return yield* failCommand("the input has no header; --header-line N says where it is")
-  const isHeader = ({ cells }: Row) =>
+  const repeatsHeader = ({ cells }: Row) =>
     cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
   const rows = Stream.filter(
     allRows,
-    (row) => row.line > header.line && countFilledCells(row) > 0 && !isHeader(row)
+    (row) => row.line > header.line && countFilledCells(row) > 0 && !repeatsHeader(row)
   )
   const title = sample.find(
     (row) =>
@@ -55,19 +55,22 @@ export const openTable = Effect.fnUntraced(function* (
 
 /**
  * A Distri export, which begins with `_id`, uses commas. Excel may name the delimiter in a first line such as
- * `sep=;`. Otherwise picks the candidate that splits the most lines into the same number of cells.
+ * `sep=;`. Otherwise picks the candidate that splits the most lines into the same number of cells. If that is
+ * under half of the lines, and the first line lacks the candidate, assumes one column and returns a comma.
  */
 const detectDelimiter = (prefix: string): string => {
   if (/^_id[,\r\n]/.test(prefix)) return ","
+  const declared = /^"?sep=(.)/.exec(prefix)?.[1]
+  if (declared !== undefined) return declared
   // Quoted cells are removed first, because they may contain any delimiter.
-  const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
+  const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleSize)
   const score = (delimiter: string) => {
     const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
     return Math.max(0, ...widths.map((width) => widths.filter((other) => other === width).length))
   }
   const best = ["\t", ";", ",", "|"].toSorted((a, b) => score(b) - score(a))[0]!
   const isOneColumn = score(best) * 2 < lines.filter(Boolean).length && !lines[0]!.includes(best)
-  return /^"?sep=(.)/.exec(prefix)?.[1] ?? (isOneColumn ? "," : best)
+  return isOneColumn ? "," : best
 }
 
 const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> =>
@@ -82,9 +85,12 @@ const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> 
     ),
     Stream.mapAccum(
       () => 1,
-      (line, cells) => [line + cells.join().split(/\r\n?|\n/).length, [{ cells, line }]]
+      (line, cells) => [line + countLines(cells), [{ cells, line }]]
     )
   )
+
+/** A quoted cell may contain line breaks. */
+const countLines = (cells: ReadonlyArray<string>) => cells.join().split(/\r\n?|\n/).length
 
 /** The number of cells that are not blank. */
 export const countFilledCells = ({ cells }: Row) =>
@@ -96,8 +102,8 @@ const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
   const widths = sample.map(countFilledCells)
   const tableWidth = Math.max(...widths)
   const lastEmptyRow = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
-  const isTitle = (row: Row) =>
+  const isPreamble = (row: Row) =>
     countFilledCells(row) < tableWidth &&
     (countFilledCells(row) <= 1 || row.cells[0]!.startsWith("# "))
-  return sample.slice(lastEmptyRow + 1).find((row) => !isTitle(row))
+  return sample.slice(lastEmptyRow + 1).find((row) => !isPreamble(row))
 }

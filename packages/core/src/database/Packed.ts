@@ -7,7 +7,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { isDate, isPlain } from "@distri/store/value/Compare"
-import * as Packed from "@distri/store/value/Packed"
+import * as PackedFormat from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
 
 /**
@@ -21,7 +21,7 @@ export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8A
   Schema.Uint8Array.pipe(
     Schema.decodeTo(Schema.Unknown, {
       decode: SchemaGetter.transformEffect((bytes: Uint8Array, options) => {
-        const decoded = Packed.decode(bytes)
+        const decoded = PackedFormat.decode(bytes)
         return decoded._tag === "Value"
           ? Effect.succeed<unknown>(decoded.value)
           : Effect.fail(
@@ -35,7 +35,7 @@ export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8A
       encode: SchemaGetter.transformEffect((value: unknown, options) => {
         const issue = encodingIssue(value, 0)
         return issue === undefined
-          ? Effect.succeed(Packed.encode(value as Value))
+          ? Effect.succeed(PackedFormat.encode(value as Value))
           : Effect.fail(new SchemaIssue.InvalidValue({ message: issue }, value, options))
       })
     }),

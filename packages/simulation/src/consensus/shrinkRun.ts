@@ -8,6 +8,7 @@ import { type Shrinker, numberShrinker, listShrinker, shrink } from "../fault/sh
 type FailingRun = RunOptions & { readonly faults: ReadonlyArray<Fault>; readonly clients: number }
 
 const clusterSizes = [1, 3, 5] as const
+const clientsMin = 0
 
 const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
   for (const size of clusterSizes) {
@@ -21,7 +22,7 @@ const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
 
 /**
  * Returns the smallest run found that violates the same rule as `options`, with its report. `clients` is the
- * number of clients in the failing run, from its report.
+ * number of clients in the failing run, from its report. `runs` counts the candidates that were tried.
  */
 export const shrinkRun = (
   options: RunOptions,
@@ -40,7 +41,7 @@ export const shrinkRun = (
       numberShrinker<FailingRun>(
         (candidate) => candidate.clients,
         (candidate, clientCount) => ({ ...candidate, clients: clientCount }),
-        0
+        clientsMin
       ),
       shrinkNodeCount
     ],

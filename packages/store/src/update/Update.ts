@@ -5,7 +5,7 @@
  * - A numeric segment selects an array element. An index equal to the length appends an element.
  * - A path through a scalar, or through an array by field name, is refused.
  * - `unset` removes fields but not array elements, and ignores missing fields.
- * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that fails `isExact`.
+ * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that fails `isPreciseEnough`.
  * - `operators.ts` has the other operators.
  *
  * The result is normalized (see `value/Normal.ts`) if the input was, and shares the unchanged parts with it.
@@ -55,14 +55,18 @@ export const applyChanges = (
   changes: Changes.Root,
   environment: Environment
 ): Work.Work<Updated | OperationRefused> => {
-  const context: Context = { language: environment.language, computed: new Map(), issue: undefined }
+  const context: Context = {
+    language: environment.language,
+    computedValues: new Map(),
+    issue: undefined
+  }
   // A `Compute` change derives its value with a function from `operators.ts`. That may pause, so all such
   // values are computed before the document is traversed.
   const computation = Work.reduce(changes.computed, context, (_, { compute, path }) => {
     Work.spend(Work.entryCost)
     const current = path.segments.reduce(step, document)
     return Work.andThen(compute(current, environment, document), (result) => {
-      if (result._tag === "Value") context.computed.set(compute, result.value)
+      if (result._tag === "Value") context.computedValues.set(compute, result.value)
       else context.issue ??= Issue.inField(result, path.text)
       return context
     })
@@ -78,14 +82,13 @@ export const applyChanges = (
 
 interface Context {
   readonly language: number
-  /** The new values of the `Compute` changes. */
-  readonly computed: Map<Compute, Value | undefined>
+  readonly computedValues: Map<Compute, Value | undefined>
   /** The first error. Once it is set, return values are ignored. */
   issue: Issue.Issue | undefined
 }
 
-const refuse = (context: Context, issue: string): undefined => {
-  context.issue = Issue.make(issue)
+const refuse = (context: Context, reason: string): undefined => {
+  context.issue = Issue.make(reason)
 }
 
 /** Returns the changed `value`. In both input and result, undefined means a missing field. */
@@ -102,7 +105,7 @@ const applyChange = (
     case "Inc":
       return increment(context, value === undefined ? 0 : value, change.by)
     case "Compute":
-      return context.computed.get(change.compute)
+      return context.computedValues.get(change.compute)
     case "Branch":
       return applyBranch(context, value, change)
   }
@@ -112,7 +115,7 @@ const increment = (context: Context, value: Value, amount: number): Value | unde
   if (typeof value !== "number") return refuse(context, "a value that is not a number")
   const sum = value + amount
   if (!Number.isFinite(sum)) return refuse(context, "a sum that is too large for a number")
-  return context.language === 1 || isExact(value, amount, sum)
+  return context.language === 1 || isPreciseEnough(value, amount, sum)
     ? sum
     : refuse(
         context,
@@ -121,11 +124,11 @@ const increment = (context: Context, value: Value, amount: number): Value | unde
 }
 
 /**
- * Whether `inc` accepts the sum. Within the range of safe integers, it accepts rounding, unless that loses
- * the whole increment. Beyond that range, it accepts only an unrounded sum, and only if `value` was not a
- * safe integer either: an integer counter cannot grow out of the range.
+ * Within the range of safe integers, `inc` accepts rounding, unless that loses the whole increment. Beyond
+ * that range, it accepts only an unrounded sum, and only if `value` was not a safe integer either: an integer
+ * counter cannot grow out of the range.
  */
-const isExact = (value: number, amount: number, sum: number): boolean =>
+const isPreciseEnough = (value: number, amount: number, sum: number): boolean =>
   Math.abs(sum) <= Number.MAX_SAFE_INTEGER
     ? amount === 0 || sum !== value
     : !Number.isSafeInteger(value) && sum - value === amount && sum - amount === value

@@ -6,8 +6,9 @@ const alphabet = new TextEncoder().encode(
 const padding = 0x3d // "="
 const ascii = new TextDecoder()
 
-/** The digit value of each ASCII character, or 64 if it is not in the alphabet. */
-const digits = new Uint8Array(128).fill(64)
+const notADigit = 64
+/** The digit value of each ASCII character. */
+const digits = new Uint8Array(128).fill(notADigit)
 alphabet.forEach((charCode, digit) => {
   digits[charCode] = digit
 })
@@ -16,12 +17,12 @@ alphabet.forEach((charCode, digit) => {
 export const encode = (bytes: Uint8Array): string => {
   const out = new Uint8Array(Math.ceil(bytes.length / 3) * 4)
   for (let at = 0, to = 0; at < bytes.length; at += 3, to += 4) {
-    const rest = bytes.length - at
+    const bytesLeft = bytes.length - at
     const triple = (bytes[at]! << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
     out[to] = alphabet[triple >>> 18]!
     out[to + 1] = alphabet[(triple >>> 12) & 63]!
-    out[to + 2] = rest > 1 ? alphabet[(triple >>> 6) & 63]! : padding
-    out[to + 3] = rest > 2 ? alphabet[triple & 63]! : padding
+    out[to + 2] = bytesLeft > 1 ? alphabet[(triple >>> 6) & 63]! : padding
+    out[to + 3] = bytesLeft > 2 ? alphabet[triple & 63]! : padding
   }
   return ascii.decode(out)
 }
@@ -34,8 +35,8 @@ export const decode = (text: string): Uint8Array | undefined => {
   const end = text.length - paddingLength
   let bitBuffer = 0
   for (let at = 0, to = 0; at < end; at += 1) {
-    const digit = digits[text.charCodeAt(at)] ?? 64
-    if (digit === 64) return undefined
+    const digit = digits[text.charCodeAt(at)] ?? notADigit
+    if (digit === notADigit) return undefined
     bitBuffer = ((bitBuffer << 6) | digit) & 0xffffff
     if (at % 4 === 0) continue
     // The second, third and fourth digit of a group each complete a byte, and leave 4, 2 and 0 bits over.

@@ -31,24 +31,29 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
   const isEnabled = () => replica.current().language === Language.latest
+  /** Wider than `requiresLatest`: also true if language 1 can run the command, but with fewer checks. */
   const usesLatest = ({ language, operation }: Omit<Command, "sender">) =>
     language > 1 || mayBeInexact(replica.current(), operation)
 
   /** Tries to enable the latest language. Returns the nodes that prevent that, each with its reason. */
-  const enable = Effect.fnUntraced(function* (isRequired: boolean, timeout: Duration.Duration) {
+  const tryEnable = Effect.fnUntraced(function* (
+    operations: ReadonlyArray<Operation>,
+    timeout: Duration.Duration
+  ) {
     const outdated = yield* nodes.outdated
-    if (outdated.length === 0)
+    if (outdated.length === 0) {
       yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
-    // The write is about to be refused, so catch up with the log first. Another node may have enabled the
-    // language, and run an earlier attempt of this write.
-    else if (isRequired)
+    } else if (operations.some(requiresLatest)) {
+      // A refusal says that nothing was written, but another node may have enabled the language and run an
+      // earlier attempt of this write. So catch up with the log first.
       yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.applied)
+    }
     return isEnabled() ? [] : outdated
   })
 
-  const enableWithin = (operations: ReadonlyArray<Operation>, timeLimit: Duration.Input) => {
-    const timeout = Duration.fromInputUnsafe(timeLimit)
-    return enable(operations.some(requiresLatest), timeout).pipe(
+  const tryEnableWithin = (operations: ReadonlyArray<Operation>, timeoutInput: Duration.Input) => {
+    const timeout = Duration.fromInputUnsafe(timeoutInput)
+    return tryEnable(operations, timeout).pipe(
       Effect.timeout(timeout),
       // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
       Effect.mapError((error) =>
@@ -66,7 +71,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     one: (operation, sender, id, timeout, caller) => {
       if (isEnabled() || !usesLatest({ language: Language.of(operation), operation }))
         return propose.one(operation, sender, id, timeout, caller)
-      return Effect.flatMap(enableWithin([operation], timeout), ({ remaining, outdated }) =>
+      return Effect.flatMap(tryEnableWithin([operation], timeout), ({ remaining, outdated }) =>
         Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
           propose.one(downgraded, sender, id, remaining, caller)
         )
@@ -76,7 +81,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
       if (isEnabled() || !proposals.some(({ command }) => usesLatest(command)))
         return propose.all(proposals, timeout)
       const operations = proposals.map(({ command }) => command.operation)
-      return Effect.flatMap(enableWithin(operations, timeout), ({ remaining, outdated }) =>
+      return Effect.flatMap(tryEnableWithin(operations, timeout), ({ remaining, outdated }) =>
         proposeValid(propose, proposals.map(downgradeProposal(outdated)), remaining)
       )
     }
@@ -105,10 +110,9 @@ const mayBeInexact = (state: State, operation: Operation): boolean => {
     const path = parsePath(pathText)
     const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
     const amount = Math.abs(Number(operand)) || 1
-    return (
-      amount > 2 ** 40 ||
-      (typeof value === "number" && Math.abs(value) > 2 ** 50 * Math.min(1, amount))
-    )
+    // A fractional amount is lost in rounding at a proportionally smaller value.
+    const valueMax = 2 ** 50 * Math.min(1, amount)
+    return amount > 2 ** 40 || (typeof value === "number" && Math.abs(value) > valueMax)
   })
 }
 
@@ -131,6 +135,7 @@ const downgradeProposal = (outdated: ReadonlyArray<string>) => (proposal: Propos
 
 /** The error for an operation that the `outdated` nodes cannot apply. Each item is a node and a reason. */
 export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<string>) => {
+  // `reads` is the field that makes a batch a transaction.
   const feature = Language.newFeatureOf(Language.withoutSchemaChecks(operation)) ?? "reads"
   return new InvalidCommand({
     path: "language",

@@ -1,6 +1,6 @@
 /**
  * Stores snapshots in the data folder, one file each. A file appears atomically, once it is complete. It is
- * named after the snapshot's `reference`, and holds checksummed chunks and a footer
+ * named after the snapshot's id (`reference`), and holds checksummed chunks and a footer
  * (`pure/SnapshotLayout.ts`).
  *
  * A snapshot is written before the log record that refers to it, so the latest few unreferenced files are
@@ -134,19 +134,20 @@ export const findCorruption = (folder: Folder, expected: StoredSnapshot) => {
   )
 }
 
+/** Returns undefined if the file is damaged. */
 const readFooter = Effect.fnUntraced(function* (file: DiskFile) {
   const size = yield* file.size
   const at = Math.max(0, size - Layout.footerBytes)
   return Layout.decodeFooter(yield* file.readAt(at, Layout.footerBytes), size)
 })
 
-/** Streams the data from `offset` to its size `bytes`. Both count data only, without the checksums. */
-const readChunks = (file: DiskFile, reference: string, bytes: number, offset: number) =>
+/** Streams the data from `offset` to `dataSize`. Both count bytes of data only, without the checksums. */
+const readChunks = (file: DiskFile, reference: string, dataSize: number, offset: number) =>
   Stream.paginate(
     offset,
     Effect.fnUntraced(function* (from: number) {
-      if (from >= bytes) return [[], Option.none<number>()] as const
-      const { index, position, length } = Layout.chunkAt(from, bytes)
+      if (from >= dataSize) return [[], Option.none<number>()] as const
+      const { index, position, length } = Layout.chunkAt(from, dataSize)
       const chunk = yield* Effect.catchTag(file.readAt(position, length), "DiskFailed", (error) =>
         failUnreadable(reference, error)
       )
@@ -175,7 +176,7 @@ const toRemoveError = (cause: DiskFailed) =>
 /** The writer syncs after this many chunks, because one long sync would delay the syncs of the log. */
 const unsyncedChunksMax = 32
 
-/** Writes the temporary file `tempName`, syncs it, and renames it to `name`. On failure, removes `tempName`. */
+/** Writes the file `tempName`, syncs it, and renames it to `name`. On failure, removes `tempName`. */
 const writeFile = <E>(
   folder: Folder,
   name: string,
@@ -216,18 +217,18 @@ const writeChunks = Effect.fnUntraced(function* <E>(
 ) {
   const hash = Sha256.make()
   const chunk = new Uint8Array(Layout.checksumBytes + Layout.chunkBytes)
-  let filled = Layout.checksumBytes
-  let index = 0
+  let chunkOffset = Layout.checksumBytes
+  let chunksWritten = 0
   let fileOffset = 0
 
   const flush = Effect.fnUntraced(function* () {
-    const contents = chunk.subarray(0, filled)
-    Layout.writeChunkChecksum(contents, index)
+    const contents = chunk.subarray(0, chunkOffset)
+    Layout.writeChunkChecksum(contents, chunksWritten)
     yield* file.writeAt(fileOffset, contents)
-    fileOffset += filled
-    index += 1
-    filled = Layout.checksumBytes
-    if (index % unsyncedChunksMax === 0) yield* file.sync
+    fileOffset += chunkOffset
+    chunksWritten += 1
+    chunkOffset = Layout.checksumBytes
+    if (chunksWritten % unsyncedChunksMax === 0) yield* file.sync
   }, Effect.mapError(toWriteError))
 
   yield* Stream.runForEach(
@@ -235,17 +236,17 @@ const writeChunks = Effect.fnUntraced(function* <E>(
     Effect.fnUntraced(function* (bytes: Uint8Array) {
       hash.update(bytes)
       for (let from = 0; from < bytes.length;) {
-        const length = Math.min(bytes.length - from, chunk.length - filled)
-        chunk.set(bytes.subarray(from, from + length), filled)
-        filled += length
+        const length = Math.min(bytes.length - from, chunk.length - chunkOffset)
+        chunk.set(bytes.subarray(from, from + length), chunkOffset)
+        chunkOffset += length
         from += length
-        if (filled === chunk.length) yield* flush()
+        if (chunkOffset === chunk.length) yield* flush()
       }
     })
   )
-  if (filled > Layout.checksumBytes) yield* flush()
+  if (chunkOffset > Layout.checksumBytes) yield* flush()
   const footer = {
-    bytes: fileOffset - Layout.checksumBytes * index,
+    bytes: fileOffset - Layout.checksumBytes * chunksWritten,
     digest: Layout.hex(hash.digest())
   }
   yield* Effect.mapError(file.writeAt(fileOffset, Layout.encodeFooter(footer)), toWriteError)

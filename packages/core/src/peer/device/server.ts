@@ -23,14 +23,11 @@ import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
-/**
- * Connections per remote peer. One attempt may briefly open 17: to and from 8 addresses, and one through a
- * relaying node.
- */
-const connectionsMax = 32
-/** Concurrent requests per remote peer. Also bounds the replies buffered for a peer that does not read. */
-const requestsMax = 32
-/** How long the caller may dial this peer after its connection request was answered. */
+/** One attempt may briefly open 17: to and from 8 addresses, and one through a relaying node. */
+const connectionsPerPeerMax = 32
+/** Bounds concurrent requests, and thereby the replies buffered for a peer that does not read. */
+const requestsPerPeerMax = 32
+/** How long the requesting peer may dial this one after its connection request was answered. */
 const acceptWindow = "15 seconds"
 
 /** How long running handlers may take to finish when the peer stops. */
@@ -48,8 +45,9 @@ export const start = Effect.fnUntraced(function* (
       ReadResource.toLayer((range) => Owner.readChunk(owner, range)),
       Layer.succeed(ServiceLimits, {
         ...defaultLimits,
-        connectionMax: requestsMax,
-        connectionWaitsMax: requestsMax
+        // Both limits count the requests on one connection.
+        connectionMax: requestsPerPeerMax,
+        connectionWaitsMax: requestsPerPeerMax
       }),
       Halt.layer
     ]),
@@ -72,18 +70,21 @@ export const start = Effect.fnUntraced(function* (
       side: "callee",
       onConnection: (connection) => serve(peer, connection)
     })
-    // Continue after a failure: the answer may have reached the caller anyway.
+    // Continue after a failure: the answer may have reached the requesting peer anyway.
     yield* Effect.ignore(
       call(AnswerPeer, { session, addresses: addresses() }, { timeout: "5 seconds" })
     )
+    // The sleep keeps the scope open, and with it the registration that admits incoming connections.
     yield* Effect.all([dial(routes), Effect.sleep(acceptWindow)], { concurrency: 2 })
   }, Effect.scoped)
 
   yield* server.open
-  const idle = Effect.timeoutOption(server.awaitIdle, drainTimeout)
-  yield* Effect.addFinalizer(() => Effect.all([server.drain, idle, server.stop]))
-  yield* Lists.streamChanges((after) => call(FollowCalls, { after })).pipe(
-    eachItem,
+  const awaitHandlers = Effect.timeoutOption(server.awaitIdle, drainTimeout)
+  yield* Effect.addFinalizer(() => Effect.all([server.drain, awaitHandlers, server.stop]))
+  const connectRequests = Lists.streamChanges((after) => call(FollowCalls, { after })).pipe(
+    eachItem
+  )
+  yield* connectRequests.pipe(
     Stream.runForEach((request) =>
       FiberMap.run(attempts, request.session, acceptRequest(request), { onlyIfMissing: true })
     ),
@@ -109,7 +110,7 @@ const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Servi
     onHeartbeat: constUndefined,
     onClose: constUndefined
   }
-  // All connections of one peer get the same connection id, so that they share one `requestsMax`.
+  // All connections of one peer get the same connection id, so that they share one `requestsPerPeerMax`.
   const peers = new Map<
     PeerId,
     { readonly connectionId: number; readonly permits: Semaphore.Semaphore }
@@ -117,7 +118,7 @@ const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Servi
   return (peer: PeerId, connection: Connection) => {
     const peerState = peers.get(peer) ?? {
       connectionId: peers.size,
-      permits: Semaphore.makeUnsafe(connectionsMax)
+      permits: Semaphore.makeUnsafe(connectionsPerPeerMax)
     }
     peers.set(peer, peerState)
     return Effect.asVoid(

@@ -56,7 +56,11 @@ export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> =
   ]
 }
 
-/** The error for a difference between schemas, as the caller sees it. @category errors */
+/**
+ * The error for a difference between schemas, as the caller sees it. `started`: whether the handler has run.
+ *
+ * @category errors
+ */
 export const schemaMismatch = (
   service: string,
   { caller, node, path }: Omit<Difference, "severity">,
@@ -104,12 +108,12 @@ class Comparison {
   }
 
   /** The arguments are indexes into each side's `Shape.types`. */
-  #compareTypes(writerType: number, readerType: number): Mismatches {
-    const pair = `${writerType} ${readerType}`
+  #compareTypes(writerIndex: number, readerIndex: number): Mismatches {
+    const pair = `${writerIndex} ${readerIndex}`
     if (!this.#cache.has(pair)) {
       // This placeholder ends the recursion for a type that contains itself.
       this.#cache.set(pair, [])
-      const mismatches = this.#compareUnions(writerType, readerType).toSorted(
+      const mismatches = this.#compareUnions(writerIndex, readerIndex).toSorted(
         (one, other) => rank(other) - rank(one)
       )
       this.#cache.set(pair, mismatches.slice(0, mismatchesMax))
@@ -118,18 +122,18 @@ class Comparison {
   }
 
   /** Compares each member of the writer's union with the best matching member of the reader's union. */
-  #compareUnions(writerType: number, readerType: number): Mismatches {
+  #compareUnions(writerIndex: number, readerIndex: number): Mismatches {
     const descriptions = {
-      writerType: describe(this.#writer, writerType),
-      readerType: describe(this.#reader, readerType)
+      writerType: describe(this.#writer, writerIndex),
+      readerType: describe(this.#reader, readerIndex)
     }
     const atThisPath = {
       all: mismatchAt("all", descriptions),
       some: mismatchAt("some", descriptions)
     }
-    const readers = membersOf(this.#reader, readerType)
+    const readers = membersOf(this.#reader, readerIndex)
     // A result that starts with `atThisPath.all` means that the two members are unrelated types.
-    const perMember = membersOf(this.#writer, writerType).map(
+    const perMember = membersOf(this.#writer, writerIndex).map(
       (member) =>
         readers
           .map((reader) => this.#compareMembers(member, reader, atThisPath))
@@ -162,25 +166,26 @@ class Comparison {
       return [atThisPath.all]
     if (readerType.literal !== undefined && writerType.literal !== readerType.literal)
       return [writerType.literal === undefined ? atThisPath.some : atThisPath.all]
-    if (this.#hasOtherTag(writerType, readerType)) return [atThisPath.all]
+    if (this.#haveConflictingTags(writerType, readerType)) return [atThisPath.all]
     const { checks = [] } = readerType
     const areChecksImplied = checks.every((check) =>
       writerType.checks?.some((writerCheck) => implies(writerCheck, check))
     )
-    const isParsable = readerType.decoded === undefined || writerType.decoded !== undefined
+    // The reader parses the string (`decoded`), but the writer may send any text.
+    const mayFailToParse = readerType.decoded !== undefined && writerType.decoded === undefined
     const compareIfBothHave = (part: "decoded" | "keys") =>
       writerType[part] === undefined || readerType[part] === undefined
         ? []
         : this.#compareTypes(writerType[part], readerType[part]).map(capAtSome)
     return [
-      ...(areChecksImplied && isParsable ? [] : [atThisPath.some]),
+      ...(areChecksImplied && !mayFailToParse ? [] : [atThisPath.some]),
       ...compareIfBothHave("decoded"),
       ...prefixPaths("[key]", compareIfBothHave("keys")),
       ...this.#compareChildren(writerType, readerType)
     ]
   }
 
-  #hasOtherTag(writerType: Type, readerType: Type): boolean {
+  #haveConflictingTags(writerType: Type, readerType: Type): boolean {
     const readerTags = new Map(tagsOf(this.#reader, readerType))
     return tagsOf(this.#writer, writerType).some(
       ([name, tag]) => (readerTags.get(name) ?? tag) !== tag
@@ -226,6 +231,7 @@ class Comparison {
     const mismatches = this.#compareTypes(writer.type, reader.type)
     if (!writer.isOptional) return mismatches
     if (reader.isOptional) return mismatches.map(capAtSome)
+    // The writer may omit a required field. If any value can pass, only that is reported at the field's path.
     return alwaysFails(mismatches)
       ? mismatches
       : [atThisPath("some"), ...mismatches.filter(({ path }) => path !== "")]
@@ -257,12 +263,12 @@ const tagsOf = ({ types }: Shape, { fields = [], kind }: Type) =>
 /** Flattens nested unions. Members inherit the checks of their unions. Any other type is a union of one. */
 const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
   const members: Array<Type> = []
-  const found = new Map<number, ReadonlyArray<Check>>([[index, []]])
-  for (const [at, inherited] of found) {
+  const worklist = new Map<number, ReadonlyArray<Check>>([[index, []]])
+  for (const [at, inherited] of worklist) {
     const type = types[at]!
     const checks = [...inherited, ...(type.checks ?? [])]
     if (type.members === undefined) members.push(checks.length > 0 ? { ...type, checks } : type)
-    else for (const member of type.members) found.set(member, checks)
+    else for (const member of type.members) worklist.set(member, checks)
   }
   return members
 }
@@ -270,11 +276,13 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
 /** The kinds that arrive unchanged if the reader's type is `unknown`. */
 const jsonKinds = ["unknown", "string", "number", "boolean", "null"]
 
+const isLowerBound = (name: string) => /min/i.test(name)
+
 /** Whether every value that passes the writer's check also passes the reader's. */
 const implies = (writerCheck: Check, readerCheck: Check): boolean =>
   writerCheck.id === readerCheck.id &&
   Object.entries(readerCheck.bounds).every(([name, bound]) =>
-    /min/i.test(name) ? writerCheck.bounds[name]! >= bound : writerCheck.bounds[name]! <= bound
+    isLowerBound(name) ? writerCheck.bounds[name]! >= bound : writerCheck.bounds[name]! <= bound
   )
 
 const describe = (shape: Shape, index: number): string =>

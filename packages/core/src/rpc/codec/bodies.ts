@@ -19,6 +19,7 @@ type ItemCodec = Encoder<Schema.SchemaError> & Decoder<DecodeError>
 
 /**
  * The codecs of one service. `input` and `output` are for the items of its streams, which travel in batches.
+ * Each is undefined if the service has no stream in that direction.
  */
 export interface BodyCodecs {
   readonly payload: Codec<DecodeError>
@@ -29,10 +30,10 @@ export interface BodyCodecs {
 }
 
 /**
- * How the body of a call by type is encoded. Each is a `mode` of the request's head.
+ * How a caller that has the service's schemas encodes a body. Each is a `mode` of the request's head.
  *
  * - `typed`: Effect's `SchemaBinary`, which every release reads.
- * - `compact`: faster, for equal schemas on caller and node.
+ * - `compact`: faster, for equal schemas on caller and node. Uses `SchemaBinary` for unsupported schemas.
  * - `tolerant`: self-describing, for schemas that differ.
  */
 export type BodyEncoding = "typed" | "compact" | "tolerant"
@@ -40,22 +41,25 @@ export type BodyEncoding = "typed" | "compact" | "tolerant"
 /** `part` names the value in error messages. */
 type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
 
-const memoizeCodecs = (codec: CodecOf, items: (item: Schema.Top, part: string) => ItemCodec) =>
+const memoizeCodecs = (
+  codecOf: CodecOf,
+  itemCodecOf: (item: Schema.Top, part: string) => ItemCodec
+) =>
   memoize((service: Service.Any): BodyCodecs => {
     const { error, input, output, payload, success } = Parts.of(service)
     return {
-      payload: codec(payload, "payload"),
-      success: codec(success, "result"),
-      failure: codec(error, "error"),
-      input: input && items(input, "input"),
-      output: output && items(output, "result")
+      payload: codecOf(payload, "payload"),
+      success: codecOf(success, "result"),
+      failure: codecOf(error, "error"),
+      input: input && itemCodecOf(input, "input"),
+      output: output && itemCodecOf(output, "result")
     }
   })
 
-const withBatchedItems = (codec: CodecOf) =>
+const withBatchedItems = (codecOf: CodecOf) =>
   memoizeCodecs(
-    codec,
-    (item, part) => ({ ...codec(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
+    codecOf,
+    (item, part) => ({ ...codecOf(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
   )
 
 export const codecsByMode: Record<BodyEncoding, (service: Service.Any) => BodyCodecs> = {

@@ -52,7 +52,7 @@ export const make = (definition: Collection.Any) => {
    * Converts JSON values to the schema's stored types, such as dates. Fails on a malformed value, which in a
    * filter would silently match nothing.
    */
-  const reviveAll = (json: Fields) => {
+  const reviveOrFail = (json: Fields) => {
     let issue: string | undefined
     const fields = revive(json, types, (found) => (issue ??= found)) as Fields
     return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
@@ -60,7 +60,9 @@ export const make = (definition: Collection.Any) => {
   /** Rejects fields that the schema lacks: a typo would match no document, or with `$ne` all of them. */
   const decodeFilter = (json: Fields) => {
     const [path] = undeclaredPaths(json, types)
-    return path === undefined ? reviveAll(json) : Effect.fail(`the schema has no field "${path}"`)
+    return path === undefined
+      ? reviveOrFail(json)
+      : Effect.fail(`the schema has no field "${path}"`)
   }
   return {
     NewDocument,
@@ -68,12 +70,13 @@ export const make = (definition: Collection.Any) => {
     encode: (document: { readonly _id: string }) => Effect.orDie(encode(document)),
     /** Decodes a whole document. `id` is the id in the URL, if there is one. */
     document: Effect.fnUntraced(function* (body: Uint8Array, id?: string) {
-      const fields = yield* Effect.mapError(reviveAll(yield* parseBody(body)), badRequest)
+      const fields = yield* Effect.mapError(reviveOrFail(yield* parseBody(body)), badRequest)
       if (id === undefined) return yield* decodeNew(fields)
       if ((fields["_id"] ?? id) !== id)
         return yield* Effect.fail(badRequest("the _id in the body differs from the one in the URL"))
       return yield* decodeNew({ ...fields, _id: id })
     }),
+    /** Decodes the body of a PATCH. */
     update: Effect.fnUntraced(function* (body: Uint8Array) {
       // The operands of `rename` are paths, not values.
       const revived = Record.map(yield* parseBody(body), (operand, operator) =>
@@ -85,6 +88,7 @@ export const make = (definition: Collection.Any) => {
       if (!operatorNames.some((name) => name in update))
         return yield* Effect.fail(badRequest(`the body has no operator; ${updateHint}`))
       yield* checkFields(update)
+      // Only validates the condition, whose values were revived above.
       yield* Effect.mapError(decodeFilter(update.if ?? {}), badRequest)
       return update
     }),
