@@ -66,7 +66,7 @@ export const measure = async (
       // Each load needs its own warm-up: under a heavy one, code that runs once per batch stays cold.
       for (const runner of runners) {
         // A failure repeats in the first round, which reports it.
-        await warmUp(runner, load, warmUpOperations, options.warmUpMaxMs).catch(() => {})
+        await warmUpJit(runner, load, warmUpOperations, options.warmUpMaxMs).catch(() => {})
       }
       results.push(...(await runRounds(runners, load, rounds, warmUpRounds)))
     }
@@ -76,13 +76,20 @@ export const measure = async (
   return results
 }
 
-/** Runs until `operations` are done and the rate gains less than 5%. Starts no run after `maxMs`. */
-const warmUp = async ({ run }: Runner, load: Load, operations: number, maxMs: number) => {
+/**
+ * Repeats the load until `operationsMin` are done and a run is less than 5% faster than the best one before
+ * it. Starts no run after `maxMs`.
+ */
+const warmUpJit = async ({ run }: Runner, load: Load, operationsMin: number, maxMs: number) => {
+  if (operationsMin === 0) return
   const startMs = performance.now()
   let completedOperations = 0
   let bestRate = 0
-  let isSteady = operations === 0
-  while ((completedOperations < operations || !isSteady) && performance.now() - startMs < maxMs) {
+  let isSteady = false
+  while (
+    (completedOperations < operationsMin || !isSteady) &&
+    performance.now() - startMs < maxMs
+  ) {
     const measurement = await run(load)
     const rate = measurement.operations / measurement.seconds
     isSteady = rate < bestRate * 1.05
@@ -97,7 +104,7 @@ const runRounds = async (
   rounds: number,
   warmUpRounds: number
 ) => {
-  const results = runners.map(({ name, run, version }) => ({
+  const contenders = runners.map(({ name, run, version }) => ({
     run,
     result: {
       contender: name,
@@ -108,7 +115,7 @@ const runRounds = async (
     }
   }))
   for (let round = 0; round < warmUpRounds + rounds; round++) {
-    for (const { result, run } of orderForRound(results, round)) {
+    for (const { result, run } of orderForRound(contenders, round)) {
       if (result.error !== "") continue
       try {
         const measurement = await run(load)
@@ -118,7 +125,7 @@ const runRounds = async (
       }
     }
   }
-  return results.map(({ result: { error, ...result } }) =>
+  return contenders.map(({ result: { error, ...result } }) =>
     error === "" ? result : { ...result, error }
   )
 }
@@ -160,9 +167,9 @@ const startRunner = async (name: string, module: URL, profileFolder?: string): P
     await awaitReply(client, "port")
     const run = async (load: Load) => {
       const before = { client: await usageOf(client), server: await usageOf(server) }
-      const { run } = await sendRequest(client, load, "run")
+      const { run: measurement } = await sendRequest(client, load, "run")
       return {
-        ...run,
+        ...measurement,
         client: usageBetween(before.client, await usageOf(client)),
         server: usageBetween(before.server, await usageOf(server))
       }

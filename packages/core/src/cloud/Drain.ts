@@ -5,7 +5,7 @@
  * |---|---|
  * | the state is `draining`: nodes and clients are notified; the listener stays open | - |
  * | new and queued requests are rejected, and clients retry them on other nodes | - |
- * | a leader transfers leadership; a node without a disk leaves the log (stops being a voter) | 8 s |
+ * | a leader transfers leadership (3 s); a node without a disk leaves the log (stops being a voter) | 8 s |
  * | meanwhile, running handlers finish, and their replies are sent | `drainTimeout` minus 5 s |
  * | remaining handlers are interrupted; their callers see a broken connection | 1 s |
  * | the notified clients close their connections; late requests still get a reply | 2 s |
@@ -44,9 +44,22 @@ const leaveLogTimeout = Duration.seconds(8)
 /** How long clients have to close their connections after everything was answered. */
 const disconnectTimeout = "2 seconds"
 
+interface Options {
+  readonly server: Server["Service"]
+  /** Notifies nodes and clients that this node drains. */
+  readonly announce: Effect.Effect<void>
+  /** The number of open client connections. */
+  readonly clientCount: () => number
+  /** Transfers leadership, if this node is the leader. */
+  readonly transferLeadership: Effect.Effect<void>
+  /** Removes this node from the members, if it should leave. By default, a node without a disk does. */
+  readonly leave: Effect.Effect<void>
+  readonly drainTimeout: Duration.Duration
+}
+
 /**
- * Drains `server`. Never fails. `announce` notifies nodes and clients, and `clientCount` counts open client
- * connections. Handlers get `drainTimeout` minus 5 s to finish, and one more second to react to interruption.
+ * Drains `server`. Never fails. Handlers get `drainTimeout` minus 5 s to finish, and one more second to react
+ * to interruption.
  *
  * @category constructors
  * @since 0.1.0
@@ -57,7 +70,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   yield* server.drain
   // Leaves the log in parallel with the handlers, in case the process is killed before they finish.
   const [haveHandlersFinished] = yield* Effect.all(
-    [awaitHandlers(server, options.drainTimeout), leaveLog(options)],
+    [awaitHandlers(server, options.drainTimeout), handOverAndLeaveLog(options)],
     {
       concurrency: 2
     }
@@ -70,18 +83,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   )
 })
 
-interface Options {
-  readonly server: Server["Service"]
-  readonly announce: Effect.Effect<void>
-  readonly clientCount: () => number
-  /** Transfers leadership, if this node is the leader. */
-  readonly transferLeadership: Effect.Effect<void>
-  /** Removes this node from the voters, if it is configured to leave when it stops. */
-  readonly leave: Effect.Effect<void>
-  readonly drainTimeout: Duration.Duration
-}
-
-const leaveLog = Effect.fnUntraced(function* ({
+const handOverAndLeaveLog = Effect.fnUntraced(function* ({
   drainTimeout,
   transferLeadership,
   leave
@@ -106,7 +108,7 @@ const leaveLog = Effect.fnUntraced(function* ({
 
 /** Logs `message()` if the wrapped effect takes longer than `after`. */
 const logIfSlow =
-  (message: () => string, after: Duration.Input = slowHandlersAfter) =>
+  (message: () => string, after: Duration.Input) =>
   <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     Effect.raceFirst(
       effect,
@@ -125,7 +127,8 @@ const awaitHandlers = Effect.fnUntraced(function* (
   const idle = yield* server.awaitIdle.pipe(
     logIfSlow(
       () =>
-        `this node waits up to ${Duration.format(timeout)} for ${server.requestStats().running} running requests (drainTimeout); give it that time before you kill it, as docker stop --time does`
+        `this node waits up to ${Duration.format(timeout)} for ${server.requestStats().running} running requests (drainTimeout); give it that time before you kill it, as docker stop --time does`,
+      slowHandlersAfter
     ),
     Effect.timeoutOption(timeout)
   )

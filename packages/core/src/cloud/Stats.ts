@@ -25,13 +25,14 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
 export class Stats extends Schema.Class<Stats>("Stats")({
   node: NodeId,
   address: Schema.String,
-  /** The start time of the process, in ms. Tells the restarts of a node apart. */
+  /** The start time of the process, in ms. Unlike a member's incarnation, it changes at every restart. */
   incarnation: Schema.Number,
   /** The version of Distri that the node runs. */
   release: Schema.String,
   state: NodeState,
   /** This node's role in the log. `leader`, `term` and `voters` are also this node's view. */
   role: LogRole,
+  /** Absent while this node knows no leader. */
   leader: Schema.optionalKey(Schema.String),
   term: Schema.Number,
   voters: Schema.Array(Schema.String),
@@ -54,6 +55,7 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   taskTimeMs: Schema.Number,
   /** Open connections of clients. */
   connections: Schema.Number,
+  /** The requests completed since the node started, and their handler times. Omits `always` services. */
   services: Schema.Array(
     Schema.Struct({
       name: Schema.String,
@@ -69,14 +71,14 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   version: Schema.Number,
   /** A hash of the database, equal on all nodes at the same version. */
   digest: Schema.String,
-  /** Where the node keeps the log: `memory` or `disk`; `os` for an engine that may not sync its files. */
+  /** Where an acknowledged log entry is stored: `memory`, `os` (written but not synced) or `disk`. */
   durability: Schema.String,
   collections: Schema.Array(CollectionInfo)
 }) {}
 
 /**
- * Whether other servers keep the node's log, which then has a term but no voters. `survives` counts those
- * servers instead.
+ * Whether the node uses an external engine: other servers keep its log, which then has a term but no voters.
+ * `survives` counts those servers instead.
  *
  * @category getters
  */
@@ -116,14 +118,16 @@ export const leaderOf = (all: ReadonlyArray<Stats>): Stats | undefined =>
  * @category combinators
  */
 export const rate = (
-  before: ReadonlyArray<Stats>,
-  now: Stats,
+  earlierSamples: ReadonlyArray<Stats>,
+  current: Stats,
   counter: (stats: Stats) => number
 ): number | undefined => {
-  const last = before.find(
-    ({ incarnation, node }) => node === now.node && incarnation === now.incarnation
+  const earlier = earlierSamples.find(
+    ({ incarnation, node }) => node === current.node && incarnation === current.incarnation
   )
-  return last && (1000 * (counter(now) - counter(last))) / Math.max(1, now.uptimeMs - last.uptimeMs)
+  if (earlier === undefined) return undefined
+  const elapsedMs = Math.max(1, current.uptimeMs - earlier.uptimeMs)
+  return (1000 * (counter(current) - counter(earlier))) / elapsedMs
 }
 
 /**
@@ -156,12 +160,7 @@ export const render = (stats: Stats): string => {
           ] as const
       ),
     ["DB Version", `${stats.version} (${stats.role}, ${stats.durability})`],
-    [
-      "DB Voters",
-      stats.voters.length === 0
-        ? `none: ${hasEngine(stats) ? `the log is on the servers of an engine, ${describeFaultTolerance(stats.survives)}` : "the node has found no cloud yet, and logs the seeds that did not answer"}`
-        : `${stats.voters.length}, ${describeFaultTolerance(stats.survives)}`
-    ],
+    ["DB Voters", describeVoters(stats)],
     ...(stats.collections.length === 0
       ? [["DB Data", "no collections"] as const]
       : stats.collections.map(
@@ -172,6 +171,15 @@ export const render = (stats: Stats): string => {
     `${stats.node} (${stats.state}, up ${(stats.uptimeMs / 1000).toFixed(1)} s)`,
     ...lines.map(([label, value]) => `  ${`${label}:`.padEnd(26)}${value}`)
   ].join("\n")
+}
+
+const describeVoters = (stats: Stats): string => {
+  const faultTolerance = describeFaultTolerance(stats.survives)
+  if (stats.voters.length > 0) return `${stats.voters.length}, ${faultTolerance}`
+  const reason = hasEngine(stats)
+    ? `the log is on the servers of an engine, ${faultTolerance}`
+    : "the node has found no cloud yet, and logs the seeds that did not answer"
+  return `none: ${reason}`
 }
 
 const describeFaultTolerance = (faultTolerance: number): string =>

@@ -28,10 +28,11 @@ export class ReadQueue {
   deferredReads: Array<PendingRead> = []
   /** Whether a read has arrived since the last round of heartbeats. */
   needsHeartbeat = false
+  /** The read at position `i` has the sequence number `#confirmedSequence + i + 1`. */
   #unconfirmedReads: Array<UnconfirmedRead> = []
   #confirmedSequence = 0
   readonly #sequenceByVoter = new Map<IncarnationId, number>()
-  readonly #acknowledgedBy = (id: IncarnationId): number | undefined =>
+  readonly #acknowledgedSequenceOf = (id: IncarnationId): number | undefined =>
     this.#sequenceByVoter.get(id)
 
   /** The sequence number for heartbeats; 0 if no read is waiting. */
@@ -58,7 +59,7 @@ export class ReadQueue {
   /** Removes and returns the reads that a quorum has confirmed by now. */
   confirm(configuration: Configuration): ReadonlyArray<UnconfirmedRead> {
     // The quorum calculation for match indexes works for sequence numbers too.
-    const quorumSequence = committedIndex(configuration, this.#acknowledgedBy)
+    const quorumSequence = committedIndex(configuration, this.#acknowledgedSequenceOf)
     if (quorumSequence <= this.#confirmedSequence) return []
     const reads = this.#unconfirmedReads.splice(0, quorumSequence - this.#confirmedSequence)
     this.#confirmedSequence = quorumSequence

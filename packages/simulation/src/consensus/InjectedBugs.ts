@@ -6,7 +6,7 @@ import type { RaftConfig } from "@distri/raft/RaftConfig"
 
 type RaftBugs = NonNullable<RaftConfig["injectedBugs"]>
 
-/** Bugs in the I/O code around the Raft core. */
+/** Bugs in the I/O code around the Raft core, each with the id of the rule that it violates. */
 export interface IoBugs {
   /** RA8: the vote is not read back after a restart. */
   readonly forgetVoteOnRestart?: boolean

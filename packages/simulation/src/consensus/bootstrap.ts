@@ -9,6 +9,7 @@ export const initialVoterState = (voterCount: number, index: number): Restored =
   const { hardState, snapshot, entries } = bootstrapState(withVoters(incarnationIds))
   return {
     hardState: { ...hardState, commit: index },
+    // `Disk` stores the snapshot's contents under `reference`. The digest is a placeholder.
     snapshot: { ...snapshot, index, reference: "founding", digest: String(index) },
     entries
   }

@@ -1,6 +1,6 @@
 /**
  * Collects every node's summary of its state (`Program.digest`) at the end of a run, retrying while the
- * digests differ.
+ * digests differ or a node fails to provide one.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -14,28 +14,30 @@ import type { World } from "./World.ts"
 /** The number of attempts, one second apart, which gives lagging nodes time to catch up. */
 const attemptsMax = 10
 
+type ComputeDigest = NonNullable<AnyOptions["digest"]>
+
 export const collectDigests = (
   world: World,
-  digest: NonNullable<AnyOptions["digest"]>
+  computeDigest: ComputeDigest
 ): ReadonlyMap<string, Digest> => {
-  let digests = collectOnce(world, digest)
-  for (let attempts = 1; attempts < attemptsMax && !allEqual(digests); attempts++) {
+  let digests = collectOnce(world, computeDigest)
+  for (let attempts = 1; attempts < attemptsMax && !allSucceedAndAgree(digests); attempts++) {
     world.advance(1_000)
-    digests = collectOnce(world, digest)
+    digests = collectOnce(world, computeDigest)
   }
   return digests
 }
 
-const allEqual = (digests: ReadonlyMap<string, Digest>): boolean => {
+const allSucceedAndAgree = (digests: ReadonlyMap<string, Digest>): boolean => {
   const results = [...digests.values()]
   return results.every(Result.isSuccess) && new Set(results.map(Result.getOrThrow)).size === 1
 }
 
-const collectOnce = (
-  world: World,
-  digest: NonNullable<AnyOptions["digest"]>
-): ReadonlyMap<string, Digest> => {
-  const requests = world.nodes.map((node) => ({ name: node.name, poll: startDigest(node, digest) }))
+const collectOnce = (world: World, computeDigest: ComputeDigest): ReadonlyMap<string, Digest> => {
+  const requests = world.nodes.map((node) => ({
+    name: node.name,
+    poll: startDigest(node, computeDigest)
+  }))
   // Runs the simulation until all nodes have answered, for at most one second.
   world.advance(1_000, () => requests.every(({ poll }) => poll() !== undefined))
   return new Map(
@@ -43,13 +45,11 @@ const collectOnce = (
   )
 }
 
-/** Starts `digest` on the node. Returns a function that polls for the result. */
-const startDigest = (
-  node: Machine,
-  digest: NonNullable<AnyOptions["digest"]>
-): (() => Digest | undefined) => {
+/** Starts `computeDigest` on the node. Returns a function that polls for the result. */
+const startDigest = (node: Machine, computeDigest: ComputeDigest): (() => Digest | undefined) => {
   const { services } = node
-  const fiber = services === undefined ? undefined : node.fork(Effect.provide(digest, services))
+  const fiber =
+    services === undefined ? undefined : node.fork(Effect.provide(computeDigest, services))
   if (fiber === undefined) return () => Result.fail("it is not built")
   return () => {
     const exit = fiber.pollUnsafe()

@@ -9,6 +9,7 @@ import type { Hardware } from "./Program.ts"
 
 /** 300 is listed twice, to make slow disks more likely. */
 const syncMaxMsChoices = [0, 5, 40, 300, 300]
+const equalDisksChance = 0.7
 
 /**
  * The `hardware` option of `Sim.run` for programs that use `Disk`. The seed determines the sync latency. In
@@ -20,7 +21,10 @@ const syncMaxMsChoices = [0, 5, 40, 300, 300]
  * @since 0.1.0
  */
 export const disks = (_name: string, random: Random, sharedRandom: Random): Hardware<Disk> =>
-  makeDisk(random, (sharedRandom.chance(0.7) ? sharedRandom : random).pick(syncMaxMsChoices))
+  makeDisk(
+    random,
+    (sharedRandom.chance(equalDisksChance) ? sharedRandom : random).pick(syncMaxMsChoices)
+  )
 
 /**
  * Like `disks`, but each sync takes up to `syncMaxMs`.
@@ -35,10 +39,9 @@ export const disksThatSyncWithin =
 
 const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
   const image = new DiskImage()
-  const delayMs = (operation: string): number =>
-    operation === "sync" || operation === "syncDirectory" ? random.between(0, syncMaxMs) : 0
   const delay = (operation: string): Effect.Effect<void> => {
-    const ms = delayMs(operation)
+    const isSync = operation === "sync" || operation === "syncDirectory"
+    const ms = isSync ? random.between(0, syncMaxMs) : 0
     return ms === 0 ? Effect.void : Effect.sleep(ms)
   }
   return {

@@ -35,7 +35,7 @@ export const open = (
       after === undefined ? undefined : makeIsAtOrBeforeCursor(index, sort, after)
     return scanIndex(index, access, isAtOrBeforeCursor)
   }
-  // Without `index`, the access path is the primary index, and `points` holds the ids to look up, if any.
+  // Without `index`, the access path is the primary index, and `points[0]` lists the ids to fetch, if any.
   const ids = points[0] as ReadonlyArray<string> | undefined
   if (ids !== undefined) return lookUpIds(documents, ids, reverse, after?.id)
   const scan = Tree.scan(documents, { within: withinIds(access, after?.id), reverse })
@@ -46,14 +46,14 @@ const lookUpIds = (
   documents: Collection["documents"],
   ids: ReadonlyArray<string>,
   reverse: boolean,
-  after: string | undefined
+  afterId: string | undefined
 ): Candidates => {
   let at = 0
   return () => {
     while (at < ids.length) {
       const id = ids[reverse ? ids.length - 1 - at : at]!
       at += 1
-      if (after !== undefined && (reverse ? id >= after : id <= after)) continue
+      if (afterId !== undefined && (reverse ? id >= afterId : id <= afterId)) continue
       const stored = Tree.get(documents, id)
       if (stored !== undefined) return [stored]
     }
@@ -68,31 +68,32 @@ const scanIndex = (
 ): Candidates => {
   const { reverse } = access
   const count = rangeCount(access)
-  let at = 0
+  let rangesOpened = 0
   let scan: Tree.Scan<IndexKey, Stored> | undefined
   return () => {
     for (;;) {
       const batch = scan?.nextValues()
       if (batch !== undefined) return batch
-      if (at === count) return undefined
-      const values = rangePrefix(access, reverse ? count - 1 - at : at)
-      scan = Tree.scan(entries, { within: withinKeys(values, access, isAtOrBeforeCursor), reverse })
-      at += 1
+      if (rangesOpened === count) return undefined
+      const prefixValues = rangePrefix(access, reverse ? count - 1 - rangesOpened : rangesOpened)
+      const within = withinKeys(prefixValues, access, isAtOrBeforeCursor)
+      scan = Tree.scan(entries, { within, reverse })
+      rangesOpened += 1
     }
   }
 }
 
 /**
- * The range of keys that begin with `values` and whose next value is inside `bounds`. Keys that the cursor
- * has passed count as below the range, or above it in a reverse scan.
+ * The range of keys that begin with `prefixValues` and whose next value is inside `bounds`. Keys that the
+ * cursor has passed count as below the range, or above it in a reverse scan.
  */
 const withinKeys = (
-  values: ReadonlyArray<Value>,
+  prefixValues: ReadonlyArray<Value>,
   { bounds, reverse }: AccessPath,
   isAtOrBeforeCursor: ((key: IndexKey) => boolean) | undefined
 ): Tree.RangeComparator<IndexKey> => {
   const passedSide = reverse ? 1 : -1
-  const prefix = values.map(KeyText.of).join("")
+  const prefix = prefixValues.map(KeyText.of).join("")
   const compareToPrefix = beginsWith(prefix)
   return (key) => {
     const side = compareToPrefix(key)
@@ -107,13 +108,13 @@ const withinKeys = (
 
 const withinIds = (
   { bounds, reverse }: AccessPath,
-  after: string | undefined
+  afterId: string | undefined
 ): Tree.RangeComparator<string> | undefined => {
-  if (bounds.length === 0 && after === undefined) return undefined
+  if (bounds.length === 0 && afterId === undefined) return undefined
   return (id) => {
     const order = compareToBounds(bounds, id)
-    if (order !== 0 || after === undefined) return order
-    return reverse ? (id >= after ? 1 : 0) : id <= after ? -1 : 0
+    if (order !== 0 || afterId === undefined) return order
+    return reverse ? (id >= afterId ? 1 : 0) : id <= afterId ? -1 : 0
   }
 }
 

@@ -38,7 +38,7 @@ export interface Position {
   readonly id: string
 }
 
-/** The contents of a cursor: a position, and the collection and query that it belongs to. @category models */
+/** A decoded cursor: a position, and the collection and query that it belongs to. @category models */
 export interface Resume {
   /** The log index of the collection's creation, which distinguishes it from a dropped one of that name. */
   readonly uid: LogIndex
@@ -59,7 +59,7 @@ export interface Page {
  * Describes how a query is executed: by id (`Primary`), by a secondary `Index`, by a full `Scan`, or not at
  * all, because `Nothing` can match.
  *
- * - `index`: the name of the index, or `_id` for the primary index.
+ * - `index`: the name of the index, or `_id` for `Primary`. Absent for `Scan` and `Nothing`.
  * - `bounds`: a readable description of each key range that is scanned.
  * - `sorted`: whether the scan is already in sort order.
  *

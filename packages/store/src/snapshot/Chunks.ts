@@ -47,7 +47,7 @@ export const writeHeader = (bytes: Uint8Array): Uint8Array => {
 export interface Reader {
   /** Consumes the next bytes of the stream. Returns an error message if they are invalid. */
   readonly push: (bytes: Uint8Array) => Work.Work<string | undefined>
-  /** The current position in the stream, for error messages. */
+  /** The index and stream offset of the current chunk, for error messages. */
   readonly where: () => string
   /** Whether the last chunk is complete. */
   readonly isAtBoundary: () => boolean
@@ -62,28 +62,29 @@ export interface Reader {
 export const makeReader = (
   onContent: (content: Uint8Array) => Work.Work<string | undefined>
 ): Reader => {
-  let bytes = new Uint8Array(headerBytes)
+  // Holds the current chunk. It has room only for the header, until `readHeader` knows the length.
+  let buffer = new Uint8Array(headerBytes)
   let filled = 0
   let chunkIndex = 0
   let chunkOffset = 0
 
   const readHeader = (): string | undefined => {
-    const length = new DataView(bytes.buffer).getUint32(lengthOffset)
+    const length = new DataView(buffer.buffer).getUint32(lengthOffset)
     if (length === 0 || length > chunkMaxBytes) return `invalid chunk length: ${length} bytes`
-    const header = bytes
-    bytes = new Uint8Array(headerBytes + length)
-    bytes.set(header)
+    const header = buffer
+    buffer = new Uint8Array(headerBytes + length)
+    buffer.set(header)
     return
   }
 
   function* finishChunk(): Work.Steps<string | undefined> {
-    const checksum = new DataView(bytes.buffer).getUint32(0)
-    if (Crc32c.of(bytes.subarray(lengthOffset)) !== checksum) return "checksum mismatch"
-    const issue = yield* Work.wait(onContent(bytes.subarray(headerBytes)))
+    const checksum = new DataView(buffer.buffer).getUint32(0)
+    if (Crc32c.of(buffer.subarray(lengthOffset)) !== checksum) return "checksum mismatch"
+    const issue = yield* Work.wait(onContent(buffer.subarray(headerBytes)))
     if (issue !== undefined) return issue
     chunkIndex += 1
-    chunkOffset += bytes.length
-    bytes = new Uint8Array(headerBytes)
+    chunkOffset += buffer.length
+    buffer = new Uint8Array(headerBytes)
     filled = 0
     return
   }
@@ -91,11 +92,11 @@ export const makeReader = (
   return {
     push: Work.fn(function* (pushed: Uint8Array) {
       for (let at = 0; at < pushed.length;) {
-        const copyBytes = Math.min(pushed.length - at, bytes.length - filled)
-        bytes.set(pushed.subarray(at, at + copyBytes), filled)
+        const copyBytes = Math.min(pushed.length - at, buffer.length - filled)
+        buffer.set(pushed.subarray(at, at + copyBytes), filled)
         at += copyBytes
         filled += copyBytes
-        if (filled < bytes.length) return
+        if (filled < buffer.length) return
         const issue = filled === headerBytes ? readHeader() : yield* finishChunk()
         if (issue !== undefined) return issue
       }

@@ -4,11 +4,11 @@ import * as Effect from "effect/Effect"
 import type { Reservation } from "./transaction/protocol.ts"
 
 export interface OtherNodes {
-  /** The nodes that keep the cloud from enabling the latest command language, each with the reason. */
+  /** One message for each node that prevents the latest command language: its name, and the reason. */
   readonly outdated: Effect.Effect<ReadonlyArray<string>>
   /**
-   * Requests a transaction's advisory lock (reservation) on the leader. Returns false if this node leads, or
-   * reaches no leader.
+   * Waits for a transaction's advisory lock (reservation) on the leader. Returns true once it is granted, and
+   * false if this node leads, reaches no leader, or sees the leader change.
    */
   readonly reserveOnLeader: (reservation: Reservation) => Effect.Effect<boolean>
 }

@@ -29,7 +29,7 @@ import {
 /** How often the leader checks whether the membership should change. */
 const reconcileEveryMs = 100
 /** The longer interval, used while no change is needed and no node has arrived or left. */
-const stableEveryMs = 500
+const reconcileStableEveryMs = 500
 /** How often a follower drops its expired records of polls, leaving nodes and rejoins. */
 const pruneEveryMs = 10_000
 /** A change that is not applied within this time is assumed lost, and the policy runs again. */
@@ -64,7 +64,7 @@ export class Autopilot {
   #pendingSinceMs: number | undefined = undefined
   #leaderSinceMs: number | undefined = undefined
   #lastTransferMs = -Infinity
-  /** Whether the last check found nothing to change, and no learner. */
+  /** Whether the last check found no change to make, and the configuration had no learner. */
   #isStable = false
   /** Opens when a node arrives or leaves. */
   readonly #nodesChanged = Latch.makeUnsafe(false)
@@ -105,19 +105,21 @@ export class Autopilot {
 
   /** Whether `node` is shutting down at the same time as this node, which began to leave at `sinceMs`. */
   isStoppingToo(node: string, sinceMs: number): boolean {
-    const stops = ([id, atMs]: readonly [IncarnationId, number]) =>
+    const isRecentLeave = ([id, atMs]: readonly [IncarnationId, number]) =>
       nodeOf(id) === node && atMs > sinceMs - stopTogetherWindowMs
-    return Array.from(this.#leaving).some(stops)
+    return Array.from(this.#leaving).some(isRecentLeave)
   }
 
   /** Whether a live learner or candidate could replace this node as a voter. */
   get hasSuccessor(): boolean {
     const raftNode = this.#raftNode()
-    const lastContactMs = (raftNode?.view.configuration.learners ?? [])
+    const learnerContactsMs = (raftNode?.view.configuration.learners ?? [])
       .filter((id) => !this.#leaving.has(id))
       .map((id) => raftNode?.lastContactMs.get(id) ?? -Infinity)
-    const all = [...lastContactMs, ...Array.from(this.#candidates.values(), ({ atMs }) => atMs)]
-    return all.some((atMs) => this.#nowMs() - atMs < this.#limits.presentMs)
+    const candidatePollsMs = Array.from(this.#candidates.values(), ({ atMs }) => atMs)
+    return [...learnerContactsMs, ...candidatePollsMs].some(
+      (atMs) => this.#nowMs() - atMs < this.#limits.presentMs
+    )
   }
 
   /** Whether `id` is a member or will become one. Undefined on a follower, or if it is too early to tell. */
@@ -145,7 +147,11 @@ export class Autopilot {
       return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
     if (!this.#isStable) return shortSleep
     const nodesChanged = Effect.andThen(this.#nodesChanged.await, shortSleep)
-    return Effect.raceAllFirst([nodesChanged, raftNode.leaderChanged, coarseSleep(stableEveryMs)])
+    return Effect.raceAllFirst([
+      nodesChanged,
+      raftNode.leaderChanged,
+      coarseSleep(reconcileStableEveryMs)
+    ])
   }
 
   #reconcile(): Effect.Effect<void> {
@@ -180,7 +186,7 @@ export class Autopilot {
     const step = nextChange(this.#clusterState(raftNode))
     // Keep checking often while there is a learner, to promote it as soon as it has caught up.
     this.#isStable = step === undefined && raftNode.view.configuration.learners.length === 0
-    if (step === undefined || (step.kind === "AddLearner" && this.#rejoinsTooOften(step, now)))
+    if (step === undefined || (step.kind === "AddLearner" && !this.#tryCountRejoin(step, now)))
       return Effect.void
     raftNode.proposeConfChange(atomicSteps(this.#clusterState(raftNode), step))
     // A node that is removed but not leaving still counts towards the size of the cloud.
@@ -235,20 +241,23 @@ export class Autopilot {
       if (!this.#memberSinceMs.has(id)) this.#memberSinceMs.set(id, this.#nowMs())
   }
 
-  /** Records a removed member as if it had polled at `atMs`. A later poll, or another id's poll, is kept. */
+  /**
+   * Records a removed member as if it had polled at `atMs`. Does nothing if its node has polled since then,
+   * or has polled as another incarnation.
+   */
   #keepAsCandidate(id: IncarnationId, atMs: number): void {
     const existing = this.#candidates.get(nodeOf(id))
     if (existing === undefined || (existing.id === id && existing.atMs < atMs))
       this.#candidates.set(nodeOf(id), { id, atMs })
   }
 
-  /** Whether the node has reached `rejoinsMax`. If it has not, counts this rejoin. */
-  #rejoinsTooOften({ node: id }: ConfChangeStep, now: number): boolean {
+  /** Counts this addition as a learner. If the node has reached `rejoinsMax`, returns false instead. */
+  #tryCountRejoin({ node: id }: ConfChangeStep, now: number): boolean {
     const node = nodeOf(id)
     const recent = (this.#rejoins.get(node) ?? []).filter((at) => now - at < rejoinsWithinMs)
-    const tooOften = recent.length >= rejoinsMax
-    this.#rejoins.set(node, tooOften ? recent : [...recent, now])
-    return tooOften
+    const isAllowed = recent.length < rejoinsMax
+    this.#rejoins.set(node, isAllowed ? [...recent, now] : recent)
+    return isAllowed
   }
 }
 

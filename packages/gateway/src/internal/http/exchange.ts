@@ -10,14 +10,14 @@ export const jsonType = "application/json"
 export const bytesType = "application/octet-stream"
 export const eventsType = "text/event-stream"
 
-/** A Server-Sent Event. JSON text has no line breaks, so user data cannot start another event. */
+/** Formats a Server-Sent Event. JSON text has no line breaks, so user data cannot start another event. */
 export const event = (
   json: string,
   { id, name }: { id?: string | undefined; name?: string } = {}
 ) => `${name ? `event: ${name}\n` : ""}${id ? `id: ${id}\n` : ""}data: ${json}\n\n`
 
-/** A response up to this length fits into the socket's buffer, so it is sent without backpressure. */
-const smallLength = 16 * 1024
+/** A body up to this length fits into the socket's buffer, so it is sent without backpressure. */
+const smallBodyLengthMax = 16 * 1024
 /** A client that does not read `sliceBytes` within `stallTimeout` is disconnected. */
 const sliceBytes = 256 * 1024
 const stallTimeout = "30 seconds"
@@ -38,6 +38,7 @@ export class Exchange {
 
   readonly #resources: Resources
   #bodyBytes = 0
+  /** The content type that was passed to `sendStream`, if that was called. */
   #streamType: string | undefined
 
   constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
@@ -86,6 +87,7 @@ export class Exchange {
     })
   }
 
+  /** Stops counting the request body towards `bufferBytesMax`. The server calls it after the request. */
   release(): void {
     this.#resources.bodyBytes -= this.#bodyBytes
   }
@@ -111,7 +113,8 @@ export class Exchange {
         ["content-type", type, "content-length", length],
         headers
       )
-      if (body.length > smallLength) return Effect.map(this.#write(body), () => void response.end())
+      if (body.length > smallBodyLengthMax)
+        return Effect.map(this.#write(body), () => void response.end())
       response.end(body)
       return Effect.void
     })
@@ -145,6 +148,7 @@ export class Exchange {
         ? response
         : // The last header tells nginx not to buffer the stream.
           this.#writeHead(200, ["content-type", type, "x-accel-buffering", "no"])
+    // A response to HEAD has no body, but the first item still decides its status.
     const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
     const sendAll = Stream.runForEachArray(source, (batch) => {
       ensureHead()
@@ -163,9 +167,9 @@ export class Exchange {
 
   /** Runs a long-lived response within `streamsMax`, for as long as its user stays authorized. */
   holdOpen<E>(serve: Effect.Effect<void, E>): Effect.Effect<void, E | Problem> {
-    const revoked = untilRevoked(this.recheck)
+    const failOnRevocation = untilRevoked(this.recheck)
     return Effect.flatMap(
-      this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, revoked)),
+      this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, failOnRevocation)),
       (served) => (served._tag === "Some" ? Effect.void : atLimit("streamsMax"))
     )
   }
@@ -178,16 +182,19 @@ export class Exchange {
     return this.response.writeHead(status, fields)
   }
 
-  /** Completes when the socket has taken all of `data`. A disconnect interrupts the request. */
+  /**
+   * Completes when the socket has taken all of `data`. Until then, `resources.unsent` may disconnect the
+   * client to make room for newer responses. A disconnect interrupts the request.
+   */
   #write(data: string | Uint8Array): Effect.Effect<void> {
     const bytes = typeof data === "string" ? Buffer.from(data) : data
     const unsent = { bytes: bytes.length, disconnect: () => void this.request.socket.destroy() }
-    const stalled = () => Effect.andThen(Effect.sync(unsent.disconnect), Effect.never)
+    const onStall = () => Effect.andThen(Effect.sync(unsent.disconnect), Effect.never)
     const writeFrom = (at: number): Effect.Effect<void> =>
       Effect.callback<void>((resume) => {
         this.response.write(bytes.subarray(at, at + sliceBytes), () => resume(Effect.void))
       }).pipe(
-        Effect.timeoutOrElse({ duration: stallTimeout, orElse: stalled }),
+        Effect.timeoutOrElse({ duration: stallTimeout, orElse: onStall }),
         Effect.flatMap(() =>
           at + sliceBytes < bytes.length ? writeFrom(at + sliceBytes) : Effect.void
         )

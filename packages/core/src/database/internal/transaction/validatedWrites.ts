@@ -20,7 +20,7 @@ import { Overloaded } from "../../../rpc/RpcError.ts"
 import type { WriteError } from "../../DatabaseError.ts"
 import type { WriteOptions } from "../../Documents.ts"
 import { TransactionTimedOut } from "../../Transaction.ts"
-import { isUpgradeNeeded } from "../language.ts"
+import { isUpgradeNeeded as isLanguageTooOld } from "../language.ts"
 import { tryReplace } from "../migration.ts"
 import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
@@ -28,8 +28,8 @@ import { type Backend, keysOf } from "./protocol.ts"
 import { findPendingUpgrades, validate } from "./validators.ts"
 
 /**
- * The number of striped locks. Writes to one document take the same lock, so they do not conflict with each
- * other. The number also bounds the writes in flight.
+ * The number of striped locks. A write takes the lock of its first key, so writes to one document do not
+ * conflict with each other. The number also bounds the writes in flight.
  */
 const lockCount = 128
 
@@ -43,7 +43,8 @@ const noMatchHash = 0
 const isRefusal = Schema.is(Refusal)
 
 /**
- * Each attempt previews the write, validates the outcome, and commits with the preview's hash. Special cases:
+ * Makes the function that executes such a write. Each attempt previews the write, validates the outcome, and
+ * commits with the preview's hash. Special cases:
  *
  * - A document has an earlier schema: the attempt migrates it, and fails with a conflict to be retried.
  * - The cloud's language has no previews: the write is committed without validation.
@@ -55,12 +56,13 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const runAttempts = yield* Attempts.make(backend)
   const locks: Array<Semaphore.Semaphore> = []
 
+  /** Runs an attempt up to its commit, and returns the function that commits. */
   const prepare = Effect.fnUntraced(function* (
     write: UserOperation,
     idempotencyKey: string | undefined,
     preview: Attempts.Preview<E>
   ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
-    const commit = (previewHash?: number) => (timeout: Duration.Duration) =>
+    const makeCommit = (previewHash?: number) => (timeout: Duration.Duration) =>
       backend.execute(
         { ...write, ...(previewHash !== undefined && { previewed: previewHash }) },
         { idempotencyKey, timeout }
@@ -76,23 +78,26 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
 
     const outcome = yield* Effect.result(preview({ write }))
     if (outcome._tag === "Failure") {
-      if (isUpgradeNeeded(outcome.failure)) return commit()
+      if (isLanguageTooOld(outcome.failure)) return makeCommit()
       // The preview's refusal is not final: this may be a retry, or a document may have expired meanwhile.
-      return isRefusal(outcome.failure) ? commit(noMatchHash) : yield* Effect.fail(outcome.failure)
+      return isRefusal(outcome.failure)
+        ? makeCommit(noMatchHash)
+        : yield* Effect.fail(outcome.failure)
     }
     const validation = yield* Effect.result(validate(write, outcome.success))
-    if (validation._tag === "Success") return commit(outcome.success.hash)
+    if (validation._tag === "Success") return makeCommit(outcome.success.hash)
     if (idempotencyKey === undefined) return yield* validation.failure
     return (timeout) =>
-      Effect.mapError(commit(noMatchHash)(timeout), (error) =>
+      Effect.mapError(makeCommit(noMatchHash)(timeout), (error) =>
         isConflict(error) ? validation.failure : error
       )
   })
 
   return (write: UserOperation, { idempotencyKey, timeout }: WriteOptions = {}) =>
     Effect.flatMap(withIds(random, write), (writeWithIds) => {
-      const refused = Validate.check(writeWithIds)
-      if (refused !== undefined) return refuse(refused)
+      const refusal = Validate.check(writeWithIds)
+      if (refusal !== undefined) return refuse(refusal)
+      // Only updates have validators, so there is a key. The generated ids are not part of it.
       const stripe = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
       return Effect.mapError(

@@ -25,6 +25,7 @@ const digestBytes = 32
  * checksum.
  */
 export const footerBytes = markerBytes + lengthBytes + digestBytes + checksumBytes
+const footerDigestAt = markerBytes + lengthBytes
 const footerChecksumAt = footerBytes - checksumBytes
 
 export interface Footer {
@@ -60,8 +61,9 @@ export const writeChunkChecksum = (chunk: Uint8Array, index: number): void => {
   new DataView(chunk.buffer, chunk.byteOffset).setUint32(0, checksum, true)
 }
 
-export const isChunkIntact = (chunk: Uint8Array, index: number, length: number): boolean =>
-  chunk.length === length &&
+/** `chunk` begins with its checksum, as in the file. */
+export const isChunkIntact = (chunk: Uint8Array, index: number, expectedLength: number): boolean =>
+  chunk.length === expectedLength &&
   new DataView(chunk.buffer, chunk.byteOffset).getUint32(0, true) ===
     Crc32c.of(chunk.subarray(checksumBytes), index)
 
@@ -71,26 +73,22 @@ export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
   const view = new DataView(footer.buffer)
   view.setUint32(markerBytes, bytes % 2 ** 32, true)
   view.setUint32(markerBytes + 4, Math.floor(bytes / 2 ** 32), true)
-  for (let position = 0; position < digestBytes; position++) {
-    footer[markerBytes + lengthBytes + position] = Number.parseInt(
-      digest.slice(2 * position, 2 * position + 2),
-      16
-    )
-  }
+  for (let at = 0; at < digestBytes; at++)
+    footer[footerDigestAt + at] = Number.parseInt(digest.slice(2 * at, 2 * at + 2), 16)
   view.setUint32(footerChecksumAt, Crc32c.of(footer.subarray(0, footerChecksumAt)), true)
   return footer
 }
 
-/** Decodes the footer of a file of `size` bytes. Returns undefined if the file is damaged. */
-export const decodeFooter = (footer: Uint8Array, size: number): Footer | undefined => {
+/** Returns undefined if the footer is damaged, has another `formatVersion`, or does not match `fileSize`. */
+export const decodeFooter = (footer: Uint8Array, fileSize: number): Footer | undefined => {
   if (footer.length !== footerBytes) return undefined
   if (readMarker(footer, magicNumbers.snapshot) !== formatVersion) return undefined
   const view = new DataView(footer.buffer, footer.byteOffset)
   const checksum = Crc32c.of(footer.subarray(0, footerChecksumAt))
   if (view.getUint32(footerChecksumAt, true) !== checksum) return undefined
   const bytes = view.getUint32(markerBytes, true) + view.getUint32(markerBytes + 4, true) * 2 ** 32
-  if (fileBytes(bytes) !== size) return undefined
-  return { bytes, digest: hex(footer.subarray(markerBytes + lengthBytes, footerChecksumAt)) }
+  if (fileBytes(bytes) !== fileSize) return undefined
+  return { bytes, digest: hex(footer.subarray(footerDigestAt, footerChecksumAt)) }
 }
 
 export const hex = (bytes: Uint8Array): string =>
