@@ -101,6 +101,8 @@ export class JobTooLarge extends Schema.TaggedError<JobTooLarge>()("JobTooLarge"
 }
 
 /**
+ * What reading a cover may fail with.
+ *
  * @category schemas
  * @since 0.1.0
  */

@@ -21,16 +21,17 @@ import { type CoverError, ImageError } from "./ImageError.ts"
 
 /**
  * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the resulting PNG, which is four times as
- * large before compression, fits in a reply. With `bits: 4` the limit doubles. With `carrier: "none"` there
- * is no PNG, and only the reply size limits the content.
+ * large before compression, fits in a reply. By default, each colour byte holds 2 bits of content; with
+ * `bits: 4` the limit doubles, and with `bits: 1` it halves. With `carrier: "none"` there is no PNG, and only
+ * the reply size limits the content.
  *
  * @category constants
  * @since 0.1.0
  */
 export const contentMaxBytes = 4 * 1024 * 1024
 
-// A reply is limited to 16 MiB, including the key and the framing.
-const replyMaxBytes = 16 * 1024 * 1024 - 4096
+/** The largest file that fits in a reply of 16 MiB, with room for the key and the framing. */
+const fileMaxBytes = 16 * 1024 * 1024 - 4096
 
 /**
  * The options as a string parameter of `Client.sendData`. Most covers exceed the size limit of such a
@@ -59,12 +60,12 @@ const decodeRequest = Effect.fnUntraced(function* (
     (issue) => `the options: ${issue}`
   )
   const options = yield* Effect.mapError(decodeOptions(json), ({ message }) => message)
-  const bytes = options.cover?.bytes
-  if (typeof bytes !== "number") return { data, options: options as HideOptions }
-  const coverOffset = data.length - bytes
+  const coverLength = options.cover?.bytes
+  if (typeof coverLength !== "number") return { data, options: options as HideOptions }
+  const coverOffset = data.length - coverLength
   if (coverOffset < 0)
     return yield* Effect.fail(
-      `cover.bytes is ${bytes}, and the data has ${data.length} bytes; send the content and then the cover as the data`
+      `cover.bytes is ${coverLength}, and the data has ${data.length} bytes; send the content and then the cover as the data`
     )
   const cover = { ...options.cover, bytes: data.subarray(coverOffset) }
   return { data: data.subarray(0, coverOffset), options: { ...options, cover } }
@@ -131,7 +132,7 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
     options: Omit<CarrierOptions, "fileMax"> = {}
   ): Layer.Layer<Layer.Success<typeof handlers>, CoverError> =>
     handlers.pipe(
-      Layer.provide(Carrier.layer({ ...options, fileMax: replyMaxBytes })),
+      Layer.provide(Carrier.layer({ ...options, fileMax: fileMaxBytes })),
       Layer.provide(Aead.layerWebCrypto),
       Layer.provide(SecureRandom.layerWebCrypto)
     )
@@ -162,10 +163,8 @@ const handlers = ImageServices.toLayer(
 
 const sealedOverheadBytes = 60 // header, nonce and tag
 
-/** `contentMaxBytes` is the limit for 2 bits per colour byte, and the limit grows with `bits`. */
 const checkContentSize = (contentBytes: number, { bits = 2, carrier }: HideOptions = {}) => {
-  const max =
-    carrier === "none" ? replyMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
+  const max = carrier === "none" ? fileMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
   return contentBytes <= max
     ? Effect.void
     : Effect.fail(new Envelope.PayloadTooLarge({ need: contentBytes, max }))

@@ -49,18 +49,19 @@ export const startNode = async (
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
   // The nodes inherit the Node.js flags of this process, such as `--cpu-prof`.
-  const node = await Programs.start(process.execPath, [...process.execArgv, program, ...args], {
+  const child = await Programs.start(process.execPath, [...process.execArgv, program, ...args], {
     name: address,
     stdio: ["ignore", "pipe", "inherit", "ipc"]
   })
   let lastOutput = ""
-  node.stdout!.on("data", (text) => (lastOutput = String(text)))
-  const earlyExit = once(node, "exit").then(([status]) => {
+  child.stdout!.on("data", (text) => (lastOutput = String(text)))
+  const earlyExit = once(child, "exit").then(([status]) => {
     throw new Error(`node ${address} exited with ${status} before it was ready: ${lastOutput}`)
   })
-  await Promise.race([earlyExit, once(node, "message")])
+  const ready = once(child, "message")
+  await Promise.race([earlyExit, ready])
   earlyExit.catch(() => {})
-  return { ...options, process: node }
+  return { ...options, process: child }
 }
 
 const defaultProgram = fileURLToPath(new URL("node.ts", import.meta.url))
@@ -98,17 +99,17 @@ export const awaitCaughtUp = (
   })
 }
 
-const timeoutMs = 600_000
+const pollTimeoutMs = 600_000
 
 const pollUntil = async <A>(
   description: string,
   poll: () => Promise<A | undefined>
 ): Promise<A> => {
   const startMs = performance.now()
-  while (performance.now() - startMs < timeoutMs) {
+  while (performance.now() - startMs < pollTimeoutMs) {
     const result = await poll()
     if (result !== undefined) return result
     await sleep(20)
   }
-  throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${description}`)
+  throw new Error(`timed out after ${pollTimeoutMs / 1000} s waiting for ${description}`)
 }

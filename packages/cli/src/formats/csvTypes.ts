@@ -57,8 +57,13 @@ const numberPatterns = {
 /** Identifiers that look like numbers: postal codes, phone numbers, IP addresses. */
 const numericId = /^(?:[0+][\d ]+|\d+(?: \d+){2,}|\d+(?:\.\d+){3})$/
 
+/** An integer this long is taken for an identifier if no parser accepts it: a number would lose digits. */
+const longInteger = /^\d{16,}$/
+
 /** A fast path: both number parsers read such a cell the same way. */
 const smallInteger = /^-?[1-9]\d{0,12}$/
+
+const wordOrJsonStart = /^[a-z[{]/i
 
 /** `(4.25)` and `4.25-`. */
 const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
@@ -69,7 +74,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
   flag: `--decimal ${decimal}`,
   parse: (cell) => {
     if (smallInteger.test(cell)) return Number(cell)
-    if (!isDeclared && (/^[a-z[{]/i.test(cell) || numericId.test(cell))) return undefined
+    if (!isDeclared && (wordOrJsonStart.test(cell) || numericId.test(cell))) return undefined
     const amount = isDeclared
       ? cell.replaceAll(/\s?\p{Sc}\s?/gu, "").replace(accountingNegative, "-$1$2")
       : cell
@@ -83,7 +88,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
   }
 })
 
-/** The parsers to try: those of the declared type, or else all. */
+/** The parsers to try: those of the declared type, or else all. `resolve` relies on `point` coming first. */
 export const parsersFor = (
   { dateOrder, decimal, timeZone }: Locale,
   declared?: Type
@@ -126,7 +131,7 @@ export class ColumnProfile {
   readonly #declared: Type | undefined
   readonly #candidates: ReadonlyArray<{
     readonly parser: Parser
-    parsed: number
+    parsedCount: number
     firstFailure?: Cell
   }>
   #cellCount = 0
@@ -137,29 +142,29 @@ export class ColumnProfile {
   constructor(name: string, locale: Locale, declared: Type | undefined) {
     this.#name = name
     this.#declared = declared
-    this.#candidates = parsersFor(locale, declared).map((parser) => ({ parser, parsed: 0 }))
+    this.#candidates = parsersFor(locale, declared).map((parser) => ({ parser, parsedCount: 0 }))
   }
 
   /** Takes a trimmed cell that is not empty. */
   add(cell: Cell): void {
     this.#cellCount += 1
-    let first: Value | undefined
+    let firstValue: Value | undefined
     for (const candidate of this.#candidates) {
       const value = candidate.parser.parse(cell.text)
       if (value === undefined) candidate.firstFailure ??= cell
       else {
-        candidate.parsed += 1
-        if (!equals((first ??= value), value)) this.#ambiguousCell ??= cell
+        candidate.parsedCount += 1
+        if (!equals((firstValue ??= value), value)) this.#ambiguousCell ??= cell
       }
     }
-    if (first === undefined && (numericId.test(cell.text) || /^\d{16,}$/.test(cell.text)))
+    if (firstValue === undefined && (numericId.test(cell.text) || longInteger.test(cell.text)))
       this.#hasNumericIds = true
   }
 
   /** The parsers that read every cell. */
   get fitting(): ReadonlyArray<Parser> {
     return this.#candidates
-      .filter(({ parsed }) => parsed > 0 && parsed === this.#cellCount)
+      .filter(({ parsedCount }) => parsedCount > 0 && parsedCount === this.#cellCount)
       .map(({ parser }) => parser)
   }
 
@@ -180,10 +185,11 @@ export class ColumnProfile {
       if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguousCell.text))) return fitting[0]!
       return `${locate(this.#ambiguousCell)} is ambiguous; add ${fitting.map(({ flag }) => flag).join(" or ")}`
     }
-    const [best] = this.#candidates.toSorted((a, b) => b.parsed - a.parsed)
+    const [best] = this.#candidates.toSorted((a, b) => b.parsedCount - a.parsedCount)
     if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
     const isText =
-      this.#declared === undefined && (this.#hasNumericIds || best.parsed * 2 <= this.#cellCount)
+      this.#declared === undefined &&
+      (this.#hasNumericIds || best.parsedCount * 2 <= this.#cellCount)
     if (isText) return stringParser
     const { firstFailure, parser } = best
     const fitsIfDeclared =

@@ -42,9 +42,12 @@ export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) =>
 
   return {
     /** Fails if `body` does not fit its schema. */
-    sign: ({ cloud, signing }: Pick<PeerKeys["Service"], "cloud" | "signing">, body: A) =>
+    sign: (
+      { cloud, signing: privateKey }: Pick<PeerKeys["Service"], "cloud" | "signing">,
+      body: A
+    ) =>
       Effect.flatMap(encode({ kind, cloud, body }), (text) =>
-        sign(Redacted.value(signing), utf8(text))
+        signPayload(Redacted.value(privateKey), utf8(text))
       ),
 
     /** Returns the body, if `signer` has signed it for this cloud. */
@@ -59,9 +62,9 @@ export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) =>
   }
 }
 
-const sign = Effect.fnUntraced(function* (seed: Uint8Array, payload: Uint8Array) {
+const signPayload = Effect.fnUntraced(function* (privateKey: Uint8Array, payload: Uint8Array) {
   const { publicKeyOf, sign } = yield* Signature.Signature
-  const key = yield* Signature.privateKey(Signature.ed25519, seed)
+  const key = yield* Signature.privateKey(Signature.ed25519, privateKey)
   const publicKey = yield* Signature.toBytes(yield* publicKeyOf(key))
   return { payload, by: publicKey, signature: yield* sign(key, payload) } satisfies Signed
 }, Effect.orDie)

@@ -1,6 +1,6 @@
 /**
  * Reads entries in order, without a JetStream consumer. An entry's index is its sequence number in the stream
- * plus `offset`.
+ * plus `offset`, which is 0 unless the log was restored from a backup.
  *
  * The stream republishes each committed message to all nodes, at most once. A reader fetches what it has
  * missed from any NATS server that stores the stream. So the servers keep no state for a reader, and there is
@@ -9,8 +9,9 @@
  * The timestamps of a stream may go back when its leader changes. The time of an entry is therefore the
  * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
  *
- * A stream that has lost its last entries gives their indexes to new ones (a rollback). So after a gap, a
- * quiet second or a reconnect, a reader checks its last delivered entry before it delivers more (JS5).
+ * A stream that has lost its last entries gives their indexes to new ones (a rollback). So after each fetch
+ * and each reconnect, a reader checks its last delivered entry before it delivers more (JS5). If the entry
+ * has changed, the reader calls `state.regress`, which fails all further calls to the log.
  */
 import {
   Compacted,
@@ -35,9 +36,9 @@ import type { Streams } from "./streams.ts"
 
 /** A slow reader drops republished messages beyond this size, and fetches them later. */
 const bufferMaxBytes = 8 * entryMaxBytes
-const batchMax = 1024
+const batchMaxEntries = 1024
 /** An idle reader checks this often whether it has missed the last messages. */
-const pollEvery = "1 second"
+const pollInterval = "1 second"
 const retryDelay = "100 millis"
 
 /** The `messages` that follow `position` without a gap, with times that never decrease. */
@@ -51,6 +52,7 @@ export const entriesAfter = (position: Position, messages: ReadonlyArray<LogEntr
   return entries
 }
 
+/** Returns a function that streams the entries from an index on, and waits for new ones. */
 export const make = (streams: Streams, snapshots: Snapshots, state: LogState) => {
   const { connectionState } = streams
   const ensureRunning = Effect.mapError(state.ensureRunning, (error) => state.regression ?? error)
@@ -62,13 +64,14 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
       const manifest = yield* Effect.orElseSucceed(snapshots.manifest, () => undefined)
       if (manifest === undefined) continue
       yield* failIfCompacted(manifest, from)
+      // The manifest lists the newest snapshot first.
       return manifest.snapshots.find(({ index }) => index < from) ?? manifest.compacted
     }
   })
 
   /**
    * Finds out why a server lacks a committed entry. If the entry was compacted, fails with `Compacted`. If it
-   * was lost, calls `state.regress`, which fails all further calls. If the server only lags, does nothing.
+   * was lost, calls `state.regress`. If the server only lags, does nothing.
    */
   const diagnoseGap = Effect.fnUntraced(
     function* (index: number) {
@@ -85,15 +88,17 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
 
   /**
    * Returns an effect that reads the next batch each time it runs. It prefers the republished (`live`)
-   * messages, and fetches at the start, after a gap or a reconnect, and when nothing arrives for `pollEvery`.
+   * messages, and fetches at the start, after a gap or a reconnect, and when nothing arrives for
+   * `pollInterval`.
    */
   const open = Effect.fnUntraced(function* (from: number) {
     let position: Position = yield* positionBefore(from)
     const live = yield* subscribeToLive(streams, state)
     let mustFetch = true
     let mustCheckRollback = true
+    // The epoch changes with each disconnect and reconnect.
     let { epoch } = connectionState
-    const arrival = Effect.raceFirst(live.arrival, connectionState.changed)
+    const arrivalOrNewEpoch = Effect.raceFirst(live.arrival, connectionState.changed)
     return Effect.gen(function* () {
       for (;;) {
         yield* ensureRunning
@@ -113,7 +118,10 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
           mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
             yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
-        } else mustFetch = yield* Effect.isFailure(Effect.timeout(arrival, pollEvery))
+        } else {
+          const timedOut = yield* Effect.isFailure(Effect.timeout(arrivalOrNewEpoch, pollInterval))
+          mustFetch = timedOut
+        }
         if (entries.length > 0 && mustCheckRollback) {
           yield* detectRollback(streams, state, position)
           yield* ensureRunning
@@ -130,7 +138,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
 }
 
-/** Calls `state.regress` if the stream's entry at `index` is now newer than the one that was read there. */
+/** Calls `state.regress` if the stream's entry at `index` now has a later time than the one that was read. */
 const detectRollback = Effect.fnUntraced(function* (
   { api, connectionState, log, offset }: Streams,
   state: LogState,
@@ -164,7 +172,10 @@ const failIfCompacted = ({ compacted, snapshots }: Manifest, index: number) =>
         new Compacted({ first: LogIndex.make(compacted.index + 1), snapshot: snapshots[0]! })
       )
 
-/** Subscribes until the scope closes. `onMessage` gets undefined for a status, such as the end of a batch. */
+/**
+ * Subscribes until the scope closes. `onMessage` gets undefined for an error, and for a status message such
+ * as the end of a batch.
+ */
 const subscribe = (
   { nats, offset }: Streams,
   subject: string,
@@ -209,7 +220,7 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
     takeFrom: (index: number) => {
       arrived.closeUnsafe()
       let count = 0
-      for (let next = index; next < index + batchMax; count += 1) {
+      for (let next = index; next < index + batchMaxEntries; count += 1) {
         const message = buffer[count]
         if (message === undefined || message.index > next) break
         if (message.index === next) next += 1
@@ -229,7 +240,7 @@ const fetchFrom = Effect.fnUntraced(function* (streams: Streams, index: number) 
   const request = JSON.stringify({
     seq: index - offset,
     next_by_subj: `${prefix}.log.>`,
-    batch: batchMax,
+    batch: batchMaxEntries,
     max_bytes: entryMaxBytes
   })
   yield* subscribe(streams, reply, (message) =>

@@ -1,6 +1,6 @@
 /**
- * Sends a leader's messages (Raft §5.3): entries as far as the limit on unacknowledged messages allows, a
- * snapshot if those entries are compacted, and heartbeats.
+ * Sends a leader's entries and heartbeats (Raft §5.3). If too many messages to a follower are unacknowledged,
+ * its entries wait. If the entries that it needs are compacted, it gets a snapshot instead.
  */
 import { entryBytes } from "../Entry.ts"
 import type { IncarnationId } from "../IncarnationId.ts"
@@ -59,7 +59,10 @@ export const broadcastAppend = (state: State): void => {
   }
 }
 
-/** Heartbeats carry no entries, and no commit index above what the follower is known to have. */
+/**
+ * Heartbeats carry no entries, and no commit index above what the follower is known to have. The response
+ * repeats `read`, and so confirms the leader for the linearizable reads up to that sequence number.
+ */
 export const broadcastHeartbeat = (state: State): void => {
   const readSequence = state.reads.lastSequence
   for (const progress of state.tracker.progress) {

@@ -78,7 +78,7 @@ const slowLink: FaultGenerator = (random, at, { all }) => {
 }
 
 const crash =
-  (losesDisk: boolean): FaultGenerator =>
+  ({ losesDisk }: { readonly losesDisk: boolean }): FaultGenerator =>
   (random, at, names) => ({
     kind: "crash",
     at,
@@ -173,9 +173,9 @@ const generators: ReadonlyArray<FaultGenerator> = [
   ring,
   storm,
   slowLink,
-  crash(false),
-  crash(false),
-  crash(true),
+  crash({ losesDisk: false }),
+  crash({ losesDisk: false }),
+  crash({ losesDisk: true }),
   powerOutage,
   pause,
   slowDisk,
@@ -199,16 +199,18 @@ export const drawFaults = (
   const random = new Random(seed, "faults")
   const weights = generators.map(() => (random.chance(0.5) ? random.next() : 0))
   const total = weights.reduce((sum, weight) => sum + weight, 0)
-  const intervalMs = random.pick([150, 400, 1_000, 2_500])
+  const meanIntervalMs = random.pick([150, 400, 1_000, 2_500])
   const faults: Array<Fault> = []
   if (total === 0) return faults
   let faultCount = 0
-  for (let at = random.next() * 1_000; at < durationMs; at += 2 * intervalMs * random.next()) {
+  for (let at = random.next() * 1_000; at < durationMs; at += 2 * meanIntervalMs * random.next()) {
     let roll = random.next() * total
     const index = weights.findIndex((weight) => (roll -= weight) < 0)
+    // `index` is -1 only after a rounding error.
+    const generate = generators[Math.max(index, 0)]!
     // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
     const faultRandom = new Random(seed, `faults/${faultCount++}`)
-    faults.push(...[generators[Math.max(index, 0)]!(faultRandom, Math.round(at), names)].flat())
+    faults.push(...[generate(faultRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -20,18 +20,18 @@ export const make = (issue: string, path = ""): Issue => ({ _tag: "Issue", path,
 export const inField = (issue: Issue, name: string): Issue =>
   make(
     issue.issue,
-    truncate(join(name === "" ? '""' : truncate(name, nameMax), issue.path), pathMax)
+    truncate(join(name === "" ? '""' : truncate(name, nameMaxLength), issue.path), pathMaxLength)
   )
 
 /** Prefixes the issue's path with an array index. @category combinators */
-export const inItem = (issue: Issue, at: number): Issue =>
-  make(issue.issue, truncate(join(`[${at}]`, issue.path), pathMax))
+export const inItem = (issue: Issue, index: number): Issue =>
+  make(issue.issue, truncate(join(`[${index}]`, issue.path), pathMaxLength))
 
 /** Truncates and quotes a name for an error message. @category getters */
-export const quoteName = (name: string): string => JSON.stringify(truncate(name, nameMax))
+export const quoteName = (name: string): string => JSON.stringify(truncate(name, nameMaxLength))
 
-const nameMax = 64
-const pathMax = 256
+const nameMaxLength = 64
+const pathMaxLength = 256
 
 const join = (segment: string, rest: string) =>
   rest === "" || rest.startsWith("[") ? segment + rest : `${segment}.${rest}`

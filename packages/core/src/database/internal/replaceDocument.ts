@@ -5,8 +5,8 @@
  *
  * - If a nested object becomes empty, the document is read first, to preserve undeclared fields in that
  *   object.
- * - If the schema has an object where another type is stored, setting its fields is rejected. A second
- *   update then replaces the whole value.
+ * - If the schema has an object where another type is stored, setting its fields is rejected. The update
+ *   is then sent again, and replaces that value as a whole. This repeats for each such value.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -45,8 +45,8 @@ export const operation = (
 })
 
 /**
- * Builds `replace`. `declaredFields` is undefined if the schema's fields cannot be listed; see
- * `schemaFields.ts`.
+ * Builds `replace`. `declaredFields` is undefined if the schema's fields cannot be listed, as for a record.
+ * `replace` then overwrites the whole document.
  */
 export const make = <E>(
   { execute, get }: Documents<E>,
@@ -68,11 +68,11 @@ export const make = <E>(
     // `mergedPaths` lists the objects whose fields the update sets one by one.
     if (path === undefined || !changes?.mergedPaths.includes(path))
       return yield* Effect.fail(failure)
-    // The database stores the rejection under `idempotencyKey`, so the second update needs its own key. A
-    // retry gets the stored rejection, and derives the same second key.
-    const key = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
+    // The database stores the rejection under `idempotencyKey`, so the next update needs its own key. A
+    // retry gets the stored rejection, and derives the same `nextKey`.
+    const nextKey = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
     // The suffix can make the key too long.
-    if (key !== undefined && !Canonical.isId(key)) return yield* Effect.fail(failure)
+    if (nextKey !== undefined && !Canonical.isId(nextKey)) return yield* Effect.fail(failure)
     const nextHints: DifferenceOptions = {
       ...hints,
       replacedPaths: [...(hints.replacedPaths ?? []), path]
@@ -81,7 +81,7 @@ export const make = <E>(
     return yield* write(
       document,
       nextChanges,
-      { ...options, idempotencyKey: key, timeout },
+      { ...options, idempotencyKey: nextKey, timeout },
       nextHints
     )
   })
@@ -89,10 +89,10 @@ export const make = <E>(
   return (document: Document, options: Options = {}): Effect.Effect<Written, WriteError | E> => {
     const changes = declaredFields === undefined ? undefined : difference(declaredFields, document)
     if (changes === undefined || !changes.hasEmptiedObject) return write(document, changes, options)
-    const found = get(collection, document._id, { timeout: options.timeout })
+    const readStored = get(collection, document._id, { timeout: options.timeout })
     return Effect.flatMap(
       // A `get` cannot fail with the query and cursor errors of `ReadError`.
-      found as Effect.Effect<Effect.Success<typeof found>, WriteError | E>,
+      readStored as Effect.Effect<Effect.Success<typeof readStored>, WriteError | E>,
       (before) => {
         const hints = { stored: Option.getOrUndefined(before)?.document }
         return write(document, difference(declaredFields!, document, hints), options, hints)

@@ -28,8 +28,8 @@ export const of = (service: Any): string => {
   return fingerprint
 }
 
-const hashToHex = (value: Schema.Top, item?: Schema.Top): string => {
-  const text = textOf(value) + (item === undefined ? "" : textOf(item))
+const hashToHex = (schema: Schema.Top, streamItem?: Schema.Top): string => {
+  const text = textOf(schema) + (streamItem === undefined ? "" : textOf(streamItem))
   return (Hash.string(text) >>> 0).toString(16).padStart(8, "0")
 }
 

@@ -12,6 +12,9 @@ import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
 import * as Wire from "../Wire.ts"
 
+/** The `id` of a request that `Server` has not admitted. */
+const noId = 0
+
 /** A request whose body is still arriving in chunks. */
 interface Upload {
   readonly id: number
@@ -121,8 +124,9 @@ export class ServedRequests {
   }
 
   /**
-   * Passes the collected cancellations to `Server`, the newest request first. In the other order, each
-   * cancellation would free a slot and start a queued request that is about to be cancelled too.
+   * Call this after each batch of frames. It passes the batch's cancellations to `Server`, the newest request
+   * first. In the other order, each cancellation would free a slot and start a queued request that is about
+   * to be cancelled too.
    */
   flushCancelled(): void {
     const ids = this.#cancelledIds
@@ -136,7 +140,7 @@ export class ServedRequests {
     const isInline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (isInline ? head.size : 0))
       return failMalformed("body size does not match the head")
-    let id = 0
+    let id = noId
     const respond: Respond = (response, load) => {
       // After an interrupt, the caller may have reused `wireId` for another request.
       if (this.#idByWireId.get(wireId) === id) this.#remove(wireId)
@@ -173,7 +177,7 @@ export class ServedRequests {
     // The rest of a body whose request was already answered.
     if (upload === undefined) return
     const body = upload.assembler.add(part)
-    if (body === "Incomplete") return this.#server.recordProgress(upload.id) as undefined
+    if (body === "Incomplete") return void this.#server.recordProgress(upload.id)
     if (body === "WrongSize") return failMalformed("chunk has the wrong size")
     this.#uploads.delete(wireId)
     this.#server.start(upload.id, body)
@@ -207,19 +211,17 @@ export class ServedRequests {
     if (offer === undefined || response.outcome === "refused") return false
     const { body, outcome } = response
     if (body.length > Wire.inlineMaxBytes) return false
-    const length = Wire.writeReply(this.#headCodec, wireId, { outcome, size: body.length, load })
-    return offer(Wire.headBuffer, length, body)
+    // `writeReply` fills `Wire.headBuffer`.
+    const headBytes = Wire.writeReply(this.#headCodec, wireId, { outcome, size: body.length, load })
+    return offer(Wire.headBuffer, headBytes, body)
   }
 
-  /**
-   * Sends a reply, and closes the connection if that takes longer than `replyTimeout`. `id` is 0 if the
-   * server rejected the request on arrival.
-   */
+  /** Sends a reply, and closes the connection if that takes longer than `replyTimeout`. */
   #replyWithTimeout(
     wireId: number,
     response: Response,
     load: Wire.LoadHead,
-    id = 0
+    id = noId
   ): Effect.Effect<void, ConnectionLost> {
     return Effect.timeoutOrElse(this.#sendReply(wireId, response, load, id), {
       duration: replyTimeout,
@@ -235,8 +237,12 @@ export class ServedRequests {
   ): Effect.Effect<void, ConnectionLost> {
     const send: Connection["send"] = (...parts) =>
       Effect.map(this.#connection.send(...parts), () => this.#server.recordProgress(id))
-    const { body = new Uint8Array(), ...outcome } = response
-    const head = Wire.encodeReply(this.#headCodec, wireId, { ...outcome, size: body.length, load })
+    const { body = new Uint8Array(), ...headFields } = response
+    const head = Wire.encodeReply(this.#headCodec, wireId, {
+      ...headFields,
+      size: body.length,
+      load
+    })
     if (body.length <= Wire.inlineMaxBytes) return send(head, body)
     const bytesWithReply = this.#headCodec.hasFirstChunkInReply ? Wire.chunkBytes : 0
     return Effect.andThen(

@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import { STATUS_CODES } from "node:http"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import { bytesType } from "../http/exchange.ts"
-import { text } from "../http/parameters.ts"
+import { text as describedString } from "../http/parameters.ts"
 import { problemType } from "../http/problem.ts"
 import type { ApiRoute, Content, Parameters, Route } from "../http/route.ts"
 
@@ -20,8 +20,8 @@ export const openApiRoutes = Effect.fnUntraced(function* (
   options: GatewayOptions
 ): Effect.fn.Return<ReadonlyArray<Route>> {
   if (options.docs === false) return []
-  const document = yield* once(Effect.sync(() => describe(routes, options)))
-  const page = yield* once(Effect.flatMap(document, render))
+  const document = yield* cacheUninterruptibly(Effect.sync(() => buildDocument(routes, options)))
+  const page = yield* cacheUninterruptibly(Effect.flatMap(document, renderPage))
   return [
     {
       method: "GET",
@@ -41,7 +41,7 @@ export const openApiRoutes = Effect.fnUntraced(function* (
 })
 
 /** Uninterruptible, so that a client that disconnects does not fail the others. */
-const once = <A>(effect: Effect.Effect<A>) =>
+const cacheUninterruptibly = <A>(effect: Effect.Effect<A>) =>
   Effect.map(Effect.cached(effect), Effect.uninterruptible)
 
 const pageHeaders = {
@@ -50,7 +50,7 @@ const pageHeaders = {
 }
 
 /** The options of Scalar, the OpenAPI viewer. */
-const scalar = {
+const scalarOptions = {
   withDefaultFonts: false,
   agent: { disabled: true },
   mcp: { disabled: true },
@@ -62,25 +62,25 @@ const scalar = {
 }
 
 /** Effect bundles the Scalar page, but only as a route, so this calls that route in memory. */
-const render = (document: object) =>
+const renderPage = (document: object) =>
   Effect.promise(async () => {
     const api = HttpApi.make("gateway").annotate(OpenApi.Transform, () => document)
-    const page = HttpRouter.toWebHandler(HttpApiScalar.layer(api, { scalar }), {
+    const app = HttpRouter.toWebHandler(HttpApiScalar.layer(api, { scalar: scalarOptions }), {
       disableLogger: true
     })
-    const response = await page.handler(new Request("http://localhost/docs"))
-    return new Uint8Array(await response.arrayBuffer().finally(page.dispose))
+    const response = await app.handler(new Request("http://localhost/docs"))
+    return new Uint8Array(await response.arrayBuffer().finally(app.dispose))
   })
 
 const problemFields = {
   title: Schema.String,
   status: Schema.Int,
-  code: text("The name of the error, for programs."),
-  detail: text("The cause and the remedy, for people.")
+  code: describedString("The name of the error, for programs."),
+  detail: describedString("The cause and the remedy, for people.")
 }
 const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
 
-const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: GatewayOptions) => {
+const buildDocument = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: GatewayOptions) => {
   const hasAuth = typeof authenticate === "function"
   const schemas = new SchemaTable()
   const paths: Record<string, Record<string, object>> = {}
@@ -104,14 +104,14 @@ const describe = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: Gatew
 
 const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) => {
   const { body, headers = {}, id, query = {}, responses, summary, tag } = operation
-  const parameters = (location: string, byName: Parameters) =>
+  const describeParameters = (location: string, byName: Parameters) =>
     Object.entries(byName).map(([name, schema]) => ({
       name,
       in: location,
       required: location === "path",
       schema: schemas.add(schema)
     }))
-  const content = ({ schema, type }: Content) => ({
+  const describeContent = ({ schema, type }: Content) => ({
     [type]: {
       schema: schema
         ? schemas.add(
@@ -127,15 +127,15 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
     tags: [tag],
     summary,
     parameters: [
-      ...parameters("path", path.endsWith("{id}") ? { id: Schema.String } : {}),
-      ...parameters("query", query),
-      ...parameters("header", headers)
+      ...describeParameters("path", path.endsWith("{id}") ? { id: Schema.String } : {}),
+      ...describeParameters("query", query),
+      ...describeParameters("header", headers)
     ],
-    ...(body && { requestBody: { required: true, content: content(body) } }),
+    ...(body && { requestBody: { required: true, content: describeContent(body) } }),
     responses: {
       ...Record.map(responses as Record<string, Content | undefined>, (response, status) => ({
         description: STATUS_CODES[status] ?? "Error",
-        ...(response && { content: content(response) })
+        ...(response && { content: describeContent(response) })
       })),
       default: {
         description: "Error",
@@ -148,14 +148,14 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
 /** Converts all schemas in one pass, so that they share named definitions, and equal names do not collide. */
 class SchemaTable {
   readonly #schemas: Array<Schema.Top> = []
-  readonly #targets: Array<object> = []
+  readonly #placeholders: Array<object> = []
 
   /** Returns an object that `compile` fills with the JSON Schema. */
   add(schema: Schema.Top): object {
-    const target = {}
+    const placeholder = {}
     this.#schemas.push(schema)
-    this.#targets.push(target)
-    return target
+    this.#placeholders.push(placeholder)
+    return placeholder
   }
 
   /** Returns the named definitions. */
@@ -167,7 +167,7 @@ class SchemaTable {
       ...document,
       schemas: schema["prefixItems"] as [JsonSchema.JsonSchema]
     })
-    this.#targets.forEach((target, at) => Object.assign(target, schemas[at]))
+    this.#placeholders.forEach((placeholder, index) => Object.assign(placeholder, schemas[index]))
     return definitions
   }
 }
