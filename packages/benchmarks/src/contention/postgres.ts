@@ -17,11 +17,11 @@ export const connect: Contender["connect"] = async (port) => {
     create index on jobs (due);
     insert into jobs select generate_series(1, ${jobCount}), now();
     analyze`)
-  return new URL(import.meta.url).searchParams.get("task") === "decrement"
-    ? loopPromise(() => sql`update products set stock = stock - 1 where id = 'lamp' and stock >= 1`)
-    : loopPromise(
-        () => sql`
+  const decrementStock = () =>
+    sql`update products set stock = stock - 1 where id = 'lamp' and stock >= 1`
+  const takeJob = () => sql`
           update jobs set due = now() + interval '1 minute'
           where id = (select id from jobs order by due limit 1 for update skip locked) returning *`
-      )
+  const task = new URL(import.meta.url).searchParams.get("task")
+  return loopPromise(task === "decrement" ? decrementStock : takeJob)
 }

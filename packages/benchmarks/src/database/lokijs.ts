@@ -36,7 +36,8 @@ const tasks: Tasks = {
   },
   find: () => {
     const { collection } = makeFilledDatabase()
-    return loopSync(() => collection.find({ city: `city ${randomBelow(documentCount / 10)}` }))
+    const cityCount = documentCount / 10
+    return loopSync(() => collection.find({ city: `city ${randomBelow(cityCount)}` }))
   },
   get: () => {
     const { collection } = makeFilledDatabase()

@@ -57,23 +57,23 @@ export class UpdateScheduler extends Context.Service<
       Effect.gen(function* () {
         const halt = yield* Halt
         const wake = yield* Latch.make()
-        const urgent = yield* Latch.make()
+        const interruptBroadcast = yield* Latch.make()
         let state = UpdateSchedule.initial
 
         const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
-        const sendReport = Effect.gen(function* () {
+        const sendReportOrHeartbeat = Effect.gen(function* () {
           const needsReport = UpdateSchedule.needsReport(state)
           state = UpdateSchedule.recordReportStart(state, yield* nowMs)
           if (!needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat))
             return
           const info = yield* options.current
-          const withCollections = UpdateSchedule.needsCollections(state, info)
+          const needsCollections = UpdateSchedule.needsCollections(state, info)
           const isSent = yield* options
-            .broadcast(withCollections ? info : UpdateInfo.withoutCollections(info))
+            .broadcast(needsCollections ? info : UpdateInfo.withoutCollections(info))
             .pipe(
               Effect.as(true),
-              Effect.raceFirst(Effect.as(urgent.await, false)),
+              Effect.raceFirst(Effect.as(interruptBroadcast.await, false)),
               Effect.timeoutOrElse({
                 duration: broadcastTimeout,
                 orElse: () => Effect.succeed(false)
@@ -87,9 +87,9 @@ export class UpdateScheduler extends Context.Service<
         yield* Effect.gen(function* () {
           // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
-          yield* urgent.close
+          yield* interruptBroadcast.close
           const waitMs = UpdateSchedule.dueAtMs(state) - (yield* nowMs)
-          if (waitMs <= 0) return yield* sendReport
+          if (waitMs <= 0) return yield* sendReportOrHeartbeat
           yield* Effect.timeoutOption(wake.await, waitMs)
         }).pipe(Effect.forever({ disableYield: true }), halt.guard, Effect.forkScoped)
 
@@ -98,7 +98,7 @@ export class UpdateScheduler extends Context.Service<
             Effect.suspend(() => {
               const dueAtMs = UpdateSchedule.dueAtMs(state)
               state = UpdateSchedule.recordSignal(state, signal)
-              if (state.urgency === "now") return Effect.andThen(wake.open, urgent.open)
+              if (state.urgency === "now") return Effect.andThen(wake.open, interruptBroadcast.open)
               // Most signals do not change the due time, and need not wake the fiber.
               return UpdateSchedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
             })

@@ -65,7 +65,7 @@ export class Duplex<E = never> {
   #decodedBytes = 0
   /** What the reader gets after the last item: an error, or `Done`. Undefined while the stream is open. */
   #end: Effect.Effect<never, E | Cause.Done> | undefined
-  readonly #wakeReader = Latch.makeUnsafe(false)
+  readonly #readerWakeup = Latch.makeUnsafe(false)
   /** The number of items delivered to the reader. */
   received = 0
 
@@ -84,6 +84,7 @@ export class Duplex<E = never> {
       this.acknowledged += message.items
       if (Window.hasRoom(this.#unacknowledgedSent)) this.#writable.openUnsafe()
     } else if (this.#end === undefined) {
+      // An `Items` frame. After the incoming stream has ended, such frames are dropped.
       if (!Window.allowsBatch(this.#unacknowledgedReceived, message.items))
         return "items without credit"
       const batch = {
@@ -94,13 +95,13 @@ export class Duplex<E = never> {
       this.#unacknowledgedReceived = Window.plus(this.#unacknowledgedReceived, batch)
       this.#batches.push(batch)
     }
-    this.#wakeReader.openUnsafe()
+    this.#readerWakeup.openUnsafe()
   }
 
   /** Ends the incoming stream with `end`, after the buffered items. Later calls have no effect. */
   end(end: Effect.Effect<never, E | Cause.Done>): void {
     this.#end ??= end
-    this.#wakeReader.openUnsafe()
+    this.#readerWakeup.openUnsafe()
   }
 
   /** Like `end`, but discards the buffered items, unless the stream has already ended. */
@@ -118,22 +119,23 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let [acknowledgedItems, lastAcknowledgedNanos] = [0, 0n]
-    const decode = this.#decode(decoder)
+    let receivedAtLastAcknowledge = 0
+    let lastAcknowledgedNanos = 0n
+    const decodeBatches = this.#decodeBatches(decoder)
     /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
     const refill = Effect.gen({ self: this }, function* () {
       lastAcknowledgedNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - acknowledgedItems
-      acknowledgedItems += items
+      const items = this.received - receivedAtLastAcknowledge
+      receivedAtLastAcknowledge = this.received
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
-          this.#wakeReader.closeUnsafe()
-          yield* this.#end ?? withTimeout(this.#wakeReader.await)
+          this.#readerWakeup.closeUnsafe()
+          yield* this.#end ?? withTimeout(this.#readerWakeup.await)
           // Let the connection handle the remaining frames of the same socket read first.
           yield* Effect.yieldNow
         }
-        yield* decode
+        yield* decodeBatches
       }
       return takeChunk()
     })
@@ -154,7 +156,7 @@ export class Duplex<E = never> {
   write<E1, R, E2>(
     stream: Stream.Stream<unknown, E1, R>,
     { encode, itemsMax }: Encoder<E2>,
-    tooLarge: (error: BodyTooLarge) => E2
+    mapTooLarge: (error: BodyTooLarge) => E2
   ): Effect.Effect<void, E1 | E2, R> {
     const maxBytes = Window.batchBytesMax
     // Item sizes are unknown before encoding, so start with a batch of one.
@@ -176,8 +178,9 @@ export class Duplex<E = never> {
             yield* this.#send(Wire.encodeItems(this.#requestId, batch.length), encoded.value)
           } else if (batch.length > 1) batchSize = batch.length >>> 1
           else {
+            // If the encoding failed, `yield*` fails with its error. Otherwise the item is too large.
             const bytes = (yield* encoded).length
-            return yield* Effect.fail(tooLarge(new BodyTooLarge({ bytes, maxBytes })))
+            return yield* Effect.fail(mapTooLarge(new BodyTooLarge({ bytes, maxBytes })))
           }
         }
       }).bind(this)
@@ -188,7 +191,7 @@ export class Duplex<E = never> {
   readonly closeSend = Effect.suspend(() => this.#send(Wire.encodeEnd(this.#requestId)))
 
   /** Decodes the next batch, or several small batches. A decoding error ends the stream. */
-  #decode({ decode }: Decoder<E>): Effect.Effect<void> {
+  #decodeBatches({ decode }: Decoder<E>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       for (let batch; (batch = this.#batches.shift());) {
         const items = yield* decode(batch.body)

@@ -9,7 +9,7 @@ import type { LogState } from "./logState.ts"
 import { requireSettings, type Streams } from "./streams.ts"
 
 /** After this many failed checks in a row, the node tries another server: its own may be partitioned. */
-const failuresMax = 3
+const failuresPerReconnect = 3
 /** A stream that has used this fraction of its limit is compacted at once. */
 const compactAtRatio = 0.75
 /** A NATS server that the stream's leader has not heard from for this long counts as failed. */
@@ -21,7 +21,8 @@ const unavailable = -1
 export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) => {
   let failures = 0
   let lastIssue: string | undefined
-  const logIfNew = Effect.fnUntraced(function* (issue?: string) {
+  /** Logs the issue if it is new. `undefined` clears it, so that a recurrence is logged again. */
+  const setIssue = Effect.fnUntraced(function* (issue: string | undefined) {
     if (issue !== undefined && issue !== lastIssue) yield* Effect.logError(issue)
     lastIssue = issue
   })
@@ -35,16 +36,17 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
       return unavailable
     }
     yield* Effect.matchEffect(requireSettings(info.config, log), {
-      onSuccess: () => logIfNew(),
-      onFailure: ({ issue }) => logIfNew(issue)
+      onSuccess: () => setIssue(undefined),
+      onFailure: ({ issue }) => setIssue(issue)
     })
     // Records the committed index. The index of an entry is `offset` plus its sequence number in the stream.
     state.observe(offset + info.state.last_seq)
-    if (max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio) yield* state.full.open
+    const needsCompaction = max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio
+    if (needsCompaction) yield* state.full.open
     return faultToleranceOf(info)
   }).pipe(
     Effect.catch(({ message }) =>
-      Effect.as(logIfNew(`cannot reach the stream ${log.name}: ${message}`), unavailable)
+      Effect.as(setIssue(`cannot reach the stream ${log.name}: ${message}`), unavailable)
     )
   )
 
@@ -62,7 +64,8 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
         yield* Effect.logWarning(
           `NATS does not serve the log ${log.name} (${message}); retrying. If this lasts, check that a majority of the NATS servers is running`
         )
-      if (failures % failuresMax === 0) yield* Effect.ignore(attempt(() => nats.reconnect()))
+      if (failures % failuresPerReconnect === 0)
+        yield* Effect.ignore(attempt(() => nats.reconnect()))
     })
   }
 }
@@ -71,7 +74,8 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
 const faultToleranceOf = ({ cluster, config }: StreamInfo) => {
   if (config.num_replicas > 1 && !cluster?.leader) return unavailable
   const followers = (cluster?.replicas ?? []).filter(
-    ({ active, offline }) => !offline && active > 0 && active < silenceMaxNanos
+    ({ active: silenceNanos, offline }) =>
+      !offline && silenceNanos > 0 && silenceNanos < silenceMaxNanos
   )
   return followers.length - Math.floor(config.num_replicas / 2)
 }

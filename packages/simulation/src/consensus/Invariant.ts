@@ -38,7 +38,10 @@ export interface StateMachineView {
   readonly digest: number
   /** Available for indexes since the process last started or installed a snapshot. */
   readonly digestAt: (index: LogIndex) => number | undefined
-  /** The sequence number of the session's last command that took effect, and how many took effect. */
+  /**
+   * The sequence number of the session's last command that took effect, and how many took effect. Undefined
+   * if none has.
+   */
   readonly session: (
     id: number
   ) => { readonly seq: number; readonly executedCount: number } | undefined
@@ -55,7 +58,7 @@ export interface SimNode {
   readonly disk: DiskView
   readonly stateMachine: StateMachineView
   readonly config: RaftConfig
-  /** The complete state of the Raft core (`@distri/raft`), in its canonical encoding. */
+  /** The canonical encoding of the state of `@distri/raft`. Undefined while the process is down. */
   readonly encodeState: () => Uint8Array | undefined
 }
 

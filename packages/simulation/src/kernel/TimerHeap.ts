@@ -9,6 +9,7 @@ import type { SimProcess } from "./SimProcess.ts"
 
 export interface Timer {
   readonly atMs: number
+  /** The creation order. */
   readonly sequence: number
   readonly owner: SimProcess
   readonly fire: () => void
@@ -19,12 +20,12 @@ export interface Timer {
 }
 
 export class TimerHeap {
-  private readonly items: Array<Timer> = []
+  private readonly timers: Array<Timer> = []
   private nextSequence = 0
 
   /** When the next timer is due; Infinity without one. */
   get nextMs(): number {
-    return this.items[0]?.atMs ?? Infinity
+    return this.timers[0]?.atMs ?? Infinity
   }
 
   add(atMs: number, owner: SimProcess, fire: () => void): Timer {
@@ -36,13 +37,13 @@ export class TimerHeap {
       isCancelled: false,
       position: -1
     }
-    this.siftUp(timer, this.items.length)
+    this.siftUp(timer, this.timers.length)
     return timer
   }
 
   /** Removes and returns the earliest timer. The heap must not be empty. */
   pop(): Timer {
-    const first = this.items[0]!
+    const first = this.timers[0]!
     this.remove(first)
     return first
   }
@@ -52,46 +53,46 @@ export class TimerHeap {
     const { position } = timer
     if (position < 0) return
     timer.position = -1
-    const last = this.items.pop()!
+    const last = this.timers.pop()!
     if (last === timer) return
-    if (position > 0 && isBefore(last, this.items[(position - 1) >> 1]!))
+    if (position > 0 && isBefore(last, this.timers[(position - 1) >> 1]!))
       this.siftUp(last, position)
     else this.siftDown(last, position)
   }
 
   /** Whether `owner` has a pending timer. */
   has(owner: SimProcess): boolean {
-    return this.items.some((timer) => timer.owner === owner)
+    return this.timers.some((timer) => timer.owner === owner)
   }
 
   private siftUp(timer: Timer, from: number): void {
-    const { items } = this
+    const { timers } = this
     let position = from
     while (position > 0) {
-      const parent = items[(position - 1) >> 1]!
+      const parent = timers[(position - 1) >> 1]!
       if (!isBefore(timer, parent)) break
-      items[position] = parent
+      timers[position] = parent
       parent.position = position
       position = (position - 1) >> 1
     }
-    items[position] = timer
+    timers[position] = timer
     timer.position = position
   }
 
   private siftDown(timer: Timer, from: number): void {
-    const { items } = this
-    const size = items.length
+    const { timers } = this
+    const size = timers.length
     let position = from
     for (let child = 2 * position + 1; child < size; child = 2 * position + 1) {
       const right = child + 1
-      if (right < size && isBefore(items[right]!, items[child]!)) child = right
-      const childTimer = items[child]!
+      if (right < size && isBefore(timers[right]!, timers[child]!)) child = right
+      const childTimer = timers[child]!
       if (isBefore(timer, childTimer)) break
-      items[position] = childTimer
+      timers[position] = childTimer
       childTimer.position = position
       position = child
     }
-    items[position] = timer
+    timers[position] = timer
     timer.position = position
   }
 }

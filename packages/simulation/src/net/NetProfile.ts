@@ -20,7 +20,10 @@ export interface NetProfile {
   readonly resendMs: number
   /** The fraction of writes that arrive in two pieces, split at a random byte. */
   readonly splitRatio: number
-  /** The range of TCP's user timeout: a sender drops the connection if data is unacknowledged this long. */
+  /**
+   * Each connection draws its TCP user timeout from this range. If data stays unacknowledged for that time,
+   * the sender drops the connection.
+   */
   readonly giveUpMinMs: number
   readonly giveUpMaxMs: number
 }

@@ -18,15 +18,20 @@ import * as Address from "../../transport/Address.ts"
 import { type CallError, CloudUnreachable } from "../CallError.ts"
 import { AttemptFailed } from "./attempts.ts"
 
-/** The target of an attempt. Placement counts the request as in flight until `ticket.done` is called. */
+/** The target of an attempt. */
 export interface Selection {
   readonly connection: ClientConnection
+  /**
+   * Placement counts the request as in flight until `ticket.done` is called. Undefined if Placement did not
+   * pick the node.
+   */
   readonly ticket: Ticket | undefined
 }
 
 export interface NodeSelector {
   /**
-   * The fast path. Returns `undefined` if the choice needs a probe (asking a node for its load) or a dial.
+   * The fast path. Returns `undefined` if the caller must use `select`, for example because the choice needs
+   * a probe (asking a node for its load) or a dial.
    */
   readonly selectNow: (service: string, nowMs: number) => Selection | undefined
   /** Probes and dials as needed. Fails if no node outside `exclude` can take the request now. */
@@ -85,22 +90,22 @@ export const makeNodeSelector = Effect.gen(function* () {
           hasReachedCloud ||= candidates.size > 0
           const leader = prefersLeader(service) ? leaderOf(table, exclude) : undefined
           if (leader !== undefined && candidates.has(leader)) {
-            const selection = yield* pickAmong(new Set([leader]))
-            if (!(selection instanceof NoNodeAvailable)) return selection
+            const leaderResult = yield* pickAmong(new Set([leader]))
+            if (!(leaderResult instanceof NoNodeAvailable)) return leaderResult
           } else if (leader !== undefined) {
             // Connect to the leader in the background, for later writes. This write does not wait.
             yield* restore(Effect.forkIn(Effect.ignore(pool.connectToNode(leader)), scope))
           }
-          const selection = yield* pickAmong(candidates)
-          if (!(selection instanceof NoNodeAvailable)) return selection
-          const filteringNode = findFilteringNode(service, pool, table, exclude)
-          if (filteringNode !== undefined) return { connection: filteringNode, ticket: undefined }
+          const result = yield* pickAmong(candidates)
+          if (!(result instanceof NoNodeAvailable)) return result
+          const connection = connectionToFilteringNode(service, pool, table, exclude)
+          if (connection !== undefined) return { connection, ticket: undefined }
           yield* Effect.mapError(restore(pool.connectToAnother(exclude)), (failedDials) => {
-            hasReachedCloud ||= failedDials.some(({ error }) => !notANodeErrors.has(error._tag))
+            hasReachedCloud ||= failedDials.some(({ error }) => !notANodeTags.has(error._tag))
             // An excluded node stays a candidate if it offers the service. Otherwise `noNodeFailure` could
             // report `ServiceNotFound` for a service that exists.
             for (const node of exclude) if (!offers(table, node, service)) candidates.delete(node)
-            return noNodeFailure(selection, candidates, failedDials, table)
+            return noNodeFailure(result, candidates, failedDials, table)
           })
         }
       })
@@ -144,10 +149,10 @@ const connectedLeader = (pool: ConnectionPool["Service"], table: NodeTable["Serv
 }
 
 /** Dial errors which mean that nothing listens at the address, or that the server is not a Distri node. */
-const notANodeErrors: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
+const notANodeTags: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
 
 /** If one node rejects this client and all other dials fail with these errors, retrying cannot help. */
-const rejectedOrDownErrors: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
+const rejectedOrDownTags: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
 
 const offers = ({ nodes }: NodeTable["Service"], node: NodeId, service: string) =>
   SubscriptionRef.getUnsafe(nodes)
@@ -167,7 +172,7 @@ const hasSeveralReadyNodes = (table: NodeTable["Service"]): boolean => {
  * Finds a connected node that may be hiding `service`, because it lists only the services that this client
  * may call. The request is sent there anyway: its rejection says whether the service is missing or forbidden.
  */
-const findFilteringNode = (
+const connectionToFilteringNode = (
   service: string,
   pool: ConnectionPool["Service"],
   table: NodeTable["Service"],
@@ -201,8 +206,8 @@ const noNodeFailure = (
   failedDials: ReadonlyArray<Unreachable>,
   table: NodeTable["Service"]
 ): AttemptFailed => {
-  const views = SubscriptionRef.getUnsafe(table.nodes)
-  const services = Array.from(candidates).flatMap((node) => views.get(node)?.info.services ?? [])
+  const nodes = SubscriptionRef.getUnsafe(table.nodes)
+  const services = Array.from(candidates).flatMap((node) => nodes.get(node)?.info.services ?? [])
   const offered = [...new Set(services.map(({ name }) => name))]
   if (offered.length > 0 && !offered.includes(service)) {
     return toAttemptFailed(new ServiceNotFound({ service, offered }), { permanent: true })
@@ -212,9 +217,9 @@ const noNodeFailure = (
     return toAttemptFailed(error, { permanent: true })
   // For a node that was dialled, report the dial error instead of Placement's "is not connected".
   const dialled = new Set<string>(failedDials.map(({ address }) => address))
-  const skipped = tried.filter(({ node }) => !dialled.has(views.get(node)?.info.address ?? ""))
+  const skipped = tried.filter(({ node }) => !dialled.has(nodes.get(node)?.info.address ?? ""))
   return toAttemptFailed(
-    new CloudUnreachable({ service, tried: [...skipped, ...dialErrors(failedDials)] }),
+    new CloudUnreachable({ service, tried: [...skipped, ...describeDials(failedDials)] }),
     {
       permanent: false,
       ...(retryAfterMs !== undefined && { retryAfterMs })
@@ -242,15 +247,15 @@ const combineDialErrors = (
   )?.error
   if (
     refused?._tag === "HelloRefused" &&
-    failedDials.every(({ error }) => error === refused || rejectedOrDownErrors.has(error._tag))
+    failedDials.every(({ error }) => error === refused || rejectedOrDownTags.has(error._tag))
   )
     return new NotAuthorized({ service, reason: refused.reason })
   const mismatch = failedDials.find(({ error }) => error._tag === "VersionMismatch")?.error
   return mismatch?._tag === "VersionMismatch" &&
     failedDials.every(({ error }) => error._tag === "VersionMismatch")
     ? mismatch
-    : new CloudUnreachable({ service, tried: dialErrors(failedDials) })
+    : new CloudUnreachable({ service, tried: describeDials(failedDials) })
 }
 
-const dialErrors = (failedDials: ReadonlyArray<Unreachable>): CloudUnreachable["tried"] =>
+const describeDials = (failedDials: ReadonlyArray<Unreachable>): CloudUnreachable["tried"] =>
   failedDials.map(({ address, error }) => ({ node: address, why: error.message }))

@@ -27,8 +27,9 @@ export interface StreamingCall {
   readonly open: (
     onOpen: (stream: OpenStream) => void
   ) => Effect.Effect<EncodedRequest, unknown, Scope.Scope>
+  /** Undefined if the service takes no stream. */
   readonly input: Stream.Stream<unknown, unknown, unknown> | undefined
-  /** The longest time without an item in either direction. */
+  /** The idle timeout: the longest time without an item in either direction. Default: 30 seconds. */
   readonly timeout: Duration.Input | undefined
 }
 
@@ -36,8 +37,8 @@ export interface StreamingCall {
 export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
   Stream.unwrap(
     Effect.flatMap(call, (call) => {
-      const items = Stream.unwrap(Effect.map(openStream(call), ({ items }) => items))
-      return Tracing.withStreamSpan(items, call.service)
+      const output = Stream.unwrap(Effect.map(openStream(call), ({ output }) => output))
+      return Tracing.withStreamSpan(output, call.service)
     })
   )
 
@@ -45,9 +46,9 @@ export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
 export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
   Effect.flatMap(call, (call) =>
     openStream(call).pipe(
-      Effect.flatMap(({ items, result }) => Effect.andThen(Stream.runDrain(items), result)),
+      Effect.flatMap(({ output, outcome }) => Effect.andThen(Stream.runDrain(output), outcome)),
       Effect.scoped,
-      (result) => Tracing.withCallSpan(result, call.service)
+      (effect) => Tracing.withCallSpan(effect, call.service)
     )
   )
 
@@ -75,7 +76,7 @@ const openStream = Effect.fnUntraced(function* ({
     const isUnavailable = refusal._tag === "Draining" || refusal._tag === "NotReady"
     return isUnavailable ? failBroken("Draining") : Effect.fail(refusal)
   }
-  const result = yield* Effect.cached(Effect.flatMap(Deferred.await(finalReply), outcomeOf))
+  const outcome = yield* Effect.cached(Effect.flatMap(Deferred.await(finalReply), outcomeOf))
 
   const writeInput =
     input === undefined
@@ -90,7 +91,7 @@ const openStream = Effect.fnUntraced(function* ({
     Effect.andThen(writeInput, Effect.never)
   ).pipe(
     Effect.matchCause({
-      onSuccess: () => duplex.end(Effect.andThen(result, Cause.done())),
+      onSuccess: () => duplex.end(Effect.andThen(outcome, Cause.done())),
       onFailure: (cause) => {
         cancel()
         duplex.end(Effect.failCause(cause))
@@ -102,7 +103,7 @@ const openStream = Effect.fnUntraced(function* ({
     duration: idleMs,
     orElse: () => failBroken("Idle")
   })
-  return { items: duplex.read(codecs.output ?? noItems, Infinity, withIdleTimeout), result }
+  return { output: duplex.read(codecs.output ?? noItems, Infinity, withIdleTimeout), outcome }
 })
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }
@@ -138,12 +139,13 @@ const split = Effect.fnUntraced(function* (
       `${service._tag} has ${Parts.describeStreamKind(streamKind)}: use ${methodFor(streamKind)}(...) to call it`
     )
   if (itemSchema === undefined) return { fields: payload, input: undefined }
-  // Without `inputField`, the payload itself is the stream. It is wrapped, so that one pattern fits both.
-  const { [inputField ?? ""]: input, ...fields } = Object(
-    inputField === undefined ? { "": payload } : payload
-  )
-  if (Stream.isStream(input))
-    return { fields: inputField === undefined ? undefined : fields, input }
+  if (inputField === undefined) {
+    // The payload itself is the stream.
+    if (Stream.isStream(payload)) return { fields: undefined, input: payload }
+  } else {
+    const { [inputField]: input, ...fields } = Object(payload)
+    if (Stream.isStream(input)) return { fields, input }
+  }
   const issue = `${inputField ?? "it"} has to be a Stream, such as Stream.fromIterable(items)`
   return yield* new InvalidPayload({ service: service._tag, issue })
 })

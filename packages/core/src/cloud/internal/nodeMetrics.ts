@@ -69,11 +69,11 @@ const registerProcess = (
   { clientCount, load, state }: NodeReport
 ) => {
   const isReady = sample(state, (state) => state === "ready")
-  const heap = sample(load, ({ heapRatio }) => heapRatio)
+  const heapUtilization = sample(load, ({ heapRatio }) => heapRatio)
   const delay = sample(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
   gauge("distri.node.ready", "1 if the node accepts requests.", isReady)
   gauge("distri.node.connections", "Open connections of clients.", clientCount)
-  gauge("distri.node.heap.utilization", "Used heap, as a fraction of its limit.", heap)
+  gauge("distri.node.heap.utilization", "Used heap, as a fraction of its limit.", heapUtilization)
   gauge("distri.node.event_loop.delay", "Recent 99th percentile.", delay, { unit: "s" })
 }
 
@@ -84,24 +84,24 @@ const registerLog = Effect.fnUntraced(function* (
   const { status } = yield* LogMember
   const { version } = yield* Database
   const { nodes } = yield* NodeTable
-  const applied = sample(version, (version) => version)
+  const appliedIndex = sample(version, (version) => version)
   const hasLeader = sample(status, ({ leader }) => leader !== undefined)
   const isLeader = sample(status, ({ role }) => role === "leader")
   const term = sample(status, ({ term }) => term)
-  const voters = sample(status, ({ voters }) => voters.length)
+  const voterCount = sample(status, ({ voters }) => voters.length)
   const tolerance = sample(status, ({ faultTolerance }) => faultTolerance)
   // A follower's commit index covers only the entries that it has, so the leader's report counts too.
   const lag = sample(status, ({ commit, leader }) => {
     const reported = SubscriptionRef.getUnsafe(nodes).get(leader as NodeId)?.info.version ?? 0
-    return Math.max(0, Math.max(commit, reported) - applied())
+    return Math.max(0, Math.max(commit, reported) - appliedIndex())
   })
   gauge("distri.log.has_leader", "1 if the node knows a leader.", hasLeader)
   gauge("distri.log.is_leader", "1 if the node is the leader.", isLeader)
   gauge("distri.log.term", "The Raft term, which rises with each election.", term)
-  gauge("distri.log.voters", "The number of voters.", voters)
+  gauge("distri.log.voters", "The number of voters.", voterCount)
   gauge("distri.log.fault_tolerance", "Voters that can fail before writes stop.", tolerance)
   gauge("distri.log.lag", "Committed entries that the node has not applied.", lag)
-  gauge("distri.database.version", "The index of the last applied entry.", applied)
+  gauge("distri.database.version", "The index of the last applied entry.", appliedIndex)
 })
 
 const registerDatabase = ({ gauge }: Instruments.Instruments, { usage }: Database["Service"]) => {

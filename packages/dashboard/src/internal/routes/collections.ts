@@ -29,7 +29,7 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
   route(
     "documents",
     Effect.fnUntraced(function* (exchange) {
-      const { cursor, ...query } = yield* queryOf(exchange)
+      const { cursor, ...query } = yield* parametersOf(exchange)
       const { found, next = null } = yield* documents.read(query, {
         consistency,
         cursor,
@@ -43,7 +43,7 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
   route(
     "explain",
     Effect.fnUntraced(function* (exchange) {
-      const { collection, filter } = yield* queryOf(exchange)
+      const { collection, filter } = yield* parametersOf(exchange)
       yield* exchange.sendJson(
         JSON.stringify(yield* documents.explain({ collection, filter }, { consistency }))
       )
@@ -52,13 +52,14 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
   route(
     "changes",
     Effect.fnUntraced(function* (exchange) {
-      const { collection, filter } = yield* queryOf(exchange)
+      const { collection, filter } = yield* parametersOf(exchange)
       const events = documents.watch({ collection, filter }).pipe(
         // The page shows only the latest changes, so the buffer drops older ones.
         Stream.buffer({ capacity: bufferedChangesMax, strategy: "sliding" }),
         Stream.throttle({ cost: () => 1, units: 1, duration: "250 millis" }),
         Stream.mapArrayEffect((batch) =>
           Effect.map(Clock.currentTimeMillis, (atMs) => {
+            // Skips the watch's `ready` event, which is not a change and so has no `cause`.
             const changes = batch
               .filter((change) => "cause" in change)
               .map(({ after, before, cause, id }): Change => ({
@@ -76,6 +77,7 @@ export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArra
   )
 ]
 
+/** A GET route that requires a login, but no particular permission. */
 const route = (name: string, handle: Route["handle"]): Route => ({
   method: "GET",
   path: `/api/${name}`,
@@ -89,7 +91,7 @@ const decodeQuery = queryDecoder({
   cursor: Schema.String
 })
 
-const queryOf = Effect.fnUntraced(function* (exchange: Exchange) {
+const parametersOf = Effect.fnUntraced(function* (exchange: Exchange) {
   const { collection = "", cursor, filter = "{}" } = yield* decodeQuery(exchange)
   return { collection, cursor, filter: yield* parseFilter(filter) }
 })
@@ -121,7 +123,7 @@ const parseFilter = Effect.fnUntraced(
 
 const show = (value: Value | undefined) => (value === undefined ? "none" : stringify(value))
 
-/** Lists the fields that differ, as in `age: 30 → 31`. If a side is absent, shows only the other. */
+/** Lists the fields that differ, as in `age: 30 → 31`. Given one side, lists its values: `age: 30`. */
 const summarize = (before: Fields | undefined, after: Fields | undefined) =>
   Object.keys({ ...before, ...after })
     .flatMap((name) => {

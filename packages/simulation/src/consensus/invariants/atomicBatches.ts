@@ -12,9 +12,10 @@ import type { Batch } from "@distri/raft/Output"
 import type { LogView } from "@distri/raft/RaftView"
 import type { DiskView, Invariant } from "../Invariant.ts"
 
-/** The state of the disk after the batch with the sequence number `batch`. */
+/** The state of the disk after a batch. */
 interface Boundary {
-  readonly batch: number
+  /** Batches count from 1 after each start, so 0 stands for the disk that the process started with. */
+  readonly batchNumber: number
   readonly lastIndex: LogIndex
   readonly lastTerm: Term | undefined
   readonly term: Term
@@ -42,7 +43,7 @@ export const atomicBatches: Invariant = {
           : undefined
       }
       if (event._tag === "Synced") {
-        while (nodeBoundaries.length > 0 && nodeBoundaries[0]!.batch < event.batch.batch)
+        while (nodeBoundaries.length > 0 && nodeBoundaries[0]!.batchNumber < event.batch.batch)
           nodeBoundaries.shift()
         return undefined
       }
@@ -51,7 +52,7 @@ export const atomicBatches: Invariant = {
         event._tag === "DiskLost" ||
         nodeBoundaries.length === 0 ||
         nodeBoundaries.some((boundary) => matchesBoundary(disk, boundary))
-      boundaries[nodeIndex] = [currentBoundary(disk)]
+      boundaries[nodeIndex] = [startBoundary(disk)]
       return isAtBoundary
         ? undefined
         : `${name} restarted with a partial batch, up to ${disk.lastIndex}`
@@ -60,7 +61,7 @@ export const atomicBatches: Invariant = {
 }
 
 const boundaryAfter = ({ batch, hardState }: Batch, log: LogView): Boundary => ({
-  batch,
+  batchNumber: batch,
   lastIndex: log.lastIndex,
   lastTerm: log.lastTerm,
   term: hardState.term,
@@ -68,8 +69,8 @@ const boundaryAfter = ({ batch, hardState }: Batch, log: LogView): Boundary => (
   commit: hardState.commit
 })
 
-const currentBoundary = (disk: DiskView): Boundary => ({
-  batch: 0,
+const startBoundary = (disk: DiskView): Boundary => ({
+  batchNumber: 0,
   lastIndex: disk.lastIndex,
   lastTerm: disk.term(disk.lastIndex),
   term: disk.hardState.term,

@@ -1,6 +1,7 @@
 /**
  * Checks RA11 (Raft figure 2): a node persists its term, vote and log before it sends a message that depends
- * on them. Requesting or granting a pre-vote is exempt.
+ * on them. Such a message promises durability. Requesting or granting a pre-vote is exempt, but rejecting one
+ * is not.
  *
  * A vote request states the candidate's term and last entry. If a crash could lose them, a delayed vote might
  * elect the restarted node in the same term with a shorter log.

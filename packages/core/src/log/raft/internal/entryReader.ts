@@ -44,16 +44,16 @@ export const readBatch = (
   from: LogIndex
 ): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> =>
   Effect.suspend((): Effect.Effect<ReadonlyArray<LogEntry>, EntriesError> => {
-    const { started, raftNode, isClosed, remote } = options
+    const { started, isClosed, remote } = options
     if (isClosed()) return Effect.fail(new Unavailable({ reason: "Stopping" }))
-    const current = raftNode()
+    const raftNode = options.raftNode()
     const retry = readBatch(options, from)
-    if (current === undefined) return Effect.andThen(started, retry)
-    const { hasLeader, committed } = current
+    if (raftNode === undefined) return Effect.andThen(started, retry)
+    const { hasLeader, committed } = raftNode
     if (from <= committed.lastIndex)
       return from >= committed.firstIndex
         ? Effect.succeed(committed.read(from))
-        : failCompacted(current)
+        : failCompacted(raftNode)
     // `hasLeader` is true only for a member, so a replica pulls from a member.
     const target = hasLeader ? undefined : randomMember(options)
     if (target === undefined) {
@@ -69,8 +69,8 @@ export const readBatch = (
       Effect.raceFirst(Effect.as(committed.changed, [])),
       Effect.flatMap((entries) => {
         // Discard the entries if this node has abandoned their log meanwhile (`membership/bootstrap.ts`).
-        if (entries.length === 0 || raftNode() !== current) return retry
-        current.markHasReplicaData()
+        if (entries.length === 0 || options.raftNode() !== raftNode) return retry
+        raftNode.markHasReplicaData()
         return Effect.succeed(entries)
       })
     )
@@ -83,7 +83,7 @@ export const readBatch = (
 export const consume = (
   options: ReaderOptions
 ): NonNullable<ReplicatedLog["Service"]["consume"]> => {
-  const { raftNode, isClosed } = options
+  const { isClosed } = options
   return <E>(from: LogIndex, onEntries: EntryHandler<E>) => {
     let next = from
     const deliver = (entries: ReadonlyArray<LogEntry>) => {
@@ -94,32 +94,33 @@ export const consume = (
      * The effect that `onEntries` may return, which must finish before the next batch. Its entries are not
      * delivered again, so it runs outside the race with `leaderLost`, which could interrupt it.
      */
-    let pending: ReturnType<EntryHandler<E>>
-    const runPending = Effect.suspend(() => {
-      const effect = pending ?? Effect.void
-      pending = undefined
+    let pendingEffect: ReturnType<EntryHandler<E>>
+    const runPendingEffect = Effect.suspend(() => {
+      const effect = pendingEffect ?? Effect.void
+      pendingEffect = undefined
       return effect
     })
-    /** The fast path. Completes when `readBatch` or a `pending` effect has to run. */
+    /** The fast path. Completes when `readBatch` or `pendingEffect` has to run. */
     const listen = Effect.callback<void>((resume) => {
-      const current = raftNode()
-      if (current?.hasLeader !== true) return resume(Effect.void)
-      const { committed } = current
+      const raftNode = options.raftNode()
+      if (raftNode?.hasLeader !== true) return resume(Effect.void)
+      const { committed } = raftNode
       const onCommitted = () => {
         if (next > committed.lastIndex && !isClosed()) return
-        const isLocal = next >= committed.firstIndex && !isClosed()
-        pending = isLocal ? deliver(committed.read(next)) : Effect.void
+        // If the log is closed or compacted, `Effect.void` ends the fast path, and `readBatch` then fails.
+        const isReadable = next >= committed.firstIndex && !isClosed()
+        pendingEffect = isReadable ? deliver(committed.read(next)) : Effect.void
         // Keep listening only if caught up and still a member: a removed node receives no more entries.
-        if (pending === undefined && next > committed.lastIndex && current.hasLeader) return
+        if (pendingEffect === undefined && next > committed.lastIndex && raftNode.hasLeader) return
         committed.listeners.delete(onCommitted)
-        resume(pending === undefined ? Effect.yieldNow : Effect.void)
+        resume(pendingEffect === undefined ? Effect.yieldNow : Effect.void)
       }
       committed.listeners.add(onCommitted)
       onCommitted()
       return Effect.sync(() => committed.listeners.delete(onCommitted))
     })
     /** Completes when this node has no leader, in which case other nodes may have newer entries. */
-    const leaderLost = Effect.sync(() => raftNode()?.hasLeader !== true).pipe(
+    const leaderLost = Effect.sync(() => options.raftNode()?.hasLeader !== true).pipe(
       Effect.delay(leaderCheckInterval),
       Effect.repeat({ until: (isLost) => isLost }),
       Effect.asVoid
@@ -127,7 +128,7 @@ export const consume = (
     return Effect.suspend(() => readBatch(options, next)).pipe(
       Effect.flatMap((entries) => deliver(entries) ?? Effect.void),
       Effect.andThen(Effect.raceFirst(listen, leaderLost)),
-      Effect.andThen(runPending),
+      Effect.andThen(runPendingEffect),
       Effect.forever
     )
   }
@@ -150,23 +151,22 @@ export const readLocalBatch = (
     return Effect.succeed(committed.read(from))
   })
 
-/** Picks a member other than this node. */
-export const randomMember = ({
-  raftNode,
-  discovery,
-  id,
-  random
-}: ReaderOptions): Target | undefined => {
-  const current = raftNode()
+/** Picks a member other than this node. Undefined if none is known, or before the `RaftNode` exists. */
+export const randomMember = (options: ReaderOptions): Target | undefined => {
+  const { discovery, id, random } = options
+  const raftNode = options.raftNode()
   const nodes = discovery()
     .members.map(nodeOf)
     .filter((node) => node !== nodeOf(id))
-  if (current === undefined || nodes.length === 0) return undefined
+  if (raftNode === undefined || nodes.length === 0) return undefined
   const node = nodes[Math.floor(random.nextDoubleUnsafe() * nodes.length)]!
-  return { node, log: current.log as LogId }
+  return { node, log: raftNode.log as LogId }
 }
 
-/** Fails with `Compacted`, which names the snapshot that the reader must restart from. */
+/**
+ * Fails with `Compacted`, which names the snapshot that the reader must restart from. If the log closes
+ * before it has a snapshot, fails with `Unavailable`.
+ */
 const failCompacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Unavailable> =>
   Effect.flatMap(raftNode.awaitSnapshot, () => {
     const { latestSnapshot, committed } = raftNode
