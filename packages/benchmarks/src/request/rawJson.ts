@@ -5,10 +5,12 @@ import { loopPromise } from "../closedLoop.ts"
 import { dial, listen } from "../tcp.ts"
 import { messageOf } from "./Message.ts"
 
-interface Message {
+interface WireMessage {
   readonly id: number
   readonly value: unknown
 }
+
+const prefixBytes = 4
 
 export const serve = () =>
   listen((socket) => {
@@ -33,28 +35,26 @@ export const connect: Contender["connect"] = async (port) => {
 }
 
 /** Reads messages from `socket`, and returns a function that sends one. */
-const attachFraming = (socket: Socket, onMessage: (message: Message) => void) => {
+const attachFraming = (socket: Socket, onMessage: (message: WireMessage) => void) => {
   let unparsed: Buffer = Buffer.alloc(0)
   let frames: Array<Buffer> = []
   socket.on("data", (chunk) => {
     unparsed = unparsed.length === 0 ? chunk : Buffer.concat([unparsed, chunk])
     let offset = 0
-    while (
-      unparsed.length >= offset + 4 &&
-      unparsed.length >= offset + 4 + unparsed.readUInt32BE(offset)
-    ) {
-      const end = offset + 4 + unparsed.readUInt32BE(offset)
-      onMessage(JSON.parse(unparsed.toString("utf8", offset + 4, end)))
+    while (unparsed.length >= offset + prefixBytes) {
+      const end = offset + prefixBytes + unparsed.readUInt32BE(offset)
+      if (unparsed.length < end) break
+      onMessage(JSON.parse(unparsed.toString("utf8", offset + prefixBytes, end)))
       offset = end
     }
     unparsed = unparsed.subarray(offset)
   })
-  return (message: Message) => {
+  return (message: WireMessage) => {
     const text = JSON.stringify(message)
-    const bytes = Buffer.byteLength(text)
-    const buffer = Buffer.allocUnsafe(4 + bytes)
-    buffer.writeUInt32BE(bytes)
-    buffer.write(text, 4)
+    const textBytes = Buffer.byteLength(text)
+    const buffer = Buffer.allocUnsafe(prefixBytes + textBytes)
+    buffer.writeUInt32BE(textBytes)
+    buffer.write(text, prefixBytes)
     // Only the first frame of a tick schedules the write.
     if (frames.push(buffer) > 1) return
     setImmediate(() => {

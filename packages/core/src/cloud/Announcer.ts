@@ -10,9 +10,9 @@
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
  *
- * A connected node receives a third node's report only if a field that affects placement has changed. The
- * leader forwards all reports. Other nodes forward a few, enough to find the leader or the node that will
- * bootstrap a new cloud.
+ * A connected node receives a third node's report once, and again only if a field that affects placement
+ * (`UpdateInfo.routingKey`) has changed. The leader forwards all reports. In a large cloud, other nodes
+ * forward only a few, enough to find the leader or the node that will bootstrap a new cloud.
  *
  * One timer serves all subscribers, one group (bucket) at a time: thousands of sends in one tick would delay
  * requests.
@@ -46,6 +46,7 @@ type Views = ReadonlyMap<NodeId, NodeView>
 interface Subscriber {
   readonly connection: Connection
   readonly isNode: boolean
+  /** False in a cloud without a key, which trusts its anonymous callers (`isLocal`). */
   readonly isUnauthenticated: boolean
   /** Whether the subscriber may see the list of collections. */
   readonly maySeeCollections: boolean
@@ -108,7 +109,7 @@ export const make = Effect.fnUntraced(function* (
 
   return (
     connection: Connection,
-    protocol: number,
+    protocolVersion: number,
     caller: Principal = localCaller
   ): Effect.Effect<never> =>
     Effect.callback(() => {
@@ -117,7 +118,7 @@ export const make = Effect.fnUntraced(function* (
         isNode: caller.identity._tag === "Node",
         isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
         maySeeCollections: knowsCollections(mayCall, caller),
-        supportsHeartbeat: protocol > 1,
+        supportsHeartbeat: protocolVersion > 1,
         sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
         hasSkippedReport: false
@@ -147,11 +148,11 @@ const makeSender = Effect.fnUntraced(function* (
   const updateOwnReport = () => {
     const info = SubscriptionRef.getUnsafe(nodes).get(ownNode)?.info
     if (info === undefined) return
-    const hasChanged =
+    const isOutdated =
       ownReport === undefined ||
       nowMs() - ownReport.sinceMs >= resendAfterMs ||
       UpdateInfo.contentKey(ownReport.info) !== UpdateInfo.contentKey(info)
-    if (hasChanged) ownReport = { info, sinceMs: nowMs() }
+    if (isOutdated) ownReport = { info, sinceMs: nowMs() }
   }
 
   const redact = makeRedact(mayCall)
@@ -192,6 +193,7 @@ const makeSender = Effect.fnUntraced(function* (
       return false
     if (subscriber.isBusy) return (subscriber.hasSkippedReport = true)
     subscriber.sent.set(report.node, report)
+    // The view's `heardAtMs` may be older than `lastHeardAtMs`: a heartbeat alone does not update the view.
     const ageMs = Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))
     send(subscriber, encodeNode(report, ageMs))
     return true

@@ -48,6 +48,7 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     if (bytes.length > bytesMax) {
       return yield* new CoverTooLarge({ found: bytes.length, max: bytesMax, unit: "bytes" })
     }
+    // The pixel limit is checked below. An error from sharp's own limit would become `CoverDamaged`.
     const header = yield* Vips.run(
       () => Vips.open(bytes, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
       () => new CoverDamaged()
@@ -59,8 +60,10 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     const pixelCount = countPixels(header)
     if (pixelCount > pixelsMax)
       return yield* new CoverTooLarge({ found: pixelCount, max: pixelsMax, unit: "pixels" })
-    // Bytes per pixel: the HEIF decoder buffers the whole picture, the other decoders only some rows.
-    return { ...header.autoOrient, decodeBytes: (isHeif ? 10 : 4) * pixelCount }
+    // The HEIF decoder buffers the whole picture, the other decoders only some rows.
+    const bytesPerPixel = isHeif ? 10 : 4
+    const orientedSize = header.autoOrient
+    return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount }
   })
 
 /** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */

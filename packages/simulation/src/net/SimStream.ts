@@ -56,6 +56,7 @@ export class SimStream {
   /** Written but not yet read, whether in flight or in `receiveBuffer`. They fill the window. */
   private unreadBytes = 0
   private receiveBuffer: Array<Uint8Array> = []
+  /** Set once sending has stopped. Only its presence matters: writes always fail with `closedError`. */
   private writeError: Socket.SocketError | undefined = undefined
   private readError: Socket.SocketError | undefined = undefined
   private resumeWriter: ((result: WriteResult) => void) | undefined = undefined
@@ -80,6 +81,7 @@ export class SimStream {
 
   write(bytes: Uint8Array): WriteResult {
     return Effect.callback((resume) => {
+      // A process that has ended sends nothing, and its fiber is never resumed.
       if (!this.endpoints.sender.isAlive) return
       if (this.writeError !== undefined) return resume(Effect.fail(closedError))
       this.unreadBytes += bytes.length
@@ -106,7 +108,7 @@ export class SimStream {
     this.wakeWriter(Effect.fail(closedError))
   }
 
-  /** Discards unread data and fails the reader with `error`. */
+  /** Discards unread data and fails reads with `error`. It replaces `endOfStream`, but no earlier error. */
   stopReading(error: Socket.SocketError): void {
     if (this.readError !== undefined && this.readError !== endOfStream) return
     this.receiveBuffer = []
@@ -114,24 +116,24 @@ export class SimStream {
     this.endpoints.receiver.deliver(() => this.wakeReader())
   }
 
-  /** Delivers a random prefix of the bytes in flight now, and drops the rest. */
+  /** Immediately delivers a random prefix of the bytes in flight, and drops the rest. */
   truncateInFlight(): void {
     let bytesLeft = this.route.forward.random.below(
       1 + this.inFlight.reduce((sum, packet) => sum + (packet.bytes?.length ?? 0), 0)
     )
-    for (const { bytes: sent, timer } of this.inFlight.splice(0)) {
+    for (const { bytes, timer } of this.inFlight.splice(0)) {
       if (timer !== undefined) this.route.networkProcess.kernel.cancel(timer)
-      if (sent === undefined || bytesLeft === 0) continue
-      this.bufferForReader(sent.subarray(0, bytesLeft))
-      bytesLeft -= Math.min(bytesLeft, sent.length)
+      if (bytes === undefined || bytesLeft === 0) continue
+      this.bufferForReader(bytes.subarray(0, bytesLeft))
+      bytesLeft -= Math.min(bytesLeft, bytes.length)
     }
   }
 
   /** Fails the writer and drops the packets that have not left the sender's machine. */
   dropUnsent(): void {
     this.stopSending(resetError)
-    const sent = this.inFlight.filter(({ timer }) => timer !== undefined)
-    this.inFlight.splice(0, Infinity, ...sent)
+    const transmitted = this.inFlight.filter(({ timer }) => timer !== undefined)
+    this.inFlight.splice(0, Infinity, ...transmitted)
   }
 
   /** Transmits the packets that a partition held back. The link calls this when the partition heals. */

@@ -4,7 +4,7 @@ import { conditionPath, type OperationRefused } from "../command/Refusal.ts"
 import * as Matcher from "../filter/Matcher.ts"
 import { parseFilter } from "../query/find.ts"
 import type { Stored } from "../state/State.ts"
-import { start } from "../value/LogIndex.ts"
+import { start as revOfMissing } from "../value/LogIndex.ts"
 import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 
@@ -22,16 +22,16 @@ export const checkBefore = (
   before: Stored | undefined
 ): CheckResult => {
   const { collection, id, ifRev: expected } = op
-  const actual = before?.rev ?? start
+  const actual = before?.rev ?? revOfMissing
   if (expected !== undefined && expected !== actual)
     return { _tag: "RevisionMismatch", collection, id, expected, actual }
   if (op.if === undefined || before === undefined) return undefined
-  // The caller sees this refusal as `ConditionFailed`, which is encoded as an `InvalidCommand` at this path.
   const issue = `"${id}" of "${collection}" does not match the condition of the write`
+  // The caller sees an `InvalidCommand` at `conditionPath` as `ConditionFailed`.
   return requireMatch(op.if, before, { _tag: "InvalidCommand", path: conditionPath, issue })
 }
 
-/** @category predicates */
+/** Returns the refusal for the first constraint that `after` violates, if any. @category predicates */
 export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored): CheckResult =>
   Work.reduce<Constraint, OperationRefused | undefined>(
     constraints,

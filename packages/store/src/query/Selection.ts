@@ -8,7 +8,7 @@ import type { Collection, Stored } from "../state/State.ts"
 import * as Base64 from "../value/Base64.ts"
 import { date } from "../value/Compare.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import { sortFields } from "../value/Normal.ts"
+import { sortFields as withSortedFieldNames } from "../value/Normal.ts"
 import * as Packed from "../value/Packed.ts"
 import * as Work from "../Work.ts"
 import { find, parseFilter, parseSort } from "./find.ts"
@@ -29,11 +29,11 @@ export interface Selection {
   readonly limit: number
   /** If set, selects only documents whose date at this path is at or before the log's time. */
   readonly due: Path | undefined
-  /** The position in the cursor. Only documents after it are selected. */
+  /** The decoded cursor, if the input has one. Only documents after this position are selected. */
   readonly after: Position | undefined
 }
 
-/** @category constructors */
+/** `language` defaults to the latest. @category constructors */
 export const parse = (input: Input, language?: number): Selection | OperationRefused => {
   const filter = parseFilter(input.filter, language)
   if (filter._tag !== "Filter") return filter
@@ -59,8 +59,8 @@ export const select = (
   collection: Collection,
   time: LogTime
 ): Work.Work<ReadonlyArray<Stored> | OperationRefused> => {
-  const node = due === undefined ? filter : andDue(filter, due, time)
-  const found = find(collection, node, time, Math.min(limit, matchesMax + 1), sort, after)
+  const fullFilter = due === undefined ? filter : andDue(filter, due, time)
+  const found = find(collection, fullFilter, time, Math.min(limit, matchesMax + 1), sort, after)
   return Work.andThen(found, (matches): ReadonlyArray<Stored> | OperationRefused =>
     matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
   )
@@ -86,7 +86,7 @@ const andDue = (filter: Expression, path: Path, time: LogTime): Expression => ({
  */
 export const cursorAfter = ({ sort }: Selection, last: Stored): Work.Work<string> =>
   Work.andThen(Sort.positionOf(sort, last), ({ id, values }) =>
-    Base64.encode(Packed.encode([signatureOf(sort), id, ...values.map(sortFields)]))
+    Base64.encode(Packed.encode([signatureOf(sort), id, ...values.map(withSortedFieldNames)]))
   )
 
 const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => {

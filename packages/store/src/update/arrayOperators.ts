@@ -4,7 +4,7 @@ import { SortSchema } from "../command/Command.ts"
 import { sortMax } from "../command/Limits.ts"
 import * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
-import { parsePath, step, type Segment } from "../filter/Path.ts"
+import { parsePath, step as resolveSegment, type Segment } from "../filter/Path.ts"
 import * as ValueSet from "../filter/ValueSet.ts"
 import * as KeyText from "../state/KeyText.ts"
 import { byText } from "../state/State.ts"
@@ -39,12 +39,12 @@ export const push: Operator = (operand) =>
 /** The operand is an element, or `{ $each }`. @category operators */
 export const addToSet: Operator = (operand) =>
   withElements(operand, ["$each"], (added) => {
-    const { find: indexOf } = ValueSet.make(added)
+    const { find: memberIndexOf } = ValueSet.make(added)
     return onArrayOrEmpty((elements) => {
-      const present = new Set(elements.map(indexOf))
-      // `indexOf` maps equal values to one index. `present.add` also drops duplicates within `added`.
+      const present = new Set(elements.map(memberIndexOf))
+      // Equal values have one index. `present.add`, always truthy, excludes later duplicates in `added`.
       const missing = added.filter(
-        (value) => !present.has(indexOf(value)) && present.add(indexOf(value))
+        (value) => !present.has(memberIndexOf(value)) && present.add(memberIndexOf(value))
       )
       return succeed(elements.concat(missing))
     })
@@ -60,9 +60,9 @@ export const pop: Operator = (end) =>
 export const pull: Operator = (condition) => {
   if (!isObject(condition))
     return withStorable(condition, (value) => {
-      const { find } = ValueSet.make([value])
+      const { find: memberIndexOf } = ValueSet.make([value])
       return onExistingArray((elements) =>
-        succeed(elements.filter((each) => find(each) === undefined))
+        succeed(elements.filter((each) => memberIndexOf(each) === undefined))
       )
     })
   // A filter tests documents, so `withoutMatches` wraps each element in one: `{ array: [element] }`.
@@ -150,9 +150,9 @@ const parseSort = (sort: Value): ReadonlyArray<SortKey> | Issue.Issue => {
 
 /** One stable sort per key, the least significant first, so that the work can pause in between. */
 const sortBy = (keys: ReadonlyArray<SortKey>, elements: Elements): Work.Work<Elements> =>
-  Work.reduce(keys.toReversed(), elements, (unsorted, { segments, sign }) => {
-    const keyed = unsorted.map((element) => {
-      const key = KeyText.of(segments.reduce(step, element) ?? null)
+  Work.reduce(keys.toReversed(), elements, (sortedSoFar, { segments, sign }) => {
+    const keyed = sortedSoFar.map((element) => {
+      const key = KeyText.of(segments.reduce(resolveSegment, element) ?? null)
       Work.spend(Work.entryCost + key.length)
       return { element, key }
     })

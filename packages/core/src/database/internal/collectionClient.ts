@@ -55,9 +55,10 @@ export const make = <S extends DocumentSchema, E>(
     ),
     migrate: migrate(documents, codec),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
+    // The cast narrows `Written` to `Added`. With `never`, the errors are those that `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (add) =>
-        documents.execute(add, writeOptions(options))
+        documents.execute(add, pickWriteOptions(options))
       ) as Effect.Effect<Added<S>, never>,
     addAll: (all, options) => addAll(documents.execute, operations.add, all, options),
     get: (id, options) =>
@@ -119,7 +120,7 @@ const untypedQuery = (
   ...(sort === undefined ? {} : { sort: sort as NonNullable<Query["sort"]> })
 })
 
-const writeOptions = ({ idempotencyKey, timeout }: WriteOptions = {}): WriteOptions => ({
+const pickWriteOptions = ({ idempotencyKey, timeout }: WriteOptions = {}): WriteOptions => ({
   idempotencyKey,
   timeout
 })
@@ -159,6 +160,6 @@ const decodeOrReport =
       if (event.kind !== "left") return Effect.as(reported, undefined)
       const { after: _, ...left } = event
       // `left` means that the document no longer matches the filter, which the consumer must still learn.
-      // Without `after`, decoding cannot fail.
+      // Only `after` can fail decoding, so the event is delivered without it.
       return Effect.andThen(reported, Effect.orDie(decode(left)))
     })

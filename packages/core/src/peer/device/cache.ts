@@ -15,6 +15,7 @@ import { PeerLimits } from "../PeerLimits.ts"
 
 export type Cache = Effect.Success<ReturnType<typeof open>>
 
+/** The name of a cached file, without its extension. */
 const nameOf = ({ contentId, name, owner }: Terms) => hashParts(owner, name, contentId)
 
 export const open = Effect.fnUntraced(function* (directory: string) {
@@ -27,7 +28,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   /** File sizes, least recently used first. A partial download counts with its final size. */
   const sizes = new Map<string, number>()
   const downloading = new Set<string>()
-  const moveToEnd = (name: string, bytes = sizes.get(name)) => {
+  const markMostRecent = (name: string, bytes = sizes.get(name)) => {
     sizes.delete(name)
     if (bytes !== undefined) sizes.set(name, bytes)
   }
@@ -37,7 +38,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
       sizes.set(fileName.slice(0, 64), yield* withFile(fileName, ({ size }) => size))
   const order = textOf((yield* readFile(folder, "order")) ?? new Uint8Array())
   // The file is overwritten without truncation, so an empty line marks the end of the list.
-  for (const name of order.split("\n\n")[0]!.split("\n")) moveToEnd(name)
+  for (const name of order.split("\n\n")[0]!.split("\n")) markMostRecent(name)
 
   const remove = Effect.fnUntraced(function* (name: string) {
     sizes.delete(name)
@@ -47,7 +48,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
 
   /** Marks the file as most recently used, and evicts older files while the cache is over its limit. */
   const touch = Effect.fnUntraced(function* (name: string, bytes: number) {
-    moveToEnd(name, bytes)
+    markMostRecent(name, bytes)
     let total = Array.from(sizes.values()).reduce((sum, size) => sum + size, 0)
     for (const [oldest, size] of sizes) {
       if (total <= cacheBytesMax || oldest === name) break

@@ -23,6 +23,8 @@ import { isRoutable } from "../pure/isRoutable.ts"
 
 const relayDelay = "1 second"
 const openTimeout = "10 seconds"
+/** The size limit of the first frame on a direct connection, which holds only `session`. */
+const sessionFrameBytesMax = 64
 
 /** An attempt to connect two peers, as one of them sees it. */
 export interface ConnectAttempt {
@@ -49,14 +51,15 @@ export const make = Effect.fnUntraced(function* ({
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
-    // The first frame holds only `session`, so reject one over 64 bytes.
-    connection.limitNext?.(64)
+    connection.limitNext?.(sessionFrameBytesMax)
     const [session, accepted] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
     if (attempt !== undefined)
       yield* attempt.onConnection(yield* verifyPeer(accepted, attempt), "direct")
   })
-  const addresses = direct ? yield* startListener(listenAddress, advertise, accept) : () => []
+  const listOwnAddresses = direct
+    ? yield* startListener(listenAddress, advertise, accept)
+    : () => []
 
   const dial = Effect.fnUntraced(function* (attempt: ConnectAttempt, address: Address.Address) {
     const connection = yield* verifyPeer(yield* transport.dial(address), attempt)
@@ -65,12 +68,12 @@ export const make = Effect.fnUntraced(function* ({
   }, Effect.scoped)
 
   const dialRelay = Effect.fnUntraced(function* (attempt: ConnectAttempt, relay: Address.Address) {
-    const opening = Effect.flatMap(
+    const openTunnel = Effect.flatMap(
       joinRelay(nodeTransport, relay, attempt.session),
       (relayConnection) => transport.tunnel(relayConnection, attempt.side)
     )
     yield* attempt.onConnection(
-      yield* verifyPeer(yield* Effect.timeout(opening, openTimeout), attempt),
+      yield* verifyPeer(yield* Effect.timeout(openTunnel, openTimeout), attempt),
       "relayed"
     )
   }, Effect.scoped)
@@ -101,8 +104,7 @@ export const make = Effect.fnUntraced(function* ({
       addresses: remoteAddresses,
       relay
     }: Pick<ConnectRequest, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
-      // Dials the relay, unless a direct connection is established first.
-      const relayed = Effect.timeoutOrElse(connected.await, {
+      const dialRelayUnlessConnected = Effect.timeoutOrElse(connected.await, {
         duration: direct && remoteAddresses.length > 0 ? relayDelay : 0,
         orElse: () => dialRelay(attempt, relay)
       })
@@ -110,13 +112,13 @@ export const make = Effect.fnUntraced(function* ({
         ...remoteAddresses
           .filter(mayDial)
           .map((address) => collectFailure(address, dial(attempt, address))),
-        collectFailure(`relay ${relay}`, relayed)
+        collectFailure(`relay ${relay}`, dialRelayUnlessConnected)
       ]
       return Effect.map(Effect.all(routes, { concurrency: "unbounded" }), Arr.flatten)
     }
   })
 
-  return { addresses, register }
+  return { addresses: listOwnAddresses, register }
 })
 
 /** Starts the listener. Returns a function that lists the addresses to advertise to other peers. */
@@ -144,8 +146,9 @@ const startListener = Effect.fnUntraced(function* (
     )
 })
 
-const collectFailure = (route: string, dialling: Effect.Effect<void, Error>) =>
-  Effect.match(dialling, {
+/** Runs `dial`. Returns a list with its failure, or an empty list if it succeeds. */
+const collectFailure = (route: string, dial: Effect.Effect<void, Error>) =>
+  Effect.match(dial, {
     onSuccess: () => [],
     onFailure: (error) => [
       { way: route, why: error instanceof DialFailed ? error.reason : error.message }

@@ -28,6 +28,7 @@ export interface Change {
   /** The new `limit`. A value below `used` is raised to `used`. */
   readonly views?: number | undefined
   readonly expiresMs?: number | null | undefined
+  /** If true, the other fields are ignored. */
   readonly revoke?: boolean | undefined
 }
 
@@ -44,7 +45,10 @@ export const consumeView = (quota: Quota, nowMs: number): Quota | TerminalState 
   return state === "active" ? { ...quota, used: quota.used + 1 } : state
 }
 
-/** Returns the changed quota, or the reason why the grant has ended. Returns `quota` itself for a no-op. */
+/**
+ * Returns the changed quota, or the reason why the grant has ended. Returns `quota` itself for a no-op, even
+ * if the grant has ended. Revoking an ended grant is a no-op.
+ */
 export const change = (quota: Quota, requested: Change, nowMs: number): Quota | TerminalState => {
   const { expiresMs = quota.expiresMs, revoke = false, views = quota.limit } = requested
   const state = stateOf(quota, nowMs)

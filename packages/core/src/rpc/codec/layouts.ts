@@ -49,9 +49,9 @@ export const voidLayout: Layout = { write: () => {}, read: () => undefined, isEm
  */
 export const fallback: Layout = { write: fail, read: fail, isEmpty: false }
 
-export const constant = (constant: unknown): Layout => ({
-  write: (_, value) => (value === constant ? undefined : fail()),
-  read: () => constant,
+export const constant = (expected: unknown): Layout => ({
+  write: (_, value) => (value === expected ? undefined : fail()),
+  read: () => expected,
   isEmpty: true
 })
 
@@ -98,6 +98,7 @@ const withPaddingByte = ({ read, write }: Layout): Layout => ({
   isEmpty: false
 })
 
+/** An object with any keys: their count, then each key and its value in the given layout. */
 export const record = ({ read, write }: Layout): Layout => ({
   write: (writer, value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) return fail()
