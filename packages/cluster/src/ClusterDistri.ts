@@ -88,13 +88,18 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
   const { bytesMax = 256 * 1024 * 1024, lease = "10 seconds" } = options
   const leaseMs = Math.ceil(Duration.toMillis(lease))
   if (!(leaseMs >= 1000 && leaseMs < Infinity))
-    return yield* invalid(`lease must be finite and at least "1 second", but is ${leaseMs} ms`)
-  if (!(bytesMax > 0)) return yield* invalid(`bytesMax must be above 0, but is ${bytesMax}`)
+    return yield* dieOfBadOption(
+      `lease must be finite and at least "1 second", but is ${leaseMs} ms`
+    )
+  if (!(bytesMax > 0)) return yield* dieOfBadOption(`bytesMax must be above 0, but is ${bytesMax}`)
 
   yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
   const checkQuota = yield* Collections.makeCheckQuota(bytesMax)
   const runners = yield* Runners.make(leaseMs)
-  const { hasWork, storage } = yield* Messages.make(runners.fence, checkQuota)
+  const { hasWork: workSignal, storage: messageStorage } = yield* Messages.make(
+    runners.fence,
+    checkQuota
+  )
   // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
   // message ids unique.
   const registered = Latch.makeUnsafe()
@@ -102,7 +107,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
 
   const start = Effect.gen(function* () {
     const { pollStorage } = yield* Sharding
-    const pollOnWork = Effect.all([hasWork.await, hasWork.close, pollStorage])
+    const pollOnWork = Effect.all([workSignal.await, workSignal.close, pollStorage])
     yield* Effect.forkScoped(Effect.forever(pollOnWork))
     yield* Effect.raceFirst(registered.await, warnWhileWaiting)
     yield* exposeToHandlers
@@ -111,7 +116,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
     Layer.provideMerge([ClusterWorkflowEngine.layer, PersistedQueue.layer]),
     Layer.provideMerge(RunnerServer.layerWithClients),
     Layer.provideMerge([
-      Layer.succeed(MessageStorage, storage),
+      Layer.succeed(MessageStorage, messageStorage),
       Layer.effect(PersistedQueue.PersistedQueueStore, Queues.make(leaseMs, checkQuota))
     ]),
     Layer.provide([
@@ -133,7 +138,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
   )
 })
 
-const invalid = (issue: string) => Effect.die(new Error(`ClusterDistri.layer: ${issue}`))
+const dieOfBadOption = (issue: string) => Effect.die(new Error(`ClusterDistri.layer: ${issue}`))
 
 const warnWhileWaiting = Effect.logWarning(
   "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
@@ -174,6 +179,7 @@ export const provide = Effect.fnUntraced(function* <A, E, R>(
   const cluster = clusters.get(yield* Database)
   if (cluster === undefined || (yield* Context.get(cluster.services, Sharding).isShutdown))
     return yield* redirect("not a runner: it is starting, stopping, or lacks ClusterDistri.layer()")
+  // `started` tells the client that the handler may have had side effects.
   const retryElsewhere = redirect("stopping, or cut off from the leader", { started: true })
   return yield* handler.pipe(
     Effect.provideContext(cluster.services),

@@ -26,7 +26,7 @@ export interface LogView {
   readonly snapshot: SnapshotMeta
   /** Returns undefined if the entry is compacted or does not exist yet. */
   readonly entry: (index: LogIndex) => Entry | undefined
-  /** The term of the entry at `index`. Also known for `firstIndex - 1`. */
+  /** The term of the entry at `index`. Returns undefined outside `firstIndex - 1` to `lastIndex`. */
   readonly term: (index: LogIndex) => Term | undefined
 }
 
@@ -59,8 +59,9 @@ export interface RaftView {
   readonly configuration: Configuration
   /** Sorted by id. Up to date only while this node is the leader. */
   readonly progress: ReadonlyArray<ProgressView>
-  /** Ticks since the election timer was reset. `heartbeatElapsed` is the same for the heartbeat timer. */
+  /** Ticks since the election timer was reset. */
   readonly electionElapsed: number
+  /** Ticks since the heartbeat timer was reset. */
   readonly heartbeatElapsed: number
   /** The election timeout in ticks, randomized again on each change of role. */
   readonly randomizedElectionTicks: number
@@ -68,7 +69,7 @@ export interface RaftView {
   readonly transferee: IncarnationId | undefined
   /** No change of membership is proposed until this index is applied. */
   readonly pendingConfIndex: LogIndex
-  /** The size of the entries that this leader has appended. As in etcd, they count until they are applied. */
+  /** The size of the entries that this leader has appended but not yet applied, as in etcd. */
   readonly uncommittedBytes: number
   /** The number of dropped messages: those addressed to another id, and responses from non-members. */
   readonly dropped: number

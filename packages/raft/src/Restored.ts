@@ -19,9 +19,9 @@ export interface Restored {
 }
 
 /**
- * The initial state of a node that bootstraps a new cloud: an empty snapshot at index 1. No log starts before
- * that index, so a node that joins later always receives a snapshot. The snapshot provides the configuration
- * to which the membership changes in the log apply.
+ * The initial state of a node that bootstraps a new cloud: an empty snapshot at index 1. No log holds an
+ * entry with that index, so a node that joins later, at index 0, always receives a snapshot. The snapshot
+ * provides the configuration to which the membership changes in the log apply.
  *
  * @category constructors
  * @since 0.1.0

@@ -28,12 +28,13 @@ const syncsAlways = new URL(import.meta.url).searchParams.get("sync") === "alway
 const stream = "benchmark"
 
 export const serve: NonNullable<Contender["serve"]> = async () => {
-  // Three ports for clients, then three for the routes between the servers.
   const ports = await freePorts(6)
+  const clientPorts = ports.slice(0, 3)
+  // A route is a connection between two servers.
   const routes = ports.slice(3).map((port) => `nats-route://127.0.0.1:${port}`)
   for (const index of [0, 1, 2]) {
     const routeArgs = ["--cluster", routes[index]!, "--routes", routes.join(",")]
-    const cluster = ["--cluster_name", "benchmark", ...routeArgs]
+    const clusterArgs = ["--cluster_name", "benchmark", ...routeArgs]
     const folder = Programs.makeTempFolder("nats", storage)
     const storageArgs = [
       "--jetstream",
@@ -41,10 +42,11 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
       folder,
       ...(syncsAlways ? writeSyncConfig(folder) : [])
     ]
-    await startNats(ports[index]!, `node-${index}`, [...cluster, ...storageArgs])
+    await startNats(clientPorts[index]!, `node-${index}`, [...clusterArgs, ...storageArgs])
   }
-  const leader = await createStream(ports[0]!)
-  return ports[Number(leader.split("-")[1])]!
+  const leaderName = await createStream(clientPorts[0]!)
+  const leaderIndex = Number(leaderName.split("-")[1])
+  return clientPorts[leaderIndex]!
 }
 
 /** `sync_interval` can be set only in a configuration file. Returns the arguments that load the file. */

@@ -40,7 +40,10 @@ export class PeerKeys extends Context.Service<
     readonly signing: Secret
     /** The X25519 private key, for key agreement. */
     readonly exchange: Secret
-    /** Installs a new credential from `CloudKeys.certify`, so that the peer survives a cloud key rotation. */
+    /**
+     * Installs a renewed credential from `CloudKeys.certify`. The peer fetches one periodically, because the
+     * cloud key that signs it may be rotated.
+     */
     readonly renewed: (credential: string) => Effect.Effect<void>
   }
 >()("@distri/core/peer/PeerKeys") {}
@@ -76,12 +79,12 @@ export class PeerTransport extends Context.Service<
 export interface CloudKeys {
   /**
    * The master keys (key-encryption keys) of `cloud/Vault.ts`, which encrypts the shares of grants. There is
-   * one for each cloud key, so several during a rotation.
+   * one for each cloud key, so several during a rotation. The vault stores its data key under each of them.
    */
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
   /**
    * Parses an invite, the token that admits one peer. Returns undefined unless it is signed with the cloud
-   * key.
+   * key. `name` is the name that the peer gets, and `expiresMs` is a Unix time.
    */
   readonly readInvite: (
     line: string

@@ -11,7 +11,10 @@ import { servicesSection } from "./services.ts"
 import { eventsSection, faultsSection } from "./sidebar.ts"
 import { errorMessage, form, preformatted } from "./widgets.ts"
 
-const timeoutMs = 6000
+const requestTimeoutMs = 6000
+const retryDelayMs = 1000
+/** Added to `nextInMs`, so that a request arrives after the server's next poll of the cloud is due. */
+const pollMarginMs = 10
 
 let status: Status | undefined
 let pollError: Error | undefined
@@ -21,14 +24,18 @@ const poll = async () => {
   pollError = undefined
   while (true) {
     try {
-      status = await requestJson<Status>("status", {}, { signal: AbortSignal.timeout(timeoutMs) })
+      status = await requestJson<Status>(
+        "status",
+        {},
+        { signal: AbortSignal.timeout(requestTimeoutMs) }
+      )
       pollError = undefined
     } catch (error) {
       pollError = error as Error
     }
     redraw()
     if (pollError instanceof Unauthorized) return
-    await sleep(pollError ? 1000 : status!.nextInMs + 10)
+    await sleep(pollError ? retryDelayMs : status!.nextInMs + pollMarginMs)
   }
 }
 
@@ -106,6 +113,7 @@ const takeTokenFromLink = () => {
 }
 
 takeTokenFromLink()
+// If a link with a token is opened in this tab, only the fragment changes, and the browser does not reload.
 addEventListener("hashchange", () => location.reload())
 mount(() => {
   const verdict = currentVerdict()

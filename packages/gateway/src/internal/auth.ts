@@ -19,7 +19,7 @@ export const anonymous: User = { id: "anonymous" }
 export const untilRevoked = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<never, E> =>
   check.pipe(Effect.delay("1 minute"), Effect.forever)
 
-const unauthorized = new Problem(
+const loginRequired = new Problem(
   401,
   "log in: send a valid token (Authorization: Bearer) or cookie",
   {
@@ -36,10 +36,11 @@ export const make = ({
       ? () => Effect.succeed(anonymous)
       : Effect.fnUntraced(function* (headers) {
           const bearer = /^bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1]
+          // A browser cannot set headers on a WebSocket, so it sends the token as a subprotocol.
           const token = bearer ?? tokenIn(headers["sec-websocket-protocol"])
           const cookies = Cookies.parseHeader(headers.cookie ?? "")
           const user = yield* Effect.orDie(authenticate({ token, cookies, headers }))
-          if (!user) return yield* Effect.fail(unauthorized)
+          if (!user) return yield* Effect.fail(loginRequired)
           if (typeof user.id !== "string")
             throw new TypeError(
               "authenticate must return a user whose id is a string, or undefined"

@@ -31,6 +31,9 @@ const hasBytesAt = (
   ...expected: ReadonlyArray<number>
 ): boolean => expected.every((byte, index) => bytes[offset + index] === byte)
 
+const hasAsciiAt = (bytes: Uint8Array, offset: number, text: string): boolean =>
+  hasBytesAt(bytes, offset, ...Array.from(text, (character) => character.charCodeAt(0)))
+
 /**
  * AVIF and HEIC share the HEIF container. Its header lists "brands": four-letter codes of the formats inside.
  */
@@ -49,16 +52,9 @@ export const formatOf = (bytes: Uint8Array): Format => {
   if (bytes.length === 0) return "nothing"
   if (hasBytesAt(bytes, 0, 0xff, 0xd8, 0xff)) return "jpeg"
   if (hasBytesAt(bytes, 0, 0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a)) return "png"
-  // "RIFF", a length, "WEBP".
-  if (
-    hasBytesAt(bytes, 0, 0x52, 0x49, 0x46, 0x46) &&
-    hasBytesAt(bytes, 8, 0x57, 0x45, 0x42, 0x50)
-  ) {
-    return "webp"
-  }
-  if (hasBytesAt(bytes, 0, 0x47, 0x49, 0x46, 0x38)) return "gif"
-  // "ftyp", the header of a HEIF container.
-  if (hasBytesAt(bytes, 4, 0x66, 0x74, 0x79, 0x70)) return heifFormatOf(bytes)
+  if (hasAsciiAt(bytes, 0, "RIFF") && hasAsciiAt(bytes, 8, "WEBP")) return "webp"
+  if (hasAsciiAt(bytes, 0, "GIF8")) return "gif"
+  if (hasAsciiAt(bytes, 4, "ftyp")) return heifFormatOf(bytes)
   // TIFF starts with its byte order ("II" or "MM") and its version: 42, or 43 for BigTIFF.
   for (const version of [42, 43])
     if (
@@ -66,8 +62,8 @@ export const formatOf = (bytes: Uint8Array): Format => {
       hasBytesAt(bytes, 0, 0x4d, 0x4d, 0, version)
     )
       return "tiff"
-  if (hasBytesAt(bytes, 0, 0x42, 0x4d) && hasBytesAt(bytes, 6, 0, 0, 0, 0)) return "bmp"
-  if (hasBytesAt(bytes, 0, 0xff, 0x0a) || hasBytesAt(bytes, 4, 0x4a, 0x58, 0x4c, 0x20)) return "jxl"
+  if (hasAsciiAt(bytes, 0, "BM") && hasBytesAt(bytes, 6, 0, 0, 0, 0)) return "bmp"
+  if (hasBytesAt(bytes, 0, 0xff, 0x0a) || hasAsciiAt(bytes, 4, "JXL ")) return "jxl"
   // Text has no control characters other than whitespace (tab to carriage return).
   return bytes.subarray(0, 64).every((byte) => byte >= 0x20 || (byte >= 0x09 && byte <= 0x0d))
     ? "text"
@@ -75,9 +71,8 @@ export const formatOf = (bytes: Uint8Array): Format => {
 }
 
 /**
- * Whether the bytes start with "DSTI", like an envelope that is not hidden in a picture.
+ * Whether the bytes start like an envelope that is not hidden in a picture.
  *
  * @category functions
  */
-export const isBareEnvelope = (bytes: Uint8Array): boolean =>
-  hasBytesAt(bytes, 0, 0x44, 0x53, 0x54, 0x49)
+export const isBareEnvelope = (bytes: Uint8Array): boolean => hasAsciiAt(bytes, 0, "DSTI")

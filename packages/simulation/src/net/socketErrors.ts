@@ -11,7 +11,7 @@ export const endOfStream = closeError(1000)
 /** The connection was reset. */
 export const resetError = closeError(1006)
 
-/** A write, or a read, on a stream that is already closed. */
+/** A write on a stream that is already closed. A read after this side's own close gets the same error. */
 export const closedError = new Socket.SocketError({
   reason: new Socket.SocketWriteError({ cause: new Error("the other side is gone") })
 })

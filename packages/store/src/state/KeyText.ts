@@ -4,8 +4,8 @@
  * reads contiguous memory. That matters because index lookups are dominated by memory latency.
  *
  * Each encoding starts with a type tag, and none is a prefix of another. A string ends with U+0000; inside
- * it, U+0000 and U+0001 are escaped as U+0001 followed by U+0002 or U+0003. A number is eight characters
- * below U+0100, so that typical keys take one byte per character.
+ * it, U+0000 is escaped as U+0001 U+0002, and U+0001 as U+0001 U+0003. A number is eight characters below
+ * U+0100, so that typical keys take one byte per character.
  *
  * Snapshots do not contain the encodings. But the length of an encoding decides whether a write exceeds the
  * limits of an index, so all nodes must encode alike.
@@ -74,29 +74,29 @@ const bytesTag = "\u0006"
 const falseTag = "\u0007"
 const trueTag = "\u0008"
 const dateTag = "\u0009"
-/** The terminator, which sorts before every other character. */
-const end = "\u0000"
+/** Sorts before every other character. */
+const terminator = "\u0000"
 
 const ofObject = (value: Exclude<Value, null | boolean | number | string>): string => {
   if (isDate(value)) return dateTag + encodeFloat(value.getTime())
-  if (value instanceof Uint8Array) return bytesTag + escapeAndTerminate(ofBytes(value))
+  if (value instanceof Uint8Array) return bytesTag + escapeAndTerminate(toLatin1(value))
   let text = ""
   if (Array.isArray(value)) {
     for (const item of value as ReadonlyArray<Value>) text += of(item)
-    return arrayTag + text + end
+    return arrayTag + text + terminator
   }
   // An object is encoded as alternating names and values.
   for (const name of sortedNames(value))
     text += stringTag + escapeAndTerminate(name) + of((value as Fields)[name]!)
-  return objectTag + text + end
+  return objectTag + text + terminator
 }
 
 const escapeAndTerminate = (text: string): string => {
-  if (!text.includes("\u0000") && !text.includes("\u0001")) return text + end
-  return text.replaceAll("\u0001", "\u0001\u0003").replaceAll("\u0000", "\u0001\u0002") + end
+  if (!text.includes("\u0000") && !text.includes("\u0001")) return text + terminator
+  return text.replaceAll("\u0001", "\u0001\u0003").replaceAll("\u0000", "\u0001\u0002") + terminator
 }
 
-const ofBytes = (value: Uint8Array): string => {
+const toLatin1 = (value: Uint8Array): string => {
   let text = ""
   for (let at = 0; at < value.length; at += sliceMax)
     text += String.fromCharCode(...value.subarray(at, at + sliceMax))
@@ -138,46 +138,47 @@ const readValue = (reader: Reader): Value => {
   reader.at += 1
   switch (tag) {
     case numberTag:
-      return readNumber(reader)
+      return readFloat(reader)
     case stringTag:
       return readText(reader)
     case objectTag: {
       const fields: Record<string, Value> = {}
-      while (!consumeEnd(reader)) fields[readValue(reader) as string] = readValue(reader)
+      while (!consumeTerminator(reader)) fields[readValue(reader) as string] = readValue(reader)
       return fields
     }
     case arrayTag: {
       const items: Array<Value> = []
-      while (!consumeEnd(reader)) items.push(readValue(reader))
+      while (!consumeTerminator(reader)) items.push(readValue(reader))
       return items
     }
     case bytesTag:
       return Uint8Array.from(readText(reader), (unit) => unit.charCodeAt(0))
     case dateTag:
-      return date(readNumber(reader))
+      return date(readFloat(reader))
     default:
       return tag === nullTag ? null : tag === trueTag
   }
 }
 
-/** Consumes the terminator if it is the next character. */
-const consumeEnd = (reader: Reader): boolean => {
-  if (reader.text[reader.at] !== end) return false
+/** Returns false, and consumes nothing, if another character comes next. */
+const consumeTerminator = (reader: Reader): boolean => {
+  if (reader.text[reader.at] !== terminator) return false
   reader.at += 1
   return true
 }
 
 const readText = (reader: Reader): string => {
   const from = reader.at
-  const to = reader.text.indexOf(end, from)
+  const to = reader.text.indexOf(terminator, from)
   reader.at = to + 1
   const text = reader.text.slice(from, to)
   if (!text.includes("\u0001")) return text
   return text.replaceAll("\u0001\u0002", "\u0000").replaceAll("\u0001\u0003", "\u0001")
 }
 
-const readNumber = (reader: Reader): number => {
-  for (let at = 0; at < 8; at += 1) view.setUint8(at, reader.text.charCodeAt(reader.at + at))
+const readFloat = (reader: Reader): number => {
+  for (let byte = 0; byte < 8; byte += 1)
+    view.setUint8(byte, reader.text.charCodeAt(reader.at + byte))
   reader.at += 8
   // Reverses `encodeFloat`. If the encoding's top bit is clear, the number was negative.
   const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) >= 0)

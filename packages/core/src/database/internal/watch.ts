@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function* (
   const { changes, replica, home, read } = options
   const open = makeOpen(options)
   const nextEvents = makeNextEvents(changes, replica)
-  // A wait for `Infinity` ends only when the replica stops.
+  // `applied` waits for a log index. A wait for `Infinity` ends only when the replica stops.
   yield* replica.applied(Infinity).pipe(
     Effect.tapError((error) => Effect.sync(() => changes.stop(error))),
     Effect.ignore,
@@ -157,12 +157,15 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       const token = Token.decode(after)
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
       if (token.log !== log) return yield* rejectOtherLog
+      // The position is before or within the entry `index`, which may not be written yet.
       yield* awaitApplied(token.place.index - 1)
       return token
     }
     if (after !== undefined) {
       const { log: callerLog } = yield* CurrentRequest
-      if ((after.log ?? (callerLog || log)) !== log) return yield* rejectOtherLog
+      // A request with an empty log id refers to this node's log.
+      const logOfVersion = after.log ?? (callerLog || log)
+      if (logOfVersion !== log) return yield* rejectOtherLog
     }
     const { collections, index } = yield* awaitApplied(Math.max(after?.version ?? 0, seen))
     const version = after?.version ?? index
@@ -203,20 +206,25 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
     const { limits, watcher } = watch
     for (;;) {
+      // The scan may start later, so it reads the state only when the pacer runs it.
       let state!: State
       const scan = yield* pacer.run(() => {
         state = replica.current()
         return WatchFilter.readInSteps(ring, state, watcher, watch.position, limits)
       })
-      // `Forgotten`: the buffer has evicted unread changes. `Dropped`: the collection was deleted. Otherwise
-      // the tag is `Seen`. `scan.seen` holds the matching events, also those before a drop.
+      // The buffer has evicted changes that the watch has not read.
       if (scan._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldestIndex(ring.oldest) })
-      const last = scan.seen.at(-1)
+      const { seen: events } = scan
       if (scan._tag === "Seen") watch.position = scan.next
-      else if (last !== undefined) watch.position = last.next
-      else return yield* new CollectionDropped({ collection: watcher.collection })
-      if (last !== undefined) return scan.seen.map((event) => toEvent(watch, event))
+      else {
+        // The collection was dropped. The watch returns the events before the drop, then fails.
+        const last = events.at(-1)
+        if (last === undefined)
+          return yield* new CollectionDropped({ collection: watcher.collection })
+        watch.position = last.next
+      }
+      if (events.length > 0) return events.map((event) => toEvent(watch, event))
       if (scan._tag === "Seen" && !scan.done) yield* Effect.yieldNow
       else if (wait) yield* awaitChanges(watch, state.index)
       else return []

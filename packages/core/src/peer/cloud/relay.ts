@@ -64,14 +64,14 @@ export const layer = Layer.effect(
     }, Effect.scoped)
 
     return Effect.fnUntraced(
-      function* (connection: Connection, peer: PeerId, id: string) {
+      function* (connection: Connection, peer: PeerId, sessionId: string) {
         const request = (yield* Effect.mapError(
-          orUndefined(connectRequests.get(id)),
+          orUndefined(connectRequests.get(sessionId)),
           ({ message }) => message
         ))?.document
         if (request?.from !== peer && request?.to !== peer)
           return yield* Effect.fail("this peer has no such call")
-        const session = sessions.get(id)
+        const session = sessions.get(sessionId)
         if (session === undefined) return yield* waitAndForward(request, peer, connection)
         // A peer may connect to itself, and is then both the first and the second.
         const isSecondPeer = session.first !== peer || request.from === request.to
@@ -110,6 +110,7 @@ export const forward = Effect.fnUntraced(function* (
       }
     }
   })
+  // Each frame advances `sendAtMs`, so it also marks the last activity.
   const untilIdle = Effect.gen(function* () {
     while ((yield* monotonicMs) < sendAtMs + idleMaxMs) yield* Effect.sleep("5 seconds")
   })

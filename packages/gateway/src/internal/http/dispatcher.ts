@@ -16,6 +16,7 @@ import type { Route } from "./route.ts"
 /** Answers a request, whatever goes wrong. `isOverLimit`: the request exceeds `limits.requestsMax`. */
 export type Dispatch = (exchange: Exchange, isOverLimit: boolean) => Effect.Effect<void>
 
+/** `fallback` serves the paths that no route has. Without it, they get a 404. */
 export const make = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
   fallback: ((exchange: Exchange) => Effect.Effect<void, Problem>) | undefined,
@@ -57,7 +58,7 @@ export const make = Effect.fnUntraced(function* (
     )
   }
 
-  const problemOf = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
+  const causeToProblem = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
     const failure = cause.reasons.find(Cause.isFailReason)
     if (failure !== undefined) return toProblem(failure.error)
     const reference = (yield* random.uuidV4()).slice(0, 8)
@@ -71,22 +72,25 @@ export const make = Effect.fnUntraced(function* (
     const route = routesAt(exchange.path)?.find((route) => route.method === routeMethod)
     const answered = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
-      (cause) => Effect.flatMap(problemOf(cause), (problem) => exchange.sendProblem(problem))
+      (cause) => Effect.flatMap(causeToProblem(cause), (problem) => exchange.sendProblem(problem))
     )
     return observe(exchange, route, answered)
   }
   return dispatch
 })
 
-/** Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload. */
+/**
+ * Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload.
+ * A route without `permissions` is public.
+ */
 const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
   if (permissions === undefined) return handle(exchange, undefined)
   const authenticate = Effect.suspend(() => auth.authenticate(exchange.request.headers))
   return Effect.flatMap(authenticate, (user) => {
-    const body = decode
+    const readPayload = decode
       ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
       : Effect.void
-    return Effect.flatMap(body, (payload) => {
+    return Effect.flatMap(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
           const denial = auth.denial(
