@@ -16,10 +16,10 @@ import { landscape } from "./pure/Landscape.ts"
  */
 export const samplePicture: Effect.Effect<Uint8Array> = Effect.gen(function* () {
   const size = { width: 600, height: 400 }
-  const samples = yield* Sliced.run(landscape({ ...size, seed: 7, grain: 12 }))
+  const pixels = yield* Sliced.run(landscape({ ...size, seed: 7, grain: 12 }))
   return yield* Effect.orDie(
     Vips.run(() =>
-      Vips.open(samples, { raw: { ...size, channels: 3 } })
+      Vips.open(pixels, { raw: { ...size, channels: 3 } })
         .jpeg({ quality: 92 })
         .toBuffer()
     )
@@ -35,8 +35,8 @@ export const samplePicture: Effect.Effect<Uint8Array> = Effect.gen(function* () 
  */
 export const distinctPicture = (seed: number): Uint8Array => {
   const size = { width: 36, height: 27 }
-  const samples = Sliced.runSync(landscape({ ...size, seed, grain: 6 }))
+  const pixels = Sliced.runSync(landscape({ ...size, seed, grain: 6 }))
   // Two seeds could produce the same noise, so the seed itself is written into the first pixels.
-  new DataView(samples.buffer).setFloat64(0, seed)
-  return Sliced.runSync(writeStoredPng(samples, size))
+  new DataView(pixels.buffer).setFloat64(0, seed)
+  return Sliced.runSync(writeStoredPng(pixels, size))
 }

@@ -26,8 +26,8 @@ export interface Queries {
 }
 
 /**
- * Returns a function that repeats `write` for one run. `write` must resolve only once the value is
- * committed.
+ * Resolves with a function that repeats `write` for one run and then checks the count. `write` must resolve
+ * only once the value is committed.
  */
 export const loopPromiseWrites = (write: () => Promise<unknown>, queries: Queries) =>
   withCountCheck(loopPromise(write), queries)

@@ -11,7 +11,11 @@ import { idOf, randomBelow, randomStreet } from "../database/documents.ts"
 import { selectSizedTask } from "../database/task.ts"
 
 const collection = "people"
+const livePageSize = 10
+/** A live query keeps this many documents beyond its page. */
+const liveSpareCount = 50
 
+/** `request` selects the documents and limits the result. By default it also defines the groups. */
 const groupTask =
   (request: Aggregation.Aggregation, grouping = Aggregation.parse(request)) =>
   (size: number) => {
@@ -30,7 +34,7 @@ const searchTask = (operator: string, indexes: Array<string>) => (size: number) 
   }
 }
 
-const read = (...args: Parameters<typeof Reader.open>) => {
+const readPage = (...args: Parameters<typeof Reader.open>) => {
   const reader = Reader.open(...args)
   const result = reader._tag === "Reader" ? reader.next(Infinity) : reader
   if (result._tag !== "Page") throw new Error(result._tag)
@@ -53,7 +57,7 @@ export const connect = selectSizedTask(import.meta.url, {
   distinct: groupTask({ collection }, Aggregation.parseDistinct("name")),
   skip: (size) => {
     const state = makeFilledState(size, [])
-    return () => read(state, { collection }, { skip: size / 2, limit: 10 })
+    return () => readPage(state, { collection }, { skip: size / 2, limit: 10 })
   },
   contains: searchTask("$contains", []),
   folded: searchTask("$startsWith", ["address.street.$folded"]),
@@ -61,16 +65,19 @@ export const connect = selectSizedTask(import.meta.url, {
   live: (size) => {
     let state = makeFilledState(size, ["age"])
     const query = prepare({ collection, sort: [["age", -1]] }) as Prepared
-    // A page of 10, plus the 50 spare documents that a live query keeps.
-    const view = new LiveView(query, 60)
-    for (const found of read(state, query, { limit: view.freeSlots + 1 }).found) view.put(found)
+    const view = new LiveView(query, livePageSize + liveSpareCount)
+    // The extra document overflows the view, which then knows that more matches follow.
+    const page = readPage(state, query, { limit: view.freeSlots + 1 })
+    for (const found of page.found) view.put(found)
+    // Higher than every stored age, so each updated person sorts first.
     let age = 100
     return () => {
       const id = idOf(randomBelow(size))
       state = applyOperation(state, { _tag: "UpdateDocument", collection, id, set: { age: ++age } })
       const changed = get(state, collection, id)
       if (changed._tag === "Got") view.put(changed.stored!)
-      if (view.first(10)?.[0]?.document["_id"] !== id) throw new Error("the view is wrong")
+      if (view.first(livePageSize)?.[0]?.document["_id"] !== id)
+        throw new Error("the view is wrong")
     }
   }
 })

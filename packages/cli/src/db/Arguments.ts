@@ -28,12 +28,12 @@ export const consistencyOf = (local: boolean) =>
 
 const objectMaxMiB = 4
 
-/** Parses a JSON object that is given as the argument itself, `@FILE` or `-`. */
-export const readObject = Effect.fnUntraced(function* (name: string, given = "{}") {
-  const bytes = yield* Files.readAll(Files.readArgument(given), objectMaxMiB)
+/** Parses a JSON object from `source`: the JSON itself, `@FILE` or `-`. `label` prefixes a parse error. */
+export const readObject = Effect.fnUntraced(function* (label: string, source = "{}") {
+  const bytes = yield* Files.readAll(Files.readArgument(source), objectMaxMiB)
   const { text } = yield* openText(Stream.make(bytes))
   return yield* parse(yield* Stream.mkString(text)).pipe(
-    Effect.catch((issue) => failCommand(`${name}: ${issue}`))
+    Effect.catch((issue) => failCommand(`${label}: ${issue}`))
   )
 })
 
@@ -53,6 +53,7 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
   readonly fields: ReadonlyArray<string>
 }) {
   const sort = yield* Effect.forEach(flags.sort, (key) => {
+    // Accepts `age`, `-age`, and `age:ORDER` or `age ORDER`, where ORDER is asc, desc, 1 or -1.
     const [, minus, path, order = ""] = /^(-?)([^:{}]+?)(?:[: ](asc|desc|-?1))?$/i.exec(key) ?? []
     return path === undefined
       ? failCommand(`cannot sort by "${key}"; write it like --sort age:desc,name`)
@@ -66,7 +67,7 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
   } satisfies Query
 })
 
-/** The first `limit` documents of a query, read page by page. */
+/** Streams the first `limit` documents of a query. The client lowers each page's `limit` to `pageMax`. */
 export const results = (query: Query, limit: number, options: PageOptions) =>
   Stream.paginate(
     undefined as string | undefined,

@@ -35,8 +35,9 @@ import * as JsonCodec from "./codec/JsonCodec.ts"
  * @since 0.1.0
  */
 export interface ServiceOptions {
+  /** The service's category. It sets the defaults of `callers` and `always`. */
   readonly access: AccessKind
-  /** If absent, derived from `access` (see `callersOf`). */
+  /** Absent for an `Rpc` that was not created by `make`. `callersOf` then gives the default. */
   readonly callers?: Callers
   readonly repeat: Repeat
   readonly concurrency: Concurrency
@@ -62,6 +63,14 @@ export const OptionsAnnotation = Context.Reference<ServiceOptions | undefined>(
   "@distri/core/service/ServiceTraits",
   { defaultValue: () => undefined }
 )
+
+const defaults = {
+  access: "public",
+  repeat: "once",
+  concurrency: 256,
+  waits: false,
+  bodyBytesMax: Infinity
+} as const
 
 /** Matches the Effect service `Database` by its key, because `rpc` does not import `database`. */
 interface Database {
@@ -142,9 +151,9 @@ export type Success<S extends Any> = S["successSchema"]["Type"]
 export type Error<S extends Any> = S["errorSchema"]["Type"]
 
 /** The item type of the stream that a service returns. @category models */
-export type Item<S extends Any> = Stream.Success<StreamIn<Success<S>>>
+export type Item<S extends Any> = Stream.Success<ExtractStream<Success<S>>>
 /** The payload as a caller passes it: its stream may fail, and require Effect services. @category models */
-export type CallerPayload<S extends Any> = [StreamOf<Payload<S>>] extends [never]
+export type CallerPayload<S extends Any> = [PayloadStream<Payload<S>>] extends [never]
   ? Payload<S>
   : Payload<S> extends AnyStream
     ? WithAnyErrorAndServices<Payload<S>>
@@ -152,16 +161,16 @@ export type CallerPayload<S extends Any> = [StreamOf<Payload<S>>] extends [never
 /** The errors of a streaming call: the handler's, and those of the stream in payload `P`. @category models */
 export type StreamError<S extends Any, P> =
   | Error<S>
-  | Stream.Error<StreamIn<Success<S>> | StreamOf<P>>
+  | Stream.Error<ExtractStream<Success<S>> | PayloadStream<P>>
 /** The Effect services that the stream in payload `P` requires. @category models */
-export type StreamServices<P> = Stream.Services<StreamOf<P>>
+export type StreamServices<P> = Stream.Services<PayloadStream<P>>
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>
 /** The stream types in `A`. `0 extends 1 & A` detects `any`, which does not count as a stream. */
-type StreamIn<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
+type ExtractStream<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
 /** The stream in payload `P`: `P` itself, or one of its fields. */
-type StreamOf<P> = P extends AnyStream ? P : P extends object ? StreamAt<P, keyof P> : never
-type StreamAt<P, Field extends keyof P> = Field extends unknown ? StreamIn<P[Field]> : never
+type PayloadStream<P> = P extends AnyStream ? P : P extends object ? FieldStream<P, keyof P> : never
+type FieldStream<P, Field extends keyof P> = Field extends unknown ? ExtractStream<P[Field]> : never
 type WithAnyErrorAndServices<A> =
   A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A
 
@@ -219,7 +228,7 @@ export const make = <
     readonly bodyBytesMax?: number
     readonly bytes?: Partial<
       JsonCodec.BytesCodec<
-        Payload["Type"] | Stream.Success<StreamOf<Payload["Type"]>>,
+        Payload["Type"] | Stream.Success<PayloadStream<Payload["Type"]>>,
         Success["Type"]
       >
     >
@@ -236,16 +245,16 @@ export const make = <
     throw new TypeError(
       `payload, success and error of ${tag} must be schemas: Schema.String, and not String; Schema.Struct({ ... }), and not { ... }`
     )
-  const { access = "public", callers } = options
+  const { access = defaults.access, callers } = options
   const plain = Rpc.make(tag, { payload, success, error, stream: options.stream === true })
   const rpc = plain.annotate(OptionsAnnotation, {
     access,
     callers: callersOf({ access, callers }),
-    repeat: options.repeat ?? "once",
-    concurrency: options.concurrency ?? 256,
+    repeat: options.repeat ?? defaults.repeat,
+    concurrency: options.concurrency ?? defaults.concurrency,
     always: options.always ?? access === "internal",
-    waits: options.waits ?? false,
-    bodyBytesMax: options.bodyBytesMax ?? Infinity,
+    waits: options.waits ?? defaults.waits,
+    bodyBytesMax: options.bodyBytesMax ?? defaults.bodyBytesMax,
     bytes: { ...defaultBytesCodec(plain), ...options.bytes }
   })
   const toLayer = (handler: (payload: unknown) => Effect.Effect<unknown, unknown, unknown>) =>
@@ -261,12 +270,8 @@ export const make = <
  */
 export const optionsOf = (service: Any): ServiceOptions =>
   Context.get(service.annotations, OptionsAnnotation) ?? {
-    access: "public",
-    repeat: "once",
-    concurrency: 256,
+    ...defaults,
     always: false,
-    waits: false,
-    bodyBytesMax: Infinity,
     bytes: defaultBytesCodec(service)
   }
 

@@ -45,7 +45,7 @@ export class Progress implements ProgressView {
   isLearner: boolean
   readonly inflights: Inflights
 
-  /** A new member starts as active. Otherwise a quorum check could fail before the member can respond. */
+  /** A member added during a term starts as active, or a quorum check could fail before it can respond. */
   constructor(id: IncarnationId, isLearner: boolean, next: LogIndex, limits: InflightLimits) {
     this.id = id
     this.isLearner = isLearner
@@ -70,9 +70,8 @@ export class Progress implements ProgressView {
 
   /** If a snapshot was sent, assumes that it arrived and probes from the next index. */
   becomeProbe(): void {
-    const snapshot = this.pendingSnapshot
+    this.next = Math.max(this.match, this.pendingSnapshot) + 1
     this.#become("probe")
-    this.next = Math.max(this.match, snapshot) + 1
     this.#lowerSentCommit()
   }
 
@@ -81,7 +80,7 @@ export class Progress implements ProgressView {
     this.next = this.match + 1
   }
 
-  /** The snapshot at `index` was offered. */
+  /** Records that the snapshot at `index` is in flight. */
   becomeSnapshot(index: LogIndex): void {
     this.#become("snapshot")
     this.pendingSnapshot = index

@@ -6,7 +6,7 @@ import type { State } from "../State.ts"
 
 const noData = new Uint8Array(0)
 
-/** Entry times never decrease, even if the leader's clock goes back. */
+/** The log time of an entry proposed at `timeMs`. It never decreases, even if the clock goes back. */
 export const entryTime = (state: State, timeMs: LogTime): LogTime =>
   Math.max(timeMs, state.log.lastTime)
 
@@ -23,7 +23,7 @@ export const appendEntries = (state: State, entries: ReadonlyArray<Entry>): void
     to: state.id,
     term: state.term,
     index: state.log.lastIndex,
-    hint: undefined
+    hint: undefined // Only a rejection has a hint.
   })
 }
 

@@ -16,7 +16,7 @@ export const batchMax = 100
 export const collectionsMax = 1000
 /** Indexes of one collection. @category configuration */
 export const indexesMax = 16
-/** Paths of one index. @category configuration */
+/** Paths of one index: the `keys` of its definition. @category configuration */
 export const indexKeysMax = 4
 /**
  * Entries of one document in one index. Each is a tree update that delays other commands.
@@ -47,7 +47,8 @@ export const readsMax = 1000
 /** Documents that one `ExpireDocuments` removes. @category configuration */
 export const expireMax = 1000
 /**
- * Idempotency keys that one `ExpireSessions` deletes. It also deletes about as many sessions and results.
+ * Idempotency keys that one `ExpireSessions` deletes. Separately, it stops deleting sessions once the deleted
+ * sessions and their results add up to this number.
  *
  * @category configuration
  */
@@ -56,9 +57,9 @@ export const forgetMax = 10_000
 export const unacknowledgedMax = 1024
 /** Size of a filter as JSON. @category configuration */
 export const filterMaxBytes = 16 * 1024
-/** @category configuration */
+/** Levels of `$and`, `$or`, `$nor`, `$not` and `$elemMatch` in a filter. @category configuration */
 export const filterDepthMax = 20
-/** @category configuration */
+/** Tests on fields in a filter: each operator or plain value is one. @category configuration */
 export const filterClausesMax = 200
 /** Values of `$in`, `$nin` and `$all`. @category configuration */
 export const filterListMax = 1000
@@ -80,8 +81,8 @@ export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index, and array elements under `$sort`. @category configuration */
 export const sortMax = 10_000
 /**
- * Characters of one index key. An array has a key per element and one for the whole array; the latter is
- * exempt.
+ * Characters in the key of one index entry. An array has an entry per element and one for the whole array;
+ * the latter is exempt.
  *
  * @category configuration
  */

@@ -13,7 +13,7 @@ import * as Sort from "./Sort.ts"
 export type OrderKey = ReadonlyArray<string>
 
 /**
- * The key of `document`, whose size is `bytes`. Unlike that of a stored document, its `_id` may be any value.
+ * The key of `document`, whose size is `bytes`. It may be a row of an aggregation, whose `_id` is any value.
  *
  * @category constructors
  */
@@ -27,10 +27,14 @@ export const of = (sort: Sort.Sort, document: Fields, bytes: number): Work.Work<
   )
 
 /** Negative if `a` comes first. @category comparing */
-export const compare = ({ idSign, keys }: Sort.Sort, a: OrderKey, b: OrderKey): number => {
+export const compare = (
+  { idSign, keys: sortFields }: Sort.Sort,
+  a: OrderKey,
+  b: OrderKey
+): number => {
   for (let at = 0; at < a.length; at += 1) {
     const order = byText(a[at]!, b[at]!)
-    if (order !== 0) return order * (keys[at]?.sign ?? idSign)
+    if (order !== 0) return order * (sortFields[at]?.sign ?? idSign)
   }
   return 0
 }

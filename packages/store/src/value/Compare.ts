@@ -19,6 +19,18 @@ export type TypeName =
   | "boolean"
   | "date"
 
+/** The types in sort order. */
+export const typeNames: ReadonlyArray<TypeName> = [
+  "null",
+  "number",
+  "string",
+  "object",
+  "array",
+  "bytes",
+  "boolean",
+  "date"
+]
+
 /** @category predicates */
 export const isDate = (value: unknown): value is Date =>
   // oxlint-disable-next-line eslint/no-restricted-globals -- a value, not a clock
@@ -88,7 +100,7 @@ export const compare = (a: Value | undefined, b: Value | undefined): number => {
       return compareBytes(a as Uint8Array, b as Uint8Array)
     case 6: // boolean
       return Number(a) - Number(b)
-    default:
+    default: // date
       return compareNumbers((a as Date).getTime(), (b as Date).getTime())
   }
 }
@@ -100,8 +112,9 @@ export const equals = (a: Value | undefined, b: Value | undefined): boolean => {
     return (a ?? null) === (b ?? null)
   const rankA = rank(a)
   if (rankA !== rank(b)) return false
-  if (rankA === 3) return equalFields(a as Fields, b as Fields)
-  if (rankA === 4) return equalArrays(a as ReadonlyArray<Value>, b as ReadonlyArray<Value>)
+  if (rankA === /* object */ 3) return equalFields(a as Fields, b as Fields)
+  if (rankA === /* array */ 4)
+    return equalArrays(a as ReadonlyArray<Value>, b as ReadonlyArray<Value>)
   return compare(a, b) === 0
 }
 
@@ -122,18 +135,6 @@ export const sortedNames = (fields: object): Array<string> => {
 
 /** Insertion sort is quadratic, so objects with more fields use `toSorted`. */
 const insertionSortMax = 24
-
-/** The types in sort order. */
-export const typeNames: ReadonlyArray<TypeName> = [
-  "null",
-  "number",
-  "string",
-  "object",
-  "array",
-  "bytes",
-  "boolean",
-  "date"
-]
 
 // Two functions, so that each stays monomorphic and fast.
 const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)

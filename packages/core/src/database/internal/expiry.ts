@@ -32,7 +32,7 @@ const checkEveryMs = 1000
 /** The most rounds of proposals in one check: enough for 50,000 documents. */
 const roundsMax = 50
 
-/** Runs until the scope closes. `sweep` is local cleanup, run before each check on every node. */
+/** Forks the loop of checks into the scope. `sweep` is local cleanup, run before each check on every node. */
 export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
   const log = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
@@ -71,8 +71,8 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
 })
 
 /**
- * The operations to propose at `nowMs`. `logTimeAgo(ms)` returns the timestamp that the log had reached `ms`
- * ago.
+ * The operations to propose at the wall-clock time `nowMs`. `logTimeAgo(ms)` returns a log time whose entries
+ * are all at least `ms` old, or `undefined` if this node has not observed the log for that long.
  */
 export const dueOperations = (
   state: State,
@@ -92,15 +92,15 @@ export const dueOperations = (
 /** Earlier than any timestamp in a log, so nothing expires. */
 const beforeAnyEntry = LogTime.make(-1)
 
-const hasIdleSession = ({ sessions }: State, before: LogTime) => {
+const hasIdleSession = ({ sessions }: State, cutoff: LogTime) => {
   const scan = Tree.scan(sessions)
-  while (scan.next()) if (scan.value.seen <= before) return true
+  while (scan.next()) if (scan.value.seen <= cutoff) return true
   return false
 }
 
 const oldestKeyTime = ({ keyOrder, keys }: State): number => {
-  const first = Tree.first(keyOrder)
-  const storedResult = first === undefined ? undefined : Tree.get(keys, first[1])
+  const oldestKey = Tree.first(keyOrder)?.[1]
+  const storedResult = oldestKey === undefined ? undefined : Tree.get(keys, oldestKey)
   return storedResult === undefined ? Infinity : storedResult.time
 }
 
@@ -124,9 +124,9 @@ const makeLogTimeHistory = (keepMs: number) => {
       while (samples.length > 1 && samples[1]!.atMs <= atMs - keepMs) samples.shift()
     },
     /**
-     * Returns the log's time at `atMs` minus 1 ms, or `undefined` if no sample is that old. The 1 ms
-     * matters if the leader's clock was set back: new entries may then carry the same timestamp for hours,
-     * and must not count as old.
+     * Returns 1 ms less than the log time of the last sample up to `atMs`, or `undefined` if no sample is
+     * that old. The 1 ms matters if the leader's clock was set back: new entries may then carry the same
+     * timestamp for hours, and must not count as old.
      */
     timeBefore: (atMs: number): LogTime | undefined => {
       const reached = samples.findLast((sample) => sample.atMs <= atMs)

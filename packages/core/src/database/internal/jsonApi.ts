@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { UserOperation, type UserOperation as Operation } from "@distri/store/command/Command"
+import { UserOperation } from "@distri/store/command/Command"
 import { isObject } from "@distri/store/value/Compare"
 import * as Json from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
@@ -64,9 +64,11 @@ export const inCollection =
 const parseName = (text: string): Effect.Effect<string> =>
   Schema.decodeEffect(Schema.fromJsonString(Schema.String))(text).pipe(
     // Input that is not a JSON string is the name itself.
-    Effect.orElseSucceed(() =>
-      /[\r\n]/.test(text.slice(text.trimEnd().length)) ? text.trimEnd() : text
-    )
+    Effect.orElseSucceed(() => {
+      const trimmed = text.trimEnd()
+      const trailingWhitespace = text.slice(trimmed.length)
+      return /[\r\n]/.test(trailingWhitespace) ? trimmed : text
+    })
   )
 
 const parseCollection = (text: string) =>
@@ -124,11 +126,12 @@ export const decodeExecute = (data: Uint8Array) =>
   Effect.map(decodeOperation(data), (operation) => ({ operation }))
 
 /** The operation behind the `UpdateDocument` service: replaces the document of this `_id`, or adds it. */
-export const replacement = (collection: string, document: Fields): Operation => {
+export const replacement = (collection: string, document: Fields): UserOperation => {
   const { _id = "" } = document
   return {
     _tag: "UpdateDocument",
     collection,
+    // The store refuses the empty id, so a missing or non-string `_id` fails there.
     id: typeof _id === "string" ? _id : "",
     replace: document,
     upsert: true

@@ -16,7 +16,8 @@
  *
  * - If a machine's clock was set back, its node restarts with a lower incarnation. The table accepts that
  *   incarnation only once the old report is stale; before that, it looks like a delayed message.
- * - Not every report includes the collections, so a delayed report may still bring the newest ones.
+ * - A report may omit the node's list of collections. The table therefore takes that list even from a delayed
+ *   report, unless a later report has brought one.
  */
 import { invariant } from "../../invariant.ts"
 import type { CollectionInfo, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
@@ -64,9 +65,9 @@ export type Event =
       readonly nowMs: number
     }
   | { readonly _tag: "ConnectionBroke"; readonly node: NodeId; readonly nowMs: number }
-  /** `heartbeats`: the time of each node's latest heartbeat since the previous tick. */
   | {
       readonly _tag: "Ticked"
+      /** The time of each node's latest heartbeat since the previous tick. Absent means none. */
       readonly heartbeats?: ReadonlyMap<NodeId, number>
       readonly nowMs: number
     }
@@ -98,7 +99,7 @@ export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map(
  * `heartbeats`: the heartbeat times since the last tick.
  */
 export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number>): number => {
-  let dueMs = Infinity
+  let earliestAtMs = Infinity
   for (const [node, { disconnectedAtMs, heardAtMs: recordedAtMs, status }] of nodes) {
     const heardAtMs = Math.max(recordedAtMs, heartbeats.get(node) ?? recordedAtMs)
     const thresholdMs =
@@ -107,9 +108,9 @@ export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number
         : status === "suspect" || disconnectedAtMs >= heardAtMs
           ? downAfterMs
           : suspectAfterMs
-    dueMs = Math.min(dueMs, heardAtMs + thresholdMs)
+    earliestAtMs = Math.min(earliestAtMs, heardAtMs + thresholdMs)
   }
-  return dueMs
+  return earliestAtMs
 }
 
 /** Applies one event. Returns the next state, and the changes to publish. */

@@ -11,10 +11,11 @@ export interface Facts {
   readonly leader: Stats | undefined
   readonly leaderlessForMs: number
   readonly voters: ReadonlyArray<string>
+  /** The voters that are silent (`isSilent`), or that are not among `nodes`. */
   readonly absentVoters: ReadonlyArray<string>
-  /** Two nodes that had different digests at one version. */
+  /** Two nodes that had different digests at one version, or empty. */
   readonly divergent: ReadonlyArray<Pick<Stats, "node" | "version">>
-  /** Why a node did not reply. */
+  /** The message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
 }
 
@@ -38,7 +39,8 @@ export const verdictOf = (facts: Facts): Verdict => {
     )
   // Whether other servers, such as NATS JetStream, keep the log.
   const isLogExternal = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
-  if (leader === undefined) return isLogExternal ? engineDown(facts) : withoutLeader(facts)
+  if (leader === undefined)
+    return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
   if (divergent.length > 0)
     return verdict(
       "warning",
@@ -64,7 +66,7 @@ export const verdictOf = (facts: Facts): Verdict => {
   )
 }
 
-const engineDown = ({ leaderlessForMs }: Facts): Verdict => {
+const externalLeaderlessVerdict = ({ leaderlessForMs }: Facts): Verdict => {
   const detail = `If this lasts, check the servers of the engine. ${servicesUnaffected}`
   return verdict(
     leaderlessForMs < electionMaxMs ? "warning" : "critical",
@@ -73,7 +75,7 @@ const engineDown = ({ leaderlessForMs }: Facts): Verdict => {
   )
 }
 
-const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdict => {
+const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdict => {
   if (voters.length === 0)
     return verdict(
       "warning",
@@ -107,12 +109,13 @@ const withoutLeader = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdic
       )
 }
 
-const names = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }) => row.name))
+const listNames = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }) => row.name))
 
 /** Describes the most urgent problem of an individual node, if there is one. */
 const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
+  // One missed poll counts here, although it does not yet make a node silent.
   const missing = nodes.filter(({ reply }) => reply === undefined)
-  if (missing.length > 1) return `${names(missing)} do not answer.`
+  if (missing.length > 1) return `${listNames(missing)} do not answer.`
   const [node] = missing
   if (node !== undefined) {
     const advice = absentVoters.includes(node.row.name) ? " Start it again, or add a node." : ""
@@ -129,7 +132,7 @@ const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined =
   if (absentVoters.length > 0) return `The dashboard has no report of ${list(absentVoters)}.`
   const overLimitNodes = nodes.filter(({ row }) => row.overLimit.length > 0)
   if (overLimitNodes.length === 0) return undefined
-  if (overLimitNodes.length > 1) return `${names(overLimitNodes)} need attention.`
+  if (overLimitNodes.length > 1) return `${listNames(overLimitNodes)} need attention.`
   const symptoms = limits.filter(({ metric }) => overLimitNodes[0]!.row.overLimit.includes(metric))
-  return `${names(overLimitNodes)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
+  return `${listNames(overLimitNodes)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
 }

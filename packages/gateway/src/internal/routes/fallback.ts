@@ -18,6 +18,11 @@ export type Requirements<R> = Exclude<
   HttpRouter.HttpRouter | Layer.Success<typeof NodeHttpServer.layerHttpServices>
 >
 
+const notFoundResponse = Effect.map(HttpServerRequest, ({ url }) =>
+  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemType })
+)
+
+/** Builds `routes`, and returns a handler that serves one request and ends when its response closes. */
 export const make = Effect.fnUntraced(function* (
   routes: Layer.Layer<never>,
   { bodyBytesMax }: GatewayLimits
@@ -28,9 +33,9 @@ export const make = Effect.fnUntraced(function* (
     // Gives an empty 404 the same body as the gateway's own.
     Effect.filterOrElse(
       ({ body, status }) => status !== 404 || body._tag !== "Empty",
-      () => respond404
+      () => notFoundResponse
     ),
-    Effect.catchReason("HttpServerError", "RouteNotFound", () => respond404),
+    Effect.catchReason("HttpServerError", "RouteNotFound", () => notFoundResponse),
     Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
     Effect.provide(platform)
   )
@@ -45,7 +50,3 @@ export const make = Effect.fnUntraced(function* (
           handle(request, response)
         })
 })
-
-const respond404 = Effect.map(HttpServerRequest, ({ url }) =>
-  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemType })
-)
