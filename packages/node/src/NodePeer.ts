@@ -68,7 +68,7 @@ export const enrol = Effect.fnUntraced(
     const invite = Invite.read(encodedInvite)
     if (invite === undefined) return yield* new InviteInvalid()
     const { name } = invite
-    const nodes = yield* Effect.fromResult(Address.list(String(seeds ?? invite.nodes)))
+    const addresses = yield* Effect.fromResult(Address.list(String(seeds ?? invite.nodes)))
     yield* checkFolder(folder)
     const disk = yield* Disk
     yield* disk.makeDirectory(folder)
@@ -77,15 +77,13 @@ export const enrol = Effect.fnUntraced(
     const issue = existingFile && findEnrolmentConflict(existingFile, invite, again)
     if (issue !== undefined) return yield* new PeerFile.PeerFolderRefused({ folder, issue })
 
-    const { call } = yield* connectAnonymously(nodes, invite)
-    const cloud = yield* call(CloudName, undefined)
+    const { call } = yield* connectAnonymously(addresses, invite)
+    const cloudName = yield* call(CloudName, undefined)
+    const hasKeys = existingFile?.name === name
     // The private keys: Ed25519 for signing, and X25519 for key exchange.
-    const secrets =
-      existingFile?.name === name
-        ? existingFile
-        : { signing: randomBytes(32), exchange: randomBytes(32) }
-    const file = { ...secrets, format: 1, name, cloud, nodes } as const
-    if (secrets !== existingFile) yield* PeerFile.write(folder, file)
+    const secrets = hasKeys ? existingFile : { signing: randomBytes(32), exchange: randomBytes(32) }
+    const file = { ...secrets, format: 1, name, cloud: cloudName, nodes: addresses } as const
+    if (!hasKeys) yield* PeerFile.write(folder, file)
     const card = yield* cardOf(keysOf(file))
     yield* PeerFile.write(folder, {
       ...file,
@@ -111,12 +109,12 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 ): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
   Layer.unwrap(
     Effect.gen(function* () {
-      const { ClientLayer, IdentityLayer, seeds } = yield* loadPeer(options)
+      const { ClientLayer, KeysAndTransportsLayer, seeds } = yield* loadPeer(options)
       const listen =
         options.listen ??
         (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* wildcardAddress(0))
       return Peer.layer({ ...options, listen }).pipe(
-        Layer.provide(IdentityLayer),
+        Layer.provide(KeysAndTransportsLayer),
         Layer.provideMerge(ClientLayer)
       )
     })
@@ -150,7 +148,7 @@ const connectAnonymously = Effect.fnUntraced(function* (
   )
   const services = yield* Layer.build(AnonymousClient)
   const { dial } = Context.get(services, Transport)
-  yield* Effect.raceAll(seeds.map((node) => Effect.scoped(dial(node))))
+  yield* Effect.raceAll(seeds.map((seed) => Effect.scoped(dial(seed))))
   return Context.get(services, Client)
 })
 
@@ -186,19 +184,19 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     type: "pkcs8",
     format: "pem"
   })
-  const parse = (credential: string) =>
+  const parseCredential = (credential: string) =>
     Effect.map(KeyFile.read(`${privateKeyPem}${credential}`, "the certificate"), (key) => ({
       credential,
       tls: Credentials.make(key)
     }))
-  let active = yield* Effect.mapError(parse(file.credential), () =>
+  let active = yield* Effect.mapError(parseCredential(file.credential), () =>
     PeerFile.damagedFileError(folder)
   )
 
   const installCredential = Effect.fnUntraced(
     function* (credential: string) {
       if (credential === active.credential) return
-      const next = yield* parse(credential)
+      const next = yield* parseCredential(credential)
       yield* PeerFile.write(folder, { ...file, credential })
       active = next
     },
@@ -207,7 +205,7 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
       Effect.logWarning(`this peer keeps its old certificate: ${message}`)
     )
   )
-  const IdentityLayer = Layer.mergeAll(
+  const KeysAndTransportsLayer = Layer.mergeAll(
     layerNodeTransport(() => active.tls),
     Layer.succeed(PeerKeys, { ...keysOf(file), renewed: installCredential }),
     Layer.effect(
@@ -215,8 +213,11 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
       TlsPeerTransport.make(() => active.tls)
     )
   )
-  const ClientLayer = Layer.provide(Client.layer({ seeds, cluster: file.cloud }), IdentityLayer)
-  return { ClientLayer, IdentityLayer, seeds }
+  const ClientLayer = Layer.provide(
+    Client.layer({ seeds, cluster: file.cloud }),
+    KeysAndTransportsLayer
+  )
+  return { ClientLayer, KeysAndTransportsLayer, seeds }
 })
 
 const checkFolder = (folder: unknown) =>
@@ -224,15 +225,10 @@ const checkFolder = (folder: unknown) =>
     ? Effect.void
     : Effect.die(new TypeError('a peer needs a folder for its keys: { folder: "ana" }'))
 
+const keyMismatchMessage = "it has another cloud key; ask for a new invite, and enrol with it"
+
 const layerNodeTransport = (credentials: () => Credentials.Credentials) =>
-  Layer.effect(
-    Transport,
-    TlsSockets.makeTransport(
-      credentials,
-      "node",
-      "it has another cloud key; ask for a new invite, and enrol with it"
-    )
-  )
+  Layer.effect(Transport, TlsSockets.makeTransport(credentials, "node", keyMismatchMessage))
 
 const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({
   name,

@@ -1,4 +1,4 @@
-/** Benchmarks the Encrypt service, one picture at a time, against a straightforward use of sharp. */
+/** Benchmarks the Encrypt service, one picture at a time, against plain sharp at PNG compression level 6. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu } from "../metrics.ts"
 

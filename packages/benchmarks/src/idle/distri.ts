@@ -30,8 +30,8 @@ export const connect: Contender["connect"] = async (port) => {
 }
 
 /** Succeeds when the node has sent its UpdateInfo to the client, which it does on a new connection. */
-const awaitConnected = ({ nodes }: Client["Service"]) =>
-  nodes.pipe(
+const awaitConnected = (client: Client["Service"]) =>
+  client.nodes.pipe(
     Stream.filter((nodes) => nodes.size > 0),
     Stream.runHead,
     Effect.timeout("30 seconds")

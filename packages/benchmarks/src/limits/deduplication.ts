@@ -37,7 +37,7 @@ export const keys: Scenario = (client) => {
   }
 }
 
-const command = (session: string, seq: number, ack = 0) =>
+const encodeIncrement = (session: string, seq: number, ack = 0) =>
   CommandCodec.encode({
     language: 1,
     sender: { _tag: "Session", session, seq, ack },
@@ -49,17 +49,17 @@ const command = (session: string, seq: number, ack = 0) =>
  * the costliest result to measure and hash.
  */
 export const results: Scenario = (client) => {
-  const perSession = Limits.unacknowledgedMax - 1
+  const resultsPerSession = Limits.unacknowledgedMax - 1
   const sessionIds: Array<string> = []
   const send = (commands: () => ReadonlyArray<Uint8Array>) =>
     Effect.suspend(() => client.call(ExecuteAll, { commands: commands() }, longTimeout))
   const fillSession = client.call(OpenSession, undefined, { timeout: "3 seconds" }).pipe(
     Effect.tap((id) => Effect.sync(() => sessionIds.push(id))),
-    Effect.flatMap((id) => send(() => times(perSession, (n) => command(id, n + 1))))
+    Effect.flatMap((id) => send(() => times(resultsPerSession, (n) => encodeIncrement(id, n + 1))))
   )
   const writeInEachSession = (seq: number, ack: number) =>
     Effect.andThen(
-      send(() => sessionIds.map((id) => command(id, seq, ack))),
+      send(() => sessionIds.map((id) => encodeIncrement(id, seq, ack))),
       client.collectStats
     )
   return {
@@ -70,12 +70,12 @@ export const results: Scenario = (client) => {
         runTimes(1000, 1, () => fillSession)
       )
     ),
-    // From here on, the sequence numbers are above those that `fillSession` has used.
+    // The sequence numbers from 2000 on are above those that `fillSession` has used.
     "1,000 more writes": send(() =>
-      times(1000, (n) => command(sessionIds[n % sessionIds.length]!, 2000 + n))
+      times(1000, (n) => encodeIncrement(sessionIds[n % sessionIds.length]!, 2000 + n))
     ),
     "each session acknowledges one": writeInEachSession(3000, 1),
-    "half of the results are acknowledged": writeInEachSession(3001, 512)
+    "half of the results are acknowledged": writeInEachSession(3001, Limits.unacknowledgedMax / 2)
   }
 }
 

@@ -19,7 +19,7 @@ import { storageOf } from "./storage.ts"
 import { makeKeyGenerator, value } from "./writes.ts"
 
 const storage = storageOf(import.meta.url)
-const writers = Number(new URL(import.meta.url).searchParams.get("writers"))
+const writerCount = Number(new URL(import.meta.url).searchParams.get("writers"))
 const documentBytes = 1000
 
 class Bulk extends Collection.make("bulk", {
@@ -30,17 +30,17 @@ export const connect: Contender["connect"] = async () => {
   const nodes = await Cloud.start(3, storage)
   const seeds = nodes.map(({ address }) => address)
   const client = await Cloud.connect(seeds)
-  const entries = Cloud.entriesOf(client)
-  await Effect.runPromise(entries.create)
+  const collection = Cloud.entriesOf(client)
+  await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
-  const add = Effect.suspend(() => entries.add({ _id: nextKey(), value }))
-  let acknowledged = 0
-  const writeLoop = Effect.forever(Effect.tap(add, () => Effect.sync(() => (acknowledged += 1))))
+  const add = Effect.suspend(() => collection.add({ _id: nextKey(), value }))
+  let writeCount = 0
+  const writeLoop = Effect.forever(Effect.tap(add, () => Effect.sync(() => (writeCount += 1))))
   const writeRateDuring = async (wait: Promise<unknown>) => {
     const startMs = performance.now()
-    const before = acknowledged
+    const countBefore = writeCount
     await wait
-    return ((acknowledged - before) / (performance.now() - startMs)) * 1000
+    return ((writeCount - countBefore) / (performance.now() - startMs)) * 1000
   }
   const join = async () => {
     const lastWrite = await Effect.runPromise(add)
@@ -56,12 +56,12 @@ export const connect: Contender["connect"] = async () => {
   return async ({ inFlight: megabytes, durationMs }): Promise<Run> => {
     await Effect.runPromise(fill(client.collection(Bulk), filledMegabytes, megabytes))
     filledMegabytes = megabytes
-    const writerFiber = Effect.runFork(Effect.replicateEffect(writeLoop, writers, concurrently))
+    const writerFiber = Effect.runFork(Effect.replicateEffect(writeLoop, writerCount, concurrently))
     const rateBefore = await writeRateDuring(sleep(durationMs))
-    const joinResult = join()
-    const rateDuringJoin = await writeRateDuring(joinResult)
+    const joinPromise = join()
+    const rateDuringJoin = await writeRateDuring(joinPromise)
     await Effect.runPromise(Fiber.interrupt(writerFiber))
-    const { node, seconds } = await joinResult
+    const { node, seconds } = await joinPromise
     await Programs.kill(node.process, "SIGTERM")
     const extraMetrics = { writeRatePercent: (rateDuringJoin / rateBefore) * 100 }
     // Each megabyte counts as an operation, so that the rate is in MB per second.

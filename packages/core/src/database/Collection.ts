@@ -93,7 +93,7 @@ export interface Options<S extends DocumentSchema> {
    * date.
    */
   readonly expires?: PathTo<S["Encoded"], Date | null>
-  /** Default: no limit but the database's own. */
+  /** A write beyond this many documents fails with `CollectionFull`. Default: only the database's limit. */
   readonly documentsMax?: number
   /** The most bytes of encoded documents and index entries. Default: only the database's limit. */
   readonly bytesMax?: number
@@ -152,7 +152,12 @@ export const make = <const Name extends string, S extends DocumentSchema>(
   return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
 }
 
-/** Converts a stored document of one schema to the next. Leaves any other as it is. @category models */
+/**
+ * Converts a stored document from one earlier schema to the next. If the document does not fit that earlier
+ * schema, returns it unchanged.
+ *
+ * @category models
+ */
 export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
 
 /**
@@ -215,8 +220,7 @@ export const arbitrary = <S extends DocumentSchema>(
     _id: Arbitrary.schema(Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(32)))
   })
   return Arbitrary.filterMap(generated, ({ _id, document }) => {
-    const encoded = Option.filter(encode(document), isStorable)
-    if (Option.isSome(encoded)) return Result.succeed(document)
+    if (Option.exists(encode(document), isStorable)) return Result.succeed(document)
     // Small generated documents have an empty _id. Give them a valid one instead of discarding them.
     const withValidId = Option.map(encode(document), (fields) => ({ ...fields, _id }))
     return Result.fromOption(
@@ -230,14 +234,14 @@ const isStorable = ({ _id, ...fields }: { readonly _id: string }) =>
   Canonical.isId(_id) && Canonical.of(fields)._tag === "Canonical"
 
 // `undefined` is not stored, so a required field with that value would be missing when read back.
-type NeverUndefined<E> = [RequiredKeysWithUndefined<E>] extends [never]
+type NeverUndefined<Doc> = [RequiredKeysWithUndefined<Doc>] extends [never]
   ? unknown
   : {
-      readonly "use Schema.optional, since undefined cannot be stored": RequiredKeysWithUndefined<E>
+      readonly "use Schema.optional, since undefined cannot be stored": RequiredKeysWithUndefined<Doc>
     }
 
-type RequiredKeysWithUndefined<E> = E extends unknown
+type RequiredKeysWithUndefined<Doc> = Doc extends unknown
   ? {
-      [K in keyof E]-?: undefined extends E[K] ? ({} extends Pick<E, K> ? never : K) : never
-    }[keyof E]
+      [K in keyof Doc]-?: undefined extends Doc[K] ? ({} extends Pick<Doc, K> ? never : K) : never
+    }[keyof Doc]
   : never

@@ -10,7 +10,7 @@ export const token = {
   clear: () => sessionStorage.removeItem("token")
 }
 
-/** On an error status, rejects with the `detail` of the server's response. */
+/** Ignores `init.headers`. On an error status, rejects with the `detail` of the server's response. */
 export const request = async (route: string, query: Record<string, string>, init?: RequestInit) => {
   const response = await fetch(`api/${route}?${new URLSearchParams(query)}`, {
     ...init,
@@ -31,13 +31,13 @@ export const requestJson = async <A>(...args: Parameters<typeof request>): Promi
  */
 export async function* eventsOf<A>({ body }: Response): AsyncGenerator<A> {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader()
-  let rest = ""
-  for (let read = await reader.read(); !read.done; read = await reader.read()) {
-    const events = (rest + read.value).split("\n\n")
-    rest = events.pop()!
+  let partialEvent = ""
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const events = (partialEvent + chunk.value).split("\n\n")
+    partialEvent = events.pop()!
     for (const event of events) {
-      const [, problem, json] = /^(event: problem\n)?data: (.*)/s.exec(event) ?? []
-      if (problem) throw new Error(JSON.parse(json!).detail)
+      const [, problemLine, json] = /^(event: problem\n)?data: (.*)/s.exec(event) ?? []
+      if (problemLine) throw new Error(JSON.parse(json!).detail)
       if (json) yield JSON.parse(json)
     }
   }

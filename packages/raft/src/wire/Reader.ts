@@ -9,7 +9,7 @@ import type { Malformed } from "./Malformed.ts"
 
 /** A cache of recently decoded ASCII strings. Every message contains two of the same few node ids. */
 let stringCache: ReadonlyArray<string> = []
-const cachedStringsMax = 16
+const stringCacheCapacity = 16
 const cachedStringMaxBytes = 256
 
 export class Reader {
@@ -86,13 +86,13 @@ export class Reader {
   }
 
   string(): string {
-    const end = this.listLength(1) + this.offset
+    const length = this.listLength(1)
+    const end = this.offset + length
     const cached = stringCache.find((text) => this.nextBytesEqual(text, end))
     if (cached !== undefined) {
       this.offset = end
       return cached
     }
-    const length = end - this.offset
     let text = ""
     while (this.offset < end && this.error === undefined) {
       const byte = this.bytes[this.offset]!
@@ -103,7 +103,7 @@ export class Reader {
     }
     const isAscii = text.length === length
     if (this.error === undefined && isAscii && length <= cachedStringMaxBytes)
-      stringCache = [text, ...stringCache.slice(0, cachedStringsMax - 1)]
+      stringCache = [text, ...stringCache.slice(0, stringCacheCapacity - 1)]
     return text
   }
 
@@ -146,9 +146,9 @@ export class Reader {
       codePoint = (codePoint << 6) | (byte & 0x3f)
     }
     // A surrogate pair encoded as two characters is not canonical: `Writer` encodes it as one.
-    const isSplit =
+    const isSplitPair =
       isLowSurrogate(codePoint) && isHighSurrogate(prefix.charCodeAt(prefix.length - 1))
-    if (isValid && codePoint >= minimum && codePoint <= 0x10_ffff && !isSplit) {
+    if (isValid && codePoint >= minimum && codePoint <= 0x10_ffff && !isSplitPair) {
       return String.fromCodePoint(codePoint)
     }
     this.fail("text is not UTF-8")

@@ -1,12 +1,12 @@
-/** A slab allocator for small byte arrays. */
+/** A bump allocator for small byte arrays. */
 
-const slabBytes = 64 * 1024
+const bufferBytes = 64 * 1024
 const sharedMaxBytes = 8 * 1024
 
 /**
  * Allocates small byte arrays as views of a shared buffer. A separate buffer takes ten times as long to
  * allocate and has 300 bytes of overhead. Bytes are never reused, and a buffer stays in memory while any
- * view of it does. So use one slab for arrays with similar lifetimes.
+ * view of it does. So use one `Slab` for arrays with similar lifetimes.
  */
 export class Slab {
   private buffer = new ArrayBuffer(0)
@@ -16,7 +16,7 @@ export class Slab {
   allocate(length: number): Uint8Array<ArrayBuffer> {
     if (length > sharedMaxBytes) return new Uint8Array(length)
     if (this.buffer.byteLength - this.usedBytes < length) {
-      this.buffer = new ArrayBuffer(slabBytes)
+      this.buffer = new ArrayBuffer(bufferBytes)
       this.usedBytes = 0
     }
     this.usedBytes += length

@@ -15,13 +15,15 @@ export interface Operation {
   readonly seq: number
   readonly kind: "write" | "compareAndSet" | "read"
   readonly key: number
+  /** 0 for a read. */
   readonly value: number
+  /** Meaningful only for a compareAndSet. */
   readonly expected: number
   /** A logical timestamp, unique among all calls and replies of the run. */
   readonly calledAt: number
   /**
-   * Undefined until a reply arrives. Without a reply, the operation may take effect at any time, or not at
-   * all.
+   * Undefined until a reply arrives, as are `result` and `index`. Without a reply, the operation may take
+   * effect at any time, or not at all.
    */
   returnedAt: number | undefined
   /** For a read, the value. For a compareAndSet, 1 on success and 0 otherwise. For a write, 1. */
@@ -37,6 +39,7 @@ export class History {
   acknowledgedIndex: LogIndex = 0
   private nextTimestamp = 0
 
+  /** Records the invocation of an operation. Pass the returned record to `recordReply`. */
   call(operation: Omit<Operation, "calledAt" | "returnedAt" | "result" | "index">): Operation {
     const { client, session, seq, kind, key, value, expected } = operation
     const record: Operation = {

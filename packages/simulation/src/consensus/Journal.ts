@@ -25,7 +25,7 @@ export class BudgetExceeded extends Error {
 }
 
 const recentEventsMax = 50
-/** Once in this many events, if the event is `Stepped`, the node's whole Raft state is hashed. */
+/** If the number of a `Stepped` event is a multiple of this, the journal hashes the node's whole state. */
 const stateHashInterval = 1_000
 
 const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
@@ -47,12 +47,14 @@ export class Journal {
     crashes: 0,
     disksLost: 0,
     confChanges: 0,
+    // `Simulation.ts` counts these three.
     livenessChecks: 0,
     minorityPartitions: 0,
     lateElections: 0
   } satisfies Partial<Record<keyof RunStats, number>>
   private readonly eventsMax: number
   private readonly checksByTag: Record<string, Array<RuleCheck>> = {}
+  /** The recent events and their times, in parallel ring buffers. */
   private readonly eventRing: Array<WorldEvent> = []
   private readonly timeRing: Array<number> = []
   /** The two 32-bit halves of the hash. */

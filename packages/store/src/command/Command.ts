@@ -18,14 +18,14 @@ import type { Fields, Value } from "../value/Value.ts"
  */
 export const FieldsSchema = Schema.declare(isObject, { expected: "an object" })
 
-/** Deeper than any filter may be. */
-const depthMax = 128
+/** Bounds the recursion of `survivesJson`. It exceeds the depth limits in `Limits.ts`. */
+const recursionMax = 128
 
 const survivesJson = (value: unknown, depth = 0): boolean => {
   if (value === undefined || (typeof value === "number" && !Number.isFinite(value))) return false
   if (typeof value !== "object" || value === null) return true
   const members = Array.isArray(value) ? Array.from(value) : Object.values(value)
-  return depth < depthMax && members.every((member) => survivesJson(member, depth + 1))
+  return depth < recursionMax && members.every((member) => survivesJson(member, depth + 1))
 }
 
 /**
@@ -109,23 +109,23 @@ export const Constraint = Schema.Struct({
 /** @category models */
 export type Constraint = typeof Constraint.Type
 
-const byPath = Schema.optionalKey(FieldsSchema)
+const operandsByPath = Schema.optionalKey(FieldsSchema)
 
 /** The update operators. Except for `unset`, each maps dotted paths to operands. @category models */
 export const Operators = Schema.Struct({
-  set: byPath,
+  set: operandsByPath,
   unset: Schema.optionalKey(Schema.Array(Schema.String)),
-  inc: byPath,
-  mul: byPath,
-  min: byPath,
-  max: byPath,
-  rename: byPath,
-  currentDate: byPath,
-  setOnInsert: byPath,
-  push: byPath,
-  addToSet: byPath,
-  pull: byPath,
-  pop: byPath
+  inc: operandsByPath,
+  mul: operandsByPath,
+  min: operandsByPath,
+  max: operandsByPath,
+  rename: operandsByPath,
+  currentDate: operandsByPath,
+  setOnInsert: operandsByPath,
+  push: operandsByPath,
+  addToSet: operandsByPath,
+  pull: operandsByPath,
+  pop: operandsByPath
 })
 /** @category models */
 export type Operators = typeof Operators.Type
@@ -134,7 +134,7 @@ export type Operators = typeof Operators.Type
 export const operatorNames = Object.keys(Operators.fields) as ReadonlyArray<keyof Operators>
 
 /** The hash from a dry run (`apply/preview.ts`). The command is refused if its outcome now differs. */
-const previewed = Schema.optionalKey(Schema.Natural)
+const previewHash = Schema.optionalKey(Schema.Natural)
 
 const updateFields = {
   /** The whole new document, instead of operators. */
@@ -145,7 +145,7 @@ const updateFields = {
   /** Puts the documents into the result, as they were before or after the update. */
   returning: Schema.optionalKey(Schema.Literals(["before", "after"])),
   constraints: Schema.optionalKey(Schema.Array(Constraint)),
-  previewed
+  previewed: previewHash
 }
 
 const deleteFields = { returning: Schema.optionalKey(Schema.Literal("before")) }
@@ -169,7 +169,7 @@ const queryFields = {
   due: Schema.optionalKey(Schema.String)
 }
 
-/** The `next` of an earlier result: continues after the last document of that write. */
+/** Continues after the last document of an earlier update, which returned this as `next` (`Result.ts`). */
 const cursor = Schema.optionalKey(Schema.String)
 
 /** @category models */
@@ -232,11 +232,14 @@ export type Read = typeof Read.Type
 /** Up to 100 operations, all or nothing; each sees the earlier ones. @category models */
 export const Batch = Schema.TaggedStruct("Batch", {
   operations: Schema.Array(SingleOperation),
-  /** The reads of a transaction. After the first `position` operations, each must still give its `hash`. */
+  /**
+   * The reads of a transaction. Each runs again after the first `position` operations. If its result no
+   * longer has the given `hash`, the batch is refused.
+   */
   reads: Schema.optionalKey(
     Schema.Array(Schema.Struct({ ...Read.fields, position: Schema.Natural, hash: Schema.Natural }))
   ),
-  previewed
+  previewed: previewHash
 })
 
 /**
@@ -328,7 +331,7 @@ export const Command = Schema.Struct({
 /** @category models */
 export type Command = typeof Command.Type
 
-/** The language version that every database accepts. `Language.ts` has the later ones. */
+/** The first language version, which every database accepts. `Language.ts` has the later ones. */
 export const language = 1
 
 /** @category models */

@@ -31,7 +31,7 @@ export class TopK {
   private buffer: Array<Entry> = []
   /** The documents with long sort values: sorted, and at most `limit`. */
   private readonly longEntries: Array<Entry> = []
-  /** The position of the last document that the latest truncation kept. */
+  /** The position of the last document that the latest truncation kept. Undefined before the first one. */
   private cutoff: Position | undefined
 
   /** Documents at or before the position `after` are ignored. */
@@ -55,7 +55,7 @@ export class TopK {
     this.cutoff = this.buffer.at(-1)!.position
   }
 
-  /** Returns the kept documents in sort order. There may be more than `limit`. */
+  /** Returns the kept documents in sort order, possibly more than `limit`. Call it once, at the end. */
   sorted(): Work.Work<ReadonlyArray<Stored>> {
     const { longEntries, compareEntries, buffer } = this
     if (longEntries.length === 0) return buffer.toSorted(compareEntries).map(storedOf)
@@ -75,12 +75,12 @@ export class TopK {
     )
   }
 
-  /** Inserts into `longEntries` by binary search. `at` is the next probe, initially the last element. */
+  /** Inserts into `longEntries` by binary search. The first probe is the last element, not the middle one. */
   private insert(
     entry: Entry,
     low = 0,
     high = this.longEntries.length,
-    at = high - 1
+    probe = high - 1
   ): Work.Work<void> {
     const { longEntries, sort, limit } = this
     if (low === high) {
@@ -88,10 +88,10 @@ export class TopK {
       if (longEntries.length > limit) longEntries.pop()
       return
     }
-    const { position, stored } = longEntries[at]!
+    const { position, stored } = longEntries[probe]!
     const bytes = entry.stored.bytes + stored.bytes
     return Work.andThen(Sort.compareInSteps(sort, entry.position, position, bytes), (order) => {
-      const [from, to] = order < 0 ? [low, at] : [at + 1, high]
+      const [from, to] = order < 0 ? [low, probe] : [probe + 1, high]
       return this.insert(entry, from, to, (from + to) >>> 1)
     })
   }

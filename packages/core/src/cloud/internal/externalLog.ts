@@ -1,6 +1,6 @@
 /**
  * Runs a node on an external engine (`LogEngine`): other servers keep the log, so the node has no Raft state.
- * Provides the engine's log, and a `LogMember` that is never a voter and whose Raft operations do nothing.
+ * Provides the engine's log, and a `LogMember` that is never a voter: the engine decides which node leads.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -22,21 +22,23 @@ export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"]) =>
 /** How long an unresponsive seed or leader can delay the start. */
 const replyTimeout = "2 seconds"
 const seedsCheckedMax = 7
+const leaderCheckIntervalMs = 750
 
 const make = Effect.gen(function* () {
   const { log, resign, status } = yield* LogEngine
   const { address } = yield* EngineNode
   const pool = yield* ConnectionPool
 
-  // The engine names the leader, and the leader knows all nodes. So a node needs no seeds (addresses to dial
-  // first).
+  // The engine names the leader, and the leader knows all nodes. So a node needs no seeds.
   const connectToLeader = Effect.flatMap(status, ({ leader }) =>
     leader === undefined || leader.address === address
       ? Effect.void
       : pool.connect(leader.address).pipe(Effect.timeout(replyTimeout), Effect.ignore)
   )
   yield* requireSameLog(log, pool)
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(coarseSleep(750), connectToLeader)))
+  yield* Effect.forkScoped(
+    Effect.forever(Effect.andThen(coarseSleep(leaderCheckIntervalMs), connectToLeader))
+  )
 
   const warnOfEmbeddedNode = yield* Effect.cachedWithTTL(
     Effect.logWarning(
@@ -70,7 +72,10 @@ const make = Effect.gen(function* () {
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
 })
 
-/** Stops the start if a seed follows another log: clients would see two databases as one cloud (JS7). */
+/**
+ * Stops the start if a seed follows another log: clients would see two databases as one cloud (JS7). Ignores
+ * a seed that fails or does not reply in time.
+ */
 const requireSameLog = Effect.fnUntraced(function* (
   { identity, info }: ReplicatedLog["Service"],
   pool: ConnectionPool["Service"]
@@ -78,16 +83,13 @@ const requireSameLog = Effect.fnUntraced(function* (
   const ownLogId = yield* Effect.orDie(identity)
   const mismatched = yield* Effect.filter(
     Array.from(yield* pool.addresses).slice(0, seedsCheckedMax),
-    (address) =>
-      callNode(Effect.mapError(pool.connect(address), (error) => [{ address, error }]))(
-        LogBarrier,
-        {
-          cluster: info.cluster
-        }
-      ).pipe(
+    (address) => {
+      const call = callNode(Effect.mapError(pool.connect(address), (error) => [{ address, error }]))
+      return call(LogBarrier, { cluster: info.cluster }).pipe(
         Effect.timeout(replyTimeout),
-        Effect.match({ onSuccess: ({ log }) => log !== ownLogId, onFailure: () => false })
-      ),
+        Effect.match({ onSuccess: (reply) => reply.log !== ownLogId, onFailure: () => false })
+      )
+    },
     { concurrency: "unbounded" }
   )
   if (mismatched.length > 0)

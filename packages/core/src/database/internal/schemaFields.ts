@@ -60,10 +60,10 @@ export type DeclaredFields = ReadonlyMap<string, DeclaredFields | undefined>
  */
 export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined => {
   const encoded = SchemaAST.toEncoded(ast)
-  if (encoded._tag !== "Union") return declaredFieldsIn(encoded, pathMax)
+  if (encoded._tag !== "Union") return declaredFieldsOfStruct(encoded, pathMax)
   const declared = new Map<string, DeclaredFields | undefined>()
   for (const type of encoded.types) {
-    const memberFields = declaredFieldsIn(type, pathMax)
+    const memberFields = declaredFieldsOfStruct(type, pathMax)
     if (memberFields === undefined) return undefined
     // Two members may give one field different types, so a shared field is set as a whole.
     for (const [name, nested] of memberFields)
@@ -73,17 +73,17 @@ export const declaredFieldsOf = (ast: SchemaAST.AST): DeclaredFields | undefined
 }
 
 /** Descends at most `levels` levels. Deeper objects are set as a whole. */
-const declaredFieldsIn = (ast: SchemaAST.AST, levels: number): DeclaredFields | undefined => {
+const declaredFieldsOfStruct = (ast: SchemaAST.AST, levels: number): DeclaredFields | undefined => {
   if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || levels === 0) return undefined
   const declared = new Map<string, DeclaredFields | undefined>()
   for (const { name, type } of ast.propertySignatures) {
     if (typeof name !== "string" || name.includes(".")) return undefined
-    declared.set(name, declaredFieldsIn(withoutUndefined(type), levels - 1))
+    declared.set(name, declaredFieldsOfStruct(withoutUndefined(type), levels - 1))
   }
   return declared
 }
 
-/** `ast` without `undefined`, which is never stored. */
+/** Unwraps `T | undefined` to `T`, because `undefined` is never stored. Returns any other type as it is. */
 const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
   if (ast._tag !== "Union") return ast
   const types = ast.types.filter(({ _tag }) => _tag !== "Undefined")
@@ -101,12 +101,13 @@ export interface Difference {
 }
 
 export interface DifferenceOptions {
-  /** The current document, if it was read. */
+  /** The current document, if it was read. It only tells which objects have undeclared fields to keep. */
   readonly stored?: Fields | undefined
   /** The paths of objects to replace as a whole. */
   readonly replacedPaths?: ReadonlyArray<string>
 }
 
+/** Sets each declared field that `fields` has, whether or not it has changed, and unsets the others. */
 export const difference = (
   declaredFields: DeclaredFields,
   fields: Fields,
@@ -134,7 +135,7 @@ export const difference = (
       }
       setsField = true
       if (nested !== undefined && isObject(value) && !replacedPaths.includes(path)) {
-        const unsetCount = unset.length
+        const unsetLengthBefore = unset.length
         const found = own(storedFields, name)
         const storedObject = isObject(found) ? found : noFields
         if (
@@ -144,8 +145,9 @@ export const difference = (
           mergedPaths.push(path)
           continue
         }
-        // With no field to set, the update would not create the object. So set the object itself.
-        unset.length = unsetCount
+        // With no field to set, the update would not create the object. So set the object itself,
+        // and drop the paths inside it that `visit` has added to `unset`.
+        unset.length = unsetLengthBefore
         hasEmptiedObject = true
       }
       set[path] = value

@@ -1,6 +1,7 @@
 /**
- * Implements `LogStorage` in a data folder on disk. The incarnation is the node's random member id in Raft,
- * so a node with a new folder is a new member. The file names are part of the stored format:
+ * Implements `LogStorage` in a data folder on disk. Each folder has a random id, the incarnation, which is
+ * part of the node's member id in Raft. So a node with a new folder is a new member. The file names are part
+ * of the stored format:
  *
  * ```
  * identity                    the cloud, node and incarnation that own the folder
@@ -46,9 +47,9 @@ export interface Options {
   /** The name of the cloud. */
   readonly cluster: string
   /**
-   * The size of one segment file. Default 64 MiB. The folder holds two more segments than its entries need.
-   * Smaller segments fill up sooner, and each new segment costs extra syncs. More than 1 GiB counts as
-   * 1 GiB, because recovery reads a segment into memory.
+   * The size of one segment file. Default 64 MiB. Besides the full segments, the folder holds the active one
+   * and a preallocated spare. Smaller segments fill up sooner, and each new segment costs extra syncs. More
+   * than 1 GiB counts as 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
   /** Deliberate bugs, for tests only. */
@@ -87,17 +88,24 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { directory, injectedBugs = {} } = options
   const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
   const folder = { disk: injectDiskBugs(yield* Disk, injectedBugs), directory }
+  // `names` lists the folder's files. `recovered` is undefined if the folder has no log yet.
   const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
-  const log = yield* LogWriter.make(folder, segmentBytes, tail, recovered?.state, snapshots.retain)
+  const writer = yield* LogWriter.make(
+    folder,
+    segmentBytes,
+    tail,
+    recovered?.state,
+    snapshots.retain
+  )
   // The file `initializing` marks a snapshot that is written before the log begins, as in a restore.
   let phase: "empty" | "initializing" | "begun" = recovered === undefined ? "empty" : "begun"
-  const beforeSnapshot = Effect.gen(function* () {
+  const markInitializingIfEmpty = Effect.gen(function* () {
     if (phase !== "empty") return
     yield* replaceFile(folder, initializingName, new Uint8Array())
     phase = "initializing"
   }).pipe(Effect.mapError(toInitializeError))
-  const afterBegin = Effect.gen(function* () {
+  const markBegun = Effect.gen(function* () {
     if (phase === "initializing") yield* clearInitializing(folder)
     phase = "begun"
   }).pipe(Effect.mapError(toInitializeError))
@@ -112,11 +120,11 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     },
     releaseEntries: () => void (entries.length = 0),
     backupFile: names.includes(backupName) ? pathOf(folder, backupName) : undefined,
-    ...log,
-    begin: (id, restored) => Effect.andThen(log.begin(id, restored), afterBegin),
+    ...writer,
+    begin: (id, restored) => Effect.andThen(writer.begin(id, restored), markBegun),
     snapshots: {
       write: (reference, data, expected) =>
-        Effect.andThen(beforeSnapshot, snapshots.write(reference, data, expected)),
+        Effect.andThen(markInitializingIfEmpty, snapshots.write(reference, data, expected)),
       read: snapshots.read
     }
   })
