@@ -3,13 +3,13 @@
  * that has lost its log rejoins with a new incarnation. Under its old id it would be a voter that has
  * forgotten its vote.
  *
- * Wherever their order is observable, ids are sorted by UTF-16 code unit.
+ * The brand is optional: a plain string is accepted as an id.
  *
  * @category models
  * @since 0.1.0
  */
 export type IncarnationId = string & { readonly "~kind"?: "IncarnationId" }
 
-/** The order of ids: by code unit, the same in every process. */
+/** Sorts ids wherever their order is observable: by UTF-16 code unit, which is the same in every process. */
 export const compareIds = (left: IncarnationId, right: IncarnationId): number =>
   left < right ? -1 : left > right ? 1 : 0

@@ -12,15 +12,15 @@ import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 
 export const connect: Contender["connect"] = async () => {
-  const scope = Layer.effect(Scope.Scope, Effect.scope)
-  const runtime = ManagedRuntime.make(Layer.merge(ImageServices.layer(), scope))
-  const encrypt = await runtime.runPromise(
+  const scopeLayer = Layer.effect(Scope.Scope, Effect.scope)
+  const runtime = ManagedRuntime.make(Layer.merge(ImageServices.layer(), scopeLayer))
+  const encryptSample = await runtime.runPromise(
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
       return client.Encrypt({ data: yield* samplePicture })
     })
   )
-  const { file } = await Effect.runPromise(encrypt)
-  const runLoad = loopEffect(encrypt)
-  return async (load) => ({ ...(await runLoad(load)), resultBytes: file.length })
+  const { file: sampleResult } = await Effect.runPromise(encryptSample)
+  const runLoad = loopEffect(encryptSample)
+  return async (load) => ({ ...(await runLoad(load)), resultBytes: sampleResult.length })
 }

@@ -95,13 +95,15 @@ export const statsForCaller = (
  * @since 0.1.0
  */
 export const accept =
-  ({ report }: NodeTable["Service"]) =>
+  ({ report: recordReport }: NodeTable["Service"]) =>
   (from: NodeId, info: UpdateInfo): Effect.Effect<void> =>
     from === info.node
-      ? report(info)
+      ? recordReport(info)
       : Effect.logWarning(`dropped a report from ${from} that describes another node, ${info.node}`)
 
 /**
+ * The source of a node's reports and stats. A report itself is an `UpdateInfo`.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -157,7 +159,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const member = yield* LogMember
   const processLoad = yield* Load
   const server = yield* Server
-  const startedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+  const startMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
   const tracker = yield* makeStateTracker
   const { address, incarnation, node } = options.self
   const nodeFields = {
@@ -173,18 +175,18 @@ export const make = Effect.fnUntraced(function* (options: {
     // Long polls and streams (`longLived`) do not count as load.
     return { ...sample, inFlight: running - longLived, queued }
   })
-  const placementInputs = { state: tracker.state, load, log: member.status }
+  const liveStatus = { state: tracker.state, load, logStatus: member.status }
   const { collections, digest, version } = database
   // The digest is read first: computing it may yield to other fibers, which would make the rest stale.
-  const readStatus = Effect.all({ digest, ...placementInputs, collections })
+  const readStatus = Effect.all({ digest, ...liveStatus, collections })
 
   const current = Effect.gen(function* () {
-    const { digest, log, ...rest } = yield* readStatus
+    const { digest, logStatus, ...status } = yield* readStatus
     return UpdateInfo.truncated({
       ...nodeFields,
-      ...rest,
+      ...status,
       seq: seq++,
-      role: log.role,
+      role: logStatus.role,
       version: digest.version,
       digest: { index: digest.version, value: digest.digest },
       services: server.services(),
@@ -194,32 +196,33 @@ export const make = Effect.fnUntraced(function* (options: {
   })
 
   const isCurrent = (info: UpdateInfo) =>
-    Effect.map(Effect.all({ ...placementInputs, version }), ({ log: { role }, ...now }) =>
+    Effect.map(Effect.all({ ...liveStatus, version }), ({ logStatus: { role }, ...now }) =>
+      // Only the number of services is compared, and that is fixed once the `Server` is built.
       isUnchanged(info, { ...now, role, services: info.services })
     )
 
   const stats = Effect.gen(function* () {
     const { counters, longLived: _, ...requestStats } = server.requestStats()
-    const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const nowMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     return new Stats({
       ...nodeFields,
-      ...(yield* Effect.map(readStatus, ({ digest, log, ...rest }) => ({
-        ...rest,
+      ...(yield* Effect.map(readStatus, ({ digest, logStatus, ...status }) => ({
+        ...status,
         ...digest,
-        ...logStatsOf(log)
+        ...logStatsOf(logStatus)
       }))),
       ...counters,
       ...requestStats,
       refused: { ...counters.refused },
       release,
-      uptimeMs: nowMs - startedMs,
+      uptimeMs: nowMonotonicMs - startMonotonicMs,
       ...tracker.counts(),
       durability: log.info.durability
     })
   })
 
-  const { counts: _, ...rest } = tracker
-  const report: NodeReport = { ...rest, current, isCurrent, load, stats }
+  const { counts: _, ...trackerMethods } = tracker
+  const report: NodeReport = { ...trackerMethods, current, isCurrent, load, stats }
   return report
 })
 

@@ -41,7 +41,7 @@ export type LoadReport = Algorithm.LoadReport
 
 /**
  * One request to `node`. It counts as in flight until `done` is called; further calls of `done` do nothing.
- * `report`: the load that came with the reply, if any.
+ * `report`: the load that came with the reply, if any. Unrelated to the ticket of a database session.
  *
  * @category models
  * @since 0.1.0
@@ -54,7 +54,7 @@ export interface Ticket {
 /**
  * No known node can take the request now. Nothing was sent.
  *
- * `tried`: why each node was skipped. `retryAfterMs`: the time until the first overloaded node has room;
+ * `tried`: the skipped nodes, and why. `retryAfterMs`: the time until the first overloaded node has room;
  * absent if no node was skipped only for being overloaded.
  *
  * @category errors
@@ -106,6 +106,7 @@ export class Placement extends Context.Service<
      * An optional synchronous fast path for choices that need no probe. If it is absent or returns
      * `undefined`, the client calls `pick`. Call `done` as a method of the returned ticket: it may use
      * `this`. `nowMs` is the current time of the monotonic clock, if the caller has already read it.
+     * `candidates` is a set of nodes, or a map with nodes as keys.
      */
     readonly pickNow?: (
       service: string,
@@ -213,6 +214,7 @@ class DefaultTicket implements Ticket {
     const { node } = this
     const nowMs = this.#now()
     const elapsedMs = nowMs - this.#startedAtMs
+    // The common case: `recordReply` does the work of both calls below, without their lookups.
     if (outcome._tag === "Answered" && report !== undefined)
       return Algorithm.recordReply(records, node, report, nowMs, elapsedMs)
     const service = this.#service

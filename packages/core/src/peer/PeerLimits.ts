@@ -12,7 +12,7 @@ export interface PeerLimits {
   readonly requestsMax: number
   /** On a node: grants per owner. A grant that has ended counts for 30 more days. */
   readonly grantsMax: number
-  /** On a node: connection requests per peer per minute. */
+  /** On a node: requests to connect to another peer, per requesting peer per minute. */
   readonly connectsPerMinute: number
   /** On a node: attempts to access a granted resource (`accessResource`) per peer per minute. */
   readonly viewsPerMinute: number

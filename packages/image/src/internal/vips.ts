@@ -38,8 +38,8 @@ export const untrustedInput = {
 } as const satisfies SharpOptions
 
 /**
- * Runs a pipeline. An exception other than a timeout is taken for a corrupt image, and fails with
- * `onDamaged()`. Without that callback, it is a defect.
+ * Runs a pipeline, which has a timeout only if `open` created it. An exception other than a timeout is taken
+ * for a corrupt image, and fails with `onDamaged()`. Without that callback, it is a defect.
  */
 export const run = <A, E = never>(
   pipeline: () => Promise<A>,

@@ -31,5 +31,5 @@ export const voteResult = <Voter>(
   const incoming = Majority.voteResult(voters, voteOf)
   const outgoing = Majority.voteResult(votersOutgoing, voteOf)
   if (incoming === "lost" || outgoing === "lost") return "lost"
-  return incoming === "won" ? outgoing : incoming
+  return incoming === "won" && outgoing === "won" ? "won" : "pending"
 }

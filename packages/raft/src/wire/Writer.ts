@@ -7,7 +7,7 @@
  *   that every string round-trips (WTF-8).
  * - byteArray: length, then the bytes.
  *
- * If the `size` given to the constructor is too small, the buffer grows, which only costs time.
+ * If `initialCapacity` is too small, the buffer grows, which only costs time.
  */
 import { invariant } from "../invariant.ts"
 import { Slab } from "./Slab.ts"
@@ -22,8 +22,8 @@ export class Writer {
   private bytes: Uint8Array<ArrayBuffer>
   private length = 0
 
-  constructor(size: number) {
-    this.bytes = slab.allocate(size)
+  constructor(initialCapacity: number) {
+    this.bytes = slab.allocate(initialCapacity)
   }
 
   byte(value: number): void {
@@ -65,9 +65,9 @@ export class Writer {
   }
 
   string(text: string): void {
-    const size = utf8Length(text)
-    this.varint(size)
-    if (this.length + size > this.bytes.length) this.grow(size)
+    const byteLength = utf8Length(text)
+    this.varint(byteLength)
+    if (this.length + byteLength > this.bytes.length) this.grow(byteLength)
     const bytes = this.bytes
     let length = this.length
     for (let index = 0; index < text.length; index++) {
@@ -103,12 +103,13 @@ export class Writer {
 }
 
 const utf8Length = (text: string): number => {
-  let size = text.length
+  // Starts with one byte per code unit; the loop adds the further bytes.
+  let byteLength = text.length
   for (let index = 0; index < text.length; index++) {
     const unit = text.charCodeAt(index)
-    if (unit >= 0x80) size += unit < 0x800 ? 1 : 2
-    // A surrogate pair takes four bytes, which are all counted now, so skip its second half.
+    if (unit >= 0x80) byteLength += unit < 0x800 ? 1 : 2
+    // A surrogate pair takes four bytes: one per unit, and the two just added. Skip its second unit.
     if (unit >= 0xd800 && text.codePointAt(index)! > 0xffff) index++
   }
-  return size
+  return byteLength
 }

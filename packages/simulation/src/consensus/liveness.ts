@@ -4,6 +4,7 @@
  * same state. Each check returns a description of the violation, or undefined.
  */
 import { type Configuration, isVoter, members } from "@distri/raft/membership/Configuration"
+import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
@@ -12,10 +13,8 @@ import { hasQuorum, latestConfiguration, leaderOf } from "./quorums.ts"
 
 /** The members of the leader's configuration, including the leader. */
 const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
-  const { voters, votersOutgoing, learners } = leader.raft!.configuration
-  return cloud.nodes.filter(({ id }) =>
-    [voters, votersOutgoing, learners].some((ids) => ids.includes(id))
-  )
+  const memberIds = members(leader.raft!.configuration)
+  return cloud.nodes.filter(({ id }) => memberIds.includes(id))
 }
 
 /**
@@ -24,9 +23,11 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
  */
 export const canRecover = (cloud: Cloud): boolean => {
   const configuration = latestConfiguration(cloud)
+  // A node that loses its disk gets a new id, so its old id finds no node.
+  const hasDisk = (id: IncarnationId) => cloud.node(id) !== undefined
   return (
     configuration !== undefined &&
-    hasQuorum(configuration, (id) => cloud.node(id) !== undefined) &&
+    hasQuorum(configuration, hasDisk) &&
     !isDisrupted(cloud, configuration)
   )
 }
@@ -58,16 +59,16 @@ export const checkLeader = (cloud: Cloud): string | undefined => {
   return undefined
 }
 
-/** Checks that a write after `acknowledgedIndex` was acknowledged. Called after ten election timeouts. */
-export const checkCommits = (cloud: Cloud, acknowledgedIndex: LogIndex): string | undefined =>
-  cloud.history.acknowledgedIndex > acknowledgedIndex ? undefined : "no proposal commits"
+/** Checks that a write after `previousIndex` was acknowledged. Called after ten election timeouts. */
+export const checkCommits = (cloud: Cloud, previousIndex: LogIndex): string | undefined =>
+  cloud.history.acknowledgedIndex > previousIndex ? undefined : "no proposal commits"
 
 /** The time slot for one node's stalls. */
 const stallSlotMs = 2_200
 
 /**
- * Schedules three event loop stalls on each node in turn. Each is shorter than an election timeout, but
- * together they are longer. Returns how many milliseconds to wait for all of them.
+ * Schedules three event loop stalls on each node in turn. Each is shorter than an election timeout (ten
+ * ticks), but together they are longer. Returns how many milliseconds to wait for all of them.
  */
 export const scheduleStalls = (cloud: Cloud): number => {
   const stallMs = 6.5 * cloud.profile.tickMs
@@ -84,8 +85,8 @@ export const scheduleStalls = (cloud: Cloud): number => {
 }
 
 /**
- * Sends vote requests for the next term, like a node that timed out and skips pre-vote. Voters that have a
- * live leader must ignore them (Ongaro §4.2.3).
+ * Sends vote requests for the next term, like a node that timed out and skips pre-vote. With check-quorum,
+ * voters that have a live leader must ignore them (Ongaro §4.2.3). Without it, this sends nothing.
  */
 export const sendDisruptiveVotes = (cloud: Cloud, random: Random): void => {
   const leader = leaderOf(cloud)

@@ -43,35 +43,41 @@ const unavailableMaxMs = 5000
 
 export const makePlan = (timeout: Duration.Input, caller: Caller): RetryPlan => {
   const timeoutMs = Duration.toMillis(timeout)
-  const waitMs = Math.min(timeoutMs * 0.2, redirectAfterMaxMs)
+  const redirectAfterMs = Math.min(timeoutMs * 0.2, redirectAfterMaxMs)
+  const canRedirect = caller === "remote" && timeoutMs - redirectAfterMs > redirectMinMs
   return {
     timeoutMs,
     giveUpMs: timeoutMs - Math.min(timeoutMs * 0.05, 500),
-    redirectAfterMs: caller === "remote" && timeoutMs - waitMs > redirectMinMs ? waitMs : undefined
+    redirectAfterMs: canRedirect ? redirectAfterMs : undefined
   }
 }
 
 type Append<A> = Effect.Effect<A, AppendError>
 
-/** Retries `append` while the log rejects it for a transient reason. `first` replaces the first attempt. */
-export const retryRejected = <A>(plan: RetryPlan, append: Append<A>, first = append): Append<A> =>
-  Effect.catchIf(first, isRetryable, () =>
+/** Runs `firstAttempt`, and then retries with `append` while the log rejects it for a transient reason. */
+export const retryRejected = <A>(
+  plan: RetryPlan,
+  append: Append<A>,
+  firstAttempt = append
+): Append<A> =>
+  Effect.catchIf(firstAttempt, isRetryable, () =>
     Effect.retry(append, { while: isRetryable, schedule: rejectionBackoff(plan.timeoutMs) })
   )
 
 /**
- * Retries `append` after an attempt whose outcome is unknown, on any error and for 90 % of the timeout. If
- * the caller can try another node, stops once this node has had no leader for `redirectAfterMs`.
+ * Retries `append` after an attempt whose outcome is unknown, for 90 % of the timeout. Every error is
+ * retried, with one exception: if the caller can try another node, the retries stop once this node has had no
+ * leader for `redirectAfterMs`.
  */
 export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> => {
   const { redirectAfterMs, timeoutMs } = plan
-  const backoffFor = (duration: number) => Schedule.upTo(backoff(timeoutMs), { duration })
-  const schedule = backoffFor(timeoutMs * 0.9)
+  const backoffUpTo = (duration: number) => Schedule.upTo(backoff(timeoutMs), { duration })
+  const schedule = backoffUpTo(timeoutMs * 0.9)
   if (redirectAfterMs === undefined) return Effect.retry(retryRejected(plan, append), schedule)
-  const retryBeforeRedirect = Effect.catchIf(append, isRetryable, () =>
-    Effect.retry(append, { while: isRetryable, schedule: backoffFor(redirectAfterMs) })
+  const appendUntilRedirect = Effect.catchIf(append, isRetryable, () =>
+    Effect.retry(append, { while: isRetryable, schedule: backoffUpTo(redirectAfterMs) })
   )
-  return Effect.retry(retryBeforeRedirect, { while: (error) => !isLeaderless(error), schedule })
+  return Effect.retry(appendUntilRedirect, { while: (error) => !isLeaderless(error), schedule })
 }
 
 /** Retries a read while the log is unavailable for a transient reason. */

@@ -5,7 +5,8 @@
  * A random data key encrypts the shares, and is stored encrypted under each master key. There is one master
  * key per cloud key, so two during a rotation. A starting node re-encrypts the data key under its current
  * master keys, and leaves the shares as they are. If the cloud key was replaced without a rotation, as after
- * a theft, no master key decrypts the data key. The node then adds a new one, and older grants are unusable.
+ * a theft, no master key decrypts the data key. The node then adds another data key, and older grants are
+ * unusable.
  */
 import * as Context from "effect/Context"
 import type { Aead } from "effect/crypto/Aead"
@@ -31,6 +32,7 @@ type VaultEffect<A> = Effect.Effect<
 export class Vault extends Context.Service<
   Vault,
   {
+    /** `grant` is the associated data, so the share decrypts for that grant only. */
     readonly seal: (grant: GrantId, share: Uint8Array) => VaultEffect<SealedShare>
     /** Returns `None` if the current cloud key cannot decrypt the share. */
     readonly unseal: (grant: GrantId, share: SealedShare) => VaultEffect<Option.Option<Uint8Array>>
@@ -43,7 +45,7 @@ export class Vault extends Context.Service<
 }
 
 const make = Effect.gen(function* () {
-  const { awaitCollections, keys } = yield* Directory
+  const { awaitCollections, keys: storedKeys } = yield* Directory
   const masterKeys = (yield* cloudKeys).sealing.map(Redacted.value)
   /** The data keys that this node has decrypted, by id. */
   const dataKeys = new Map<string, Uint8Array>()
@@ -62,16 +64,21 @@ const make = Effect.gen(function* () {
     if (Option.isSome(key)) dataKeys.set(_id, key.value)
   })
 
-  const loadKeys = Effect.flatMap(keys.read(), ({ found }) =>
-    Effect.forEach(found, (stored) => loadKey(stored.document))
+  /** Loads each stored data key that a master key decrypts. Returns the number of all stored keys. */
+  const loadKeys = Effect.flatMap(storedKeys.read(), ({ found }) =>
+    Effect.as(
+      Effect.forEach(found, (stored) => loadKey(stored.document)),
+      found.length
+    )
   )
 
   const getOrCreateDataKey = Effect.gen(function* () {
     while (dataKeys.size === 0) {
-      const { length: keyCount } = yield* loadKeys
-      // If two nodes add a key at once, they choose the same id, and the second fails and is retried.
+      const storedCount = yield* loadKeys
+      // If two nodes add a key at once, they choose the same id, so the second `add` fails. The handler that
+      // called `seal` then runs again (`retryOnConflict`), and loads the other node's key.
       if (dataKeys.size === 0)
-        yield* keys.add(yield* sealDataKey(String(keyCount), yield* randomBytes(32)))
+        yield* storedKeys.add(yield* sealDataKey(String(storedCount), yield* randomBytes(32)))
     }
     return Array.from(dataKeys)[0]!
   })
@@ -79,21 +86,21 @@ const make = Effect.gen(function* () {
   const resealKeys = Effect.gen(function* () {
     yield* awaitCollections
     yield* loadKeys
-    for (const [id, key] of dataKeys) yield* keys.replace(yield* sealDataKey(id, key))
+    for (const [id, key] of dataKeys) yield* storedKeys.replace(yield* sealDataKey(id, key))
   })
   yield* Effect.forkScoped(Effect.retry(resealKeys, Schedule.spaced("1 second")))
 
   return {
     seal: Effect.fnUntraced(function* (grant: GrantId, share: Uint8Array) {
-      const [id, key] = yield* getOrCreateDataKey
-      return { key: id, bytes: yield* seal(key, grant, share) }
+      const [keyId, dataKey] = yield* getOrCreateDataKey
+      return { key: keyId, bytes: yield* seal(dataKey, grant, share) }
     }),
-    unseal: Effect.fnUntraced(function* (grant: GrantId, share: SealedShare) {
-      if (!dataKeys.has(share.key)) yield* loadKeys
-      const key = dataKeys.get(share.key)
-      return key === undefined
+    unseal: Effect.fnUntraced(function* (grant: GrantId, { key: keyId, bytes }: SealedShare) {
+      if (!dataKeys.has(keyId)) yield* loadKeys
+      const dataKey = dataKeys.get(keyId)
+      return dataKey === undefined
         ? Option.none()
-        : yield* Effect.option(unseal(key, grant, share.bytes))
+        : yield* Effect.option(unseal(dataKey, grant, bytes))
     })
   }
 })

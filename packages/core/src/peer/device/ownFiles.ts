@@ -18,6 +18,9 @@ const Metadata = Schema.fromJsonString(
   Schema.Struct({ ...Content.fields, digest: Schema.String, key: Schema.Uint8ArrayFromBase64 })
 )
 
+/** The content id with which a file's name begins: a SHA-256 in 64 hex digits. */
+const contentIdOf = (fileName: string) => fileName.slice(0, 64)
+
 export type OwnFiles = Effect.Success<ReturnType<typeof open>>
 
 export const open = Effect.fnUntraced(function* (directory: string) {
@@ -25,31 +28,32 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   const folder = { disk, directory }
   const metadataById = new Map<string, typeof Metadata.Type>()
   yield* disk.makeDirectory(directory)
-  for (const name of yield* disk.list(directory)) {
-    const bytes = name.endsWith(".json") ? yield* readFile(folder, name) : undefined
-    if (bytes === undefined) continue
-    const metadata = Schema.decodeOption(Metadata)(textOf(bytes))
+  for (const fileName of yield* disk.list(directory)) {
+    const json = fileName.endsWith(".json") ? yield* readFile(folder, fileName) : undefined
+    if (json === undefined) continue
+    const metadata = Schema.decodeOption(Metadata)(textOf(json))
     if (Option.isSome(metadata)) metadataById.set(metadata.value.contentId, metadata.value)
-    else yield* Effect.logWarning(`${pathOf(folder, name)} is damaged; publish its resource again`)
+    else
+      yield* Effect.logWarning(`${pathOf(folder, fileName)} is damaged; publish its resource again`)
   }
 
   const isIntact = (contentId: string) =>
     Effect.map(
       readFile(folder, `${contentId}.dst`),
-      (envelope) => envelope && sha256Hex(envelope) === contentId
+      (envelope) => envelope !== undefined && sha256Hex(envelope) === contentId
     )
 
   return {
-    /** Seals and durably stores `content`, unless an intact copy is already stored under this name. */
-    put: Effect.fnUntraced(function* (name: string, content: Uint8Array) {
-      const digest = sha256Hex(content)
+    /** Seals and durably stores `plaintext`, unless an intact copy is already stored under this name. */
+    put: Effect.fnUntraced(function* (name: string, plaintext: Uint8Array) {
+      const digest = sha256Hex(plaintext)
       for (const { bytes, contentId, ...stored } of metadataById.values())
         if (stored.name === name && stored.digest === digest && (yield* isIntact(contentId)))
           return { name, contentId, bytes }
-      const sealed = yield* Envelope.seal(content)
+      const sealed = yield* Envelope.seal(plaintext)
       const envelope = Envelope.toBytes(sealed)
-      const entry: Content = { name, contentId: sha256Hex(envelope), bytes: envelope.length }
-      const metadata = { ...entry, digest, key: Redacted.value(sealed.key) }
+      const content: Content = { name, contentId: sha256Hex(envelope), bytes: envelope.length }
+      const metadata = { ...content, digest, key: Redacted.value(sealed.key) }
       yield* replaceFile(folder, `${metadata.contentId}.dst`, envelope)
       yield* replaceFile(
         folder,
@@ -57,7 +61,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         utf8(Schema.encodeSync(Metadata)(metadata))
       )
       metadataById.set(metadata.contentId, metadata)
-      return entry
+      return content
     }),
 
     /**
@@ -69,6 +73,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
       return metadata?.name === name ? Envelope.contentKey(metadata.key) : undefined
     },
 
+    /** Reads a range of the sealed file, without decrypting it. */
     read: (contentId: string, offset: number, length: number) =>
       disk.open(pathOf(folder, `${contentId}.dst`), "read").pipe(
         Effect.flatMap((file) => file.readAt(offset, length)),
@@ -76,19 +81,19 @@ export const open = Effect.fnUntraced(function* (directory: string) {
       ),
 
     /**
-     * Lists the files whose content id is not in `used`. `disk.list` sorts by name, so the reversed list is
-     * in deletion order: `.json` before `.dst`.
+     * Returns the names of the files whose content id is not in `used`. `disk.list` sorts by name, so the
+     * reversed list is in deletion order: `.json` before `.dst`.
      */
     listUnused: (used: ReadonlySet<string>) =>
-      Effect.map(disk.list(directory), (names) =>
-        names
-          .filter((name) => /^[\da-f]{64}\./.test(name) && !used.has(name.slice(0, 64)))
+      Effect.map(disk.list(directory), (fileNames) =>
+        fileNames
+          .filter((fileName) => /^[\da-f]{64}\./.test(fileName) && !used.has(contentIdOf(fileName)))
           .toReversed()
       ),
 
     remove: (fileName: string) =>
       Effect.suspend(() => {
-        metadataById.delete(fileName.slice(0, 64))
+        metadataById.delete(contentIdOf(fileName))
         return removeFile(folder, fileName)
       })
   }

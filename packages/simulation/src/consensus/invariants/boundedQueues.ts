@@ -1,13 +1,16 @@
 /**
- * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied, stay
- * within their limits. Only the last message in flight to a follower, or a message with a single entry, may
- * exceed a byte limit.
+ * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied
+ * (`uncommittedBytes`), stay within their limits. Only the last message in flight to a follower, or a message
+ * with a single entry, may exceed a byte limit.
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { App } from "@distri/raft/Message"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
+
+/** An upper bound on the size of an entry without data. */
+const entryHeaderMaxBytes = 64
 
 export const boundedQueues: Invariant = {
   rule: "RA15",
@@ -36,7 +39,10 @@ const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): strin
 
 const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => {
   // The last message may start just below the byte limit, and so exceed it by the size of one message.
-  const overshootBytes = Math.max(limits.messageMaxBytes, limits.entryMaxBytes + headerMaxBytes)
+  const overshootBytes = Math.max(
+    limits.messageMaxBytes,
+    limits.entryMaxBytes + entryHeaderMaxBytes
+  )
   for (const { id, inflights } of raft.progress) {
     if (inflights.count > limits.inflightMax)
       return `${inflights.count} messages in flight to ${id}`
@@ -46,10 +52,7 @@ const checkQueues = (raft: RaftView, limits: RaftConfig): string | undefined => 
   }
   // Allow for two entries that are never rejected: the leader's no-op, and the change that leaves a joint
   // configuration.
-  return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * headerMaxBytes
+  return raft.uncommittedBytes > limits.uncommittedMaxBytes + 2 * entryHeaderMaxBytes
     ? `${raft.uncommittedBytes} bytes are uncommitted`
     : undefined
 }
-
-/** An upper bound on the size of an entry without data. */
-const headerMaxBytes = 64

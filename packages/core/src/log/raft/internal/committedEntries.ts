@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import { entryBytes, type LogEntry } from "../../ReplicatedLog.ts"
 
 /** Limits of one read: large enough for batching, small enough not to block the event loop. */
-const batchMax = 256
+const batchMaxEntries = 256
 const batchMaxBytes = 512 * 1024
 
 /** Serves the committed entries that are still in memory, tracks their size, and wakes waiting readers. */
@@ -19,11 +19,14 @@ export class CommittedEntries {
   readonly #log: LogView
   /** The index of the last readable entry. */
   lastIndex: LogIndex
-  /** Whether entries, snapshots or Raft's role, leader or term have changed since the last `wake`. */
+  /**
+   * Whether readers have anything new to see since the last `wake`. This class sets it for entries;
+   * `RaftNode` sets it for a new snapshot, and its output handler for a new role, leader or term.
+   */
   hasChanges = false
   /** The number of entries added since the last `wake`. */
   addedSinceWake = 0
-  #bytes = 0
+  #retainedBytes = 0
   #signal = Deferred.makeUnsafe<void>()
   /** Called on each `wake`, before the fibers that wait on `changed` resume. */
   readonly listeners = new Set<() => void>()
@@ -31,8 +34,9 @@ export class CommittedEntries {
   constructor(log: LogView) {
     this.#log = log
     this.lastIndex = log.snapshot.index
+    // The log may retain entries that its snapshot covers.
     for (let index = log.firstIndex; index <= this.lastIndex; index += 1)
-      this.#bytes += bytesAt(log, index)
+      this.#retainedBytes += bytesAt(log, index)
   }
 
   /**
@@ -45,11 +49,11 @@ export class CommittedEntries {
   }
 
   get retainedBytes(): number {
-    return this.#bytes
+    return this.#retainedBytes
   }
 
   add(entries: ReadonlyArray<Entry>): void {
-    for (const { data } of entries) this.#bytes += entryBytes(data)
+    for (const { data } of entries) this.#retainedBytes += entryBytes(data)
     this.lastIndex = entries.at(-1)?.index ?? this.lastIndex
     this.addedSinceWake += entries.length
     this.hasChanges = true
@@ -58,12 +62,12 @@ export class CommittedEntries {
   /** Subtracts the size of the entries before `keepFrom`. Call it before Raft removes them. */
   compact(keepFrom: LogIndex): void {
     for (let index = this.#log.firstIndex; index < keepFrom; index += 1)
-      this.#bytes -= bytesAt(this.#log, index)
+      this.#retainedBytes -= bytesAt(this.#log, index)
   }
 
   /** Called when a snapshot has replaced all entries up to `index`. */
   reset(index: LogIndex): void {
-    this.#bytes = 0
+    this.#retainedBytes = 0
     this.lastIndex = index
     this.hasChanges = true
   }
@@ -88,7 +92,11 @@ export class CommittedEntries {
   read(from: LogIndex): ReadonlyArray<LogEntry> {
     const entries: Array<LogEntry> = []
     let bytes = 0
-    for (let index = from; index <= this.lastIndex && entries.length < batchMax; index += 1) {
+    for (
+      let index = from;
+      index <= this.lastIndex && entries.length < batchMaxEntries;
+      index += 1
+    ) {
       const entry = toLogEntry(this.#log.entry(index), index)
       bytes += entryBytes(entry.data)
       if (bytes > batchMaxBytes && entries.length > 0) break
@@ -136,9 +144,9 @@ export class ConfigurationHistory {
     return this.#history.findLast(([since]) => since <= index)?.[1]
   }
 
-  /** Discards the configurations that apply only to indexes below `before`. */
-  compact(before: LogIndex): void {
-    const first = this.#history.findLastIndex(([since]) => since <= before)
+  /** Discards the configurations that apply only to indexes below `keepFrom`. */
+  compact(keepFrom: LogIndex): void {
+    const first = this.#history.findLastIndex(([since]) => since <= keepFrom)
     if (first > 0) this.#history = this.#history.slice(first)
   }
 

@@ -9,17 +9,16 @@ import type { RaftView } from "@distri/raft/RaftView"
  */
 export const checkHeartbeat = (
   message: Message,
-  id: IncarnationId,
+  ownId: IncarnationId,
   { log, term }: RaftView
 ): void => {
   // Ignore heartbeats for an id that this node had with an earlier folder, and those from an earlier term.
-  if (message._tag !== "Heartbeat" || message.to !== id || message.term < term) return
-  const missing = message.commit - log.lastIndex
-  if (missing > 0) throw staleFolderError(missing)
+  if (message._tag !== "Heartbeat" || message.to !== ownId || message.term < term) return
+  const missingEntryCount = message.commit - log.lastIndex
+  if (missingEntryCount > 0) throw staleFolderError(missingEntryCount)
 }
 
-/** `missing` is the number of acknowledged entries that the folder lacks. */
-export const staleFolderError = (missing: number): Error =>
+export const staleFolderError = (missingEntryCount: number): Error =>
   new Error(
-    `the folder (data) of this node is an older copy: it lacks ${missing} entries that the node had acknowledged. The other nodes have all of them: move the folder away and restart this node, which then downloads the data again`
+    `the folder (data) of this node is an older copy: it lacks ${missingEntryCount} entries that the node had acknowledged. The other nodes have all of them: move the folder away and restart this node, which then downloads the data again`
   )
