@@ -22,11 +22,16 @@ export class Cluster {
   /** Numbers the proposals, and also serves as their timestamp. */
   #proposalCount = 0
 
-  constructor({ nodes, retainedEntries = 1000, unreachableFollowers = 0 }: ClusterOptions) {
-    const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}/1`)
+  constructor({
+    nodes: nodeCount,
+    retainedEntries = 1000,
+    unreachableFollowers = 0
+  }: ClusterOptions) {
+    // An id is `name/incarnation`.
+    const ids = Array.from({ length: nodeCount }, (_, index) => `n${index + 1}/1`)
     const initialState = Raft.founding(withVoters(ids))
     for (const id of ids) this.#nodes.set(id, Raft.make({ ...Raft.defaults, id }, initialState))
-    this.#unreachableIds = new Set(ids.slice(nodes - unreachableFollowers))
+    this.#unreachableIds = new Set(ids.slice(nodeCount - unreachableFollowers))
     this.#retainedEntries = retainedEntries
     this.#leader = this.#nodes.get(ids[0]!)!
     Raft.step(this.#leader, { _tag: "CampaignRequested" }, this.#env)
@@ -62,10 +67,10 @@ export class Cluster {
       Raft.step(raft, { _tag: "Persisted", batch: output.persist.batch }, this.#env)
       this.#send(output.persist.afterPersist)
     }
-    const last = output.commits.at(-1)
-    if (last === undefined) return
-    Raft.step(raft, { _tag: "Applied", index: last.index }, this.#env)
-    this.#compact(raft, last)
+    const lastApplied = output.commits.at(-1)
+    if (lastApplied === undefined) return
+    Raft.step(raft, { _tag: "Applied", index: lastApplied.index }, this.#env)
+    this.#compact(raft, lastApplied)
   }
 
   #send(messages: ReadonlyArray<Raft.Message>): void {
@@ -76,10 +81,10 @@ export class Cluster {
   }
 
   /** Compacts only when the log has 1.5 times `retainedEntries` entries, to amortize the cost. */
-  #compact(raft: Raft.Raft, last: Raft.Entry): void {
+  #compact(raft: Raft.Raft, lastApplied: Raft.Entry): void {
     const { log, configuration } = Raft.view(raft)
-    if (last.index - log.firstIndex < this.#retainedEntries * 1.5) return
-    const { index, term, time } = last
+    if (lastApplied.index - log.firstIndex < this.#retainedEntries * 1.5) return
+    const { index, term, time } = lastApplied
     const snapshot = { index, term, time, configuration, reference: "", bytes: 0, digest: "" }
     const keepFrom = index - this.#retainedEntries + 1
     Raft.step(raft, { _tag: "SnapshotTaken", snapshot, keepFrom }, this.#env)

@@ -39,13 +39,14 @@ export class NodeTable extends Context.Service<
 
     /**
      * Records a heartbeat: the last report of `node` is still current. If the node was suspect or down,
-     * returns an effect that the caller must run to update the status.
+     * returns an effect that the caller must run to update the status. `layer` always provides this member;
+     * a program's own table may omit it.
      */
     readonly heard?: (node: NodeId) => Effect.Effect<void> | undefined
 
     /**
-     * The monotonic time of the last report or heartbeat of `node`. The time in `nodes` may be older, because
-     * a heartbeat alone does not update `nodes`.
+     * The monotonic time of the last report or heartbeat of `node`, or `-Infinity` if it is unknown. The time
+     * in `nodes` may be older, because a heartbeat alone does not update `nodes`. Optional, like `heard`.
      */
     readonly heardAtMs?: (node: NodeId) => number
 
@@ -82,9 +83,12 @@ export class NodeTable extends Context.Service<
         heartbeats.clear()
         return event
       })
-      yield* coarseSleepUntil(() =>
-        Table.dueAtMs(SynchronizedRef.getUnsafe(state), heartbeats)
-      ).pipe(Effect.andThen(tick), Effect.forever({ disableYield: true }), Effect.forkScoped)
+      const nextChangeAtMs = () => Table.dueAtMs(SynchronizedRef.getUnsafe(state), heartbeats)
+      yield* coarseSleepUntil(nextChangeAtMs).pipe(
+        Effect.andThen(tick),
+        Effect.forever({ disableYield: true }),
+        Effect.forkScoped
+      )
 
       return NodeTable.of({
         nodes,

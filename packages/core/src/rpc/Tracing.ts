@@ -3,7 +3,7 @@
  * Attributes follow OpenTelemetry's conventions for RPC.
  *
  * Distri continues traces and never starts one: work is traced only if it has a parent span and a tracer is
- * installed. Effect's default tracer does not count, because it exports nothing (OB2).
+ * installed. Effect's default, `nativeTracer`, does not count, because it exports nothing (OB2).
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -68,23 +68,23 @@ export const rpcAttributes = (service: string, errorType?: string) => ({
 const annotateError = (cause: Cause.Cause<unknown>) =>
   Effect.annotateCurrentSpan("error.type", errorTypeOf(cause))
 
-/** If the fiber is traced, runs `effect` in the child span that `describe` returns. */
+/** If the fiber is traced, runs `effect` in a child span. `makeOptions` is called only then. */
 export const withChildSpan = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  describe: () => Tracer.SpanOptions & { readonly name: string }
+  makeOptions: () => Tracer.SpanOptions & { readonly name: string }
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber(({ context }) => {
     if (spanOf(context) === undefined) return effect
-    const options = { ...describe(), captureStackTrace: false }
+    const options = { ...makeOptions(), captureStackTrace: false }
     return Effect.withSpan(Effect.onError(effect, annotateError), options.name, options)
   })
 
-const clientSpan = (name: string) =>
+const clientSpanOptions = (name: string) =>
   ({ name, kind: "client", attributes: rpcAttributes(name), captureStackTrace: false }) as const
 
 /** If the fiber is traced, runs a call of `service` in a client span. */
 export const withCallSpan = <A, E, R>(call: Effect.Effect<A, E, R>, service: string) =>
-  withChildSpan(call, () => clientSpan(service))
+  withChildSpan(call, () => clientSpanOptions(service))
 
 /** Like `withCallSpan`. The span ends with the stream. */
 export const withStreamSpan = <A, E, R>(
@@ -94,5 +94,5 @@ export const withStreamSpan = <A, E, R>(
   Effect.map(Effect.context<never>(), (context) =>
     spanOf(context) === undefined
       ? items
-      : Stream.withSpan(Stream.tapCause(items, annotateError), service, clientSpan(service))
+      : Stream.withSpan(Stream.tapCause(items, annotateError), service, clientSpanOptions(service))
   )

@@ -1,8 +1,4 @@
-/**
- * Implements the in-memory Raft log: append, commit, compact and restore from a snapshot.
- *
- * A batch is one disk write (`Output.ts`).
- */
+/** Implements the in-memory Raft log: append, commit, compact and restore from a snapshot. */
 import type { Entry } from "../Entry.ts"
 import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import { invariant } from "../invariant.ts"
@@ -24,7 +20,7 @@ import { noEntries, EntryBuffer } from "./EntryBuffer.ts"
  */
 export class Log extends EntryBuffer implements LogView {
   readonly durability: Durability
-  /** The latest snapshot: restored, taken or received. */
+  /** The latest snapshot: loaded from disk, taken by this node, or received from the leader. */
   snapshot: SnapshotMeta
   commit: LogIndex
   handedOut: LogIndex
@@ -35,16 +31,16 @@ export class Log extends EntryBuffer implements LogView {
   installedSnapshotIndex: LogIndex = 0
   private readonly injectedBugs: InjectedBugs
 
-  /** Restores the log from the contents of the disk. The entries after the snapshot will be applied again. */
+  /** Builds the log from the contents of the disk. The entries after the snapshot will be applied again. */
   constructor(
-    restored: {
+    stored: {
       readonly snapshot: SnapshotMeta
       readonly entries: ReadonlyArray<Entry>
       readonly commit: LogIndex
     },
     injectedBugs: InjectedBugs
   ) {
-    const { snapshot, entries } = restored
+    const { snapshot, entries } = stored
     const first = entries[0]
     // If the entries overlap the snapshot, the first entry only supplies the index and term that precede
     // `firstIndex`.
@@ -53,7 +49,7 @@ export class Log extends EntryBuffer implements LogView {
     this.push(entries, overlaps ? 1 : 0)
     invariant(this.matches(snapshot.index, snapshot.term), "RA3: the snapshot matches the log")
     this.snapshot = snapshot
-    this.commit = Math.max(restored.commit, snapshot.index)
+    this.commit = Math.max(stored.commit, snapshot.index)
     invariant(this.commit <= this.lastIndex, "RA7: commit <= last")
     this.handedOut = snapshot.index
     this.applied = snapshot.index
@@ -74,6 +70,7 @@ export class Log extends EntryBuffer implements LogView {
     return this.pendingSnapshot !== undefined
   }
 
+  /** Whether any change is not in a batch yet. A batch is one disk write (`Output.ts`). */
   get hasUnpersisted(): boolean {
     return this.durability.hasUnsubmitted(this.lastIndex)
   }
@@ -96,20 +93,26 @@ export class Log extends EntryBuffer implements LogView {
   ): LogIndex | undefined {
     if (!this.matches(prevIndex, prevTerm)) return undefined
     const lastNewIndex = prevIndex + entries.length
-    let start = 0
+    let matchCount = 0
     if (this.injectedBugs.truncateOnEveryAppend !== true) {
-      while (start < entries.length && this.matches(prevIndex + 1 + start, entries[start]!.term)) {
-        start++
+      while (
+        matchCount < entries.length &&
+        this.matches(prevIndex + 1 + matchCount, entries[matchCount]!.term)
+      ) {
+        matchCount++
       }
-      if (start === entries.length) return lastNewIndex
-      invariant(prevIndex + 1 + start > this.commit, "RA4: a committed entry is never replaced")
+      if (matchCount === entries.length) return lastNewIndex
+      invariant(
+        prevIndex + 1 + matchCount > this.commit,
+        "RA4: a committed entry is never replaced"
+      )
     }
-    const from = prevIndex + 1 + start
-    if (from <= this.lastIndex) {
-      this.truncateFrom(from)
-      this.durability.truncate(from)
+    const firstNewIndex = prevIndex + 1 + matchCount
+    if (firstNewIndex <= this.lastIndex) {
+      this.truncateFrom(firstNewIndex)
+      this.durability.truncate(firstNewIndex)
     }
-    this.push(entries, start)
+    this.push(entries, matchCount)
     return lastNewIndex
   }
 
@@ -130,13 +133,14 @@ export class Log extends EntryBuffer implements LogView {
     return true
   }
 
+  /** Whether there are entries to hand out. With `beforePersist`, they need not be durable yet. */
   hasCommittedEntries(beforePersist: boolean): boolean {
-    return this.lastReadyIndex(beforePersist) > this.handedOut
+    return this.lastIndexToHandOut(beforePersist) > this.handedOut
   }
 
   /** The next entries to apply. Each is returned once. With `beforePersist`, they need not be durable yet. */
   takeCommittedEntries(beforePersist: boolean): ReadonlyArray<Entry> {
-    const to = this.lastReadyIndex(beforePersist)
+    const to = this.lastIndexToHandOut(beforePersist)
     if (to <= this.handedOut) return noEntries
     const commits = this.range(this.handedOut + 1, to)
     this.handedOut = to
@@ -205,7 +209,7 @@ export class Log extends EntryBuffer implements LogView {
     return snapshot
   }
 
-  private lastReadyIndex(beforePersist: boolean): LogIndex {
+  private lastIndexToHandOut(beforePersist: boolean): LogIndex {
     if (this.pendingSnapshot !== undefined) return this.handedOut
     return beforePersist ? this.commit : Math.min(this.commit, this.durable)
   }

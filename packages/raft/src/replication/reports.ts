@@ -20,12 +20,13 @@ export const onPeerUnreachable = (state: State, peer: IncarnationId): void => {
 export const onSnapshotStatus = (
   state: State,
   peer: IncarnationId,
-  index: LogIndex,
+  snapshotIndex: LogIndex,
   hasSucceeded: boolean
 ): void => {
   if (state.role !== "leader") return
   const progress = state.tracker.get(peer)
-  if (progress?.state !== "snapshot" || progress.pendingSnapshot !== index) return
+  // Ignore a late report about an earlier transfer.
+  if (progress?.state !== "snapshot" || progress.pendingSnapshot !== snapshotIndex) return
   // `becomeProbe` continues after `pendingSnapshot`, so clear that index if the snapshot did not arrive.
   if (!hasSucceeded) progress.pendingSnapshot = 0
   progress.becomeProbe()

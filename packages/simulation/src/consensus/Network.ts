@@ -15,7 +15,7 @@ interface Link {
   /** The number of active partitions that cut this link. */
   partitionCount: number
   /** How much active `slowLink` faults add to the maximum delay. */
-  extraMs: number
+  slowLinkExtraMs: number
 }
 
 /** A fault that acts on the network as long as it lasts. */
@@ -24,6 +24,7 @@ export type NetworkFault = Partition | Storm | SlowLink
 export const isNetworkFault = (fault: Fault): fault is NetworkFault =>
   fault.kind === "partition" || fault.kind === "storm" || fault.kind === "slowLink"
 
+/** Identifies a node (`from`, `to`) by its index in `names`. */
 export class Network<Message> {
   sentCount = 0
   droppedCount = 0
@@ -35,7 +36,7 @@ export class Network<Message> {
   private lossRatio = 0
   private duplicateRatio = 0
   /** How much active `storm` faults add to the maximum delay of every link. */
-  private extraMs = 0
+  private stormExtraMs = 0
   /** The fraction of messages that are delayed by up to `Profile.stragglerMs`. */
   private stragglerRatio = 0
 
@@ -57,7 +58,7 @@ export class Network<Message> {
       names.map((to) => ({
         random: new Random(seed, `network/${from}>${to}`),
         partitionCount: 0,
-        extraMs: 0
+        slowLinkExtraMs: 0
       }))
     )
   }
@@ -71,6 +72,7 @@ export class Network<Message> {
     const delayMs = this.drawDelayMs(link)
     const isDuplicated = random.chance(this.duplicateRatio)
     const duplicateDelayMs = this.drawDelayMs(link)
+    // The duplicate arrives even if the original is lost.
     if (isDuplicated && link.partitionCount === 0)
       this.scheduleDelivery(nowMs + duplicateDelayMs, to, message)
     if (isLost || link.partitionCount > 0) this.droppedCount++
@@ -95,7 +97,7 @@ export class Network<Message> {
     this.lossRatio = 0
     this.duplicateRatio = 0
     this.stragglerRatio = 0
-    this.extraMs = 0
+    this.stormExtraMs = 0
   }
 
   /** Adds the effect of a fault (`sign` 1), or removes it (-1). */
@@ -104,11 +106,11 @@ export class Network<Message> {
       case "storm":
         this.lossRatio += sign * fault.lossRatio
         this.duplicateRatio += sign * fault.duplicateRatio
-        this.extraMs += sign * fault.extraMs
+        this.stormExtraMs += sign * fault.extraMs
         return
       case "slowLink": {
         const link = this.links[this.names.indexOf(fault.from)]![this.names.indexOf(fault.to)]!
-        link.extraMs += sign * fault.extraMs
+        link.slowLinkExtraMs += sign * fault.extraMs
         return
       }
       case "partition":
@@ -124,7 +126,8 @@ export class Network<Message> {
   private drawDelayMs(link: Link): number {
     const { delayMinMs, delayMaxMs, stragglerMs } = this.profile
     const isStraggler = link.random.chance(this.stragglerRatio)
-    const jitterMs = (isStraggler ? stragglerMs : delayMaxMs) + this.extraMs + link.extraMs
+    const jitterMs =
+      (isStraggler ? stragglerMs : delayMaxMs) + this.stormExtraMs + link.slowLinkExtraMs
     return delayMinMs + link.random.next() * jitterMs
   }
 

@@ -12,16 +12,19 @@ export interface Profile {
   readonly tickMs: number
   /** Each tick comes up to this much later. */
   readonly tickJitterMs: number
-  /** The network delay of a message is `delayMinMs` plus a random part of up to `delayMaxMs`. */
+  /** The fixed part of a message's network delay. */
   readonly delayMinMs: number
+  /** The jitter: the maximum of the random part that is added to `delayMinMs`. */
   readonly delayMaxMs: number
   readonly lossRatio: number
   readonly duplicateRatio: number
-  /** The fraction of messages that take up to `stragglerMs`, and so may arrive several terms late. */
+  /** The fraction of messages whose jitter is `stragglerMs` instead. They may arrive several terms late. */
   readonly stragglerRatio: number
   readonly stragglerMs: number
+  /** The range of the time that a disk sync takes. */
   readonly syncMinMs: number
   readonly syncMaxMs: number
+  /** The maximum delay before the state machine applies the next group of committed entries. */
   readonly applyMaxMs: number
   /** The maximum delay between applying entries and reporting `Applied` to the Raft core. */
   readonly applyReportMaxMs: number
@@ -41,10 +44,7 @@ export interface Profile {
   readonly transferMinMs: number
   readonly transferMaxMs: number
   readonly transferFailRatio: number
-  /**
-   * The index of the snapshot from which the initial voters start. If it is above 0, a joining node needs a
-   * snapshot.
-   */
+  /** The index of the snapshot from which the initial voters start. */
   readonly bootstrapIndex: number
   readonly clients: number
   /** The longest wait of a client between two operations. */

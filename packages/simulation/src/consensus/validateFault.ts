@@ -6,24 +6,24 @@ import type { Fault } from "./Fault.ts"
 /** Returns the requirement that `value` fails ("has to be ..."), or undefined. `names`: the node names. */
 type FieldValidator = (value: unknown, names: ReadonlyArray<string>) => string | undefined
 
-const nonNegative: FieldValidator = (value) =>
+const checkNonNegative: FieldValidator = (value) =>
   typeof value === "number" && Number.isFinite(value) && value >= 0
     ? undefined
     : "has to be a number of 0 or more"
 
-const ratio: FieldValidator = (value) =>
-  nonNegative(value, []) === undefined && (value as number) <= 1
+const checkRatio: FieldValidator = (value) =>
+  checkNonNegative(value, []) === undefined && (value as number) <= 1
     ? undefined
     : "has to be a number from 0 to 1"
 
-const flag: FieldValidator = (value) =>
+const checkBoolean: FieldValidator = (value) =>
   typeof value === "boolean" ? undefined : "has to be true or false"
 
-const name: FieldValidator = (value, names) =>
+const checkName: FieldValidator = (value, names) =>
   names.some((nodeName) => nodeName === value) ? undefined : `has to be one of ${names.join(", ")}`
 
-const nameList: FieldValidator = (value, names) =>
-  Array.isArray(value) && value.every((item) => name(item, names) === undefined)
+const checkNameList: FieldValidator = (value, names) =>
+  Array.isArray(value) && value.every((item) => checkName(item, names) === undefined)
     ? undefined
     : `has to be a list of names from ${names.join(", ")}`
 
@@ -34,39 +34,48 @@ const oneOf =
       ? undefined
       : `has to be one of ${choices.join(", ")}`
 
-const twoNodes = { node: name, peer: name }
-const node = { node: name }
-const duration = { forMs: nonNegative }
+const nodeAndPeerFields = { node: checkName, peer: checkName }
+const nodeField = { node: checkName }
+const durationField = { forMs: checkNonNegative }
 
 /** The fields of each kind, besides `kind` and `at`. */
 const fieldsByKind: Readonly<Record<Fault["kind"], Readonly<Record<string, FieldValidator>>>> = {
-  partition: { ...duration, shape: oneOf("split", "oneWay", "ring"), nodes: nameList },
-  storm: { ...duration, lossRatio: ratio, duplicateRatio: ratio, extraMs: nonNegative },
-  slowLink: { ...duration, from: name, to: name, extraMs: nonNegative },
-  crash: {
-    ...node,
-    point: oneOf("now", "beforeWrite", "beforeSync", "afterSync", "betweenSends", "beforeAnswer"),
-    downMs: nonNegative,
-    keepRatio: ratio,
-    isTorn: flag,
-    losesDisk: flag
+  partition: {
+    ...durationField,
+    shape: oneOf("split", "oneWay", "ring"),
+    nodes: checkNameList
   },
-  pause: { ...node, ...duration },
-  slowDisk: { ...node, ...duration, syncMs: nonNegative },
-  slowApply: { ...node, ...duration, applyMs: nonNegative },
-  transfer: twoNodes,
-  campaign: twoNodes,
-  forgetLeader: twoNodes,
-  unreachable: twoNodes,
-  snapshot: { ...node, keep: nonNegative },
-  flood: { entries: nonNegative },
-  add: twoNodes,
-  promote: twoNodes,
-  demote: twoNodes,
-  remove: twoNodes,
-  replace: twoNodes,
-  jointReplace: twoNodes,
-  jointDemote: twoNodes
+  storm: {
+    ...durationField,
+    lossRatio: checkRatio,
+    duplicateRatio: checkRatio,
+    extraMs: checkNonNegative
+  },
+  slowLink: { ...durationField, from: checkName, to: checkName, extraMs: checkNonNegative },
+  crash: {
+    ...nodeField,
+    point: oneOf("now", "beforeWrite", "beforeSync", "afterSync", "betweenSends", "beforeAnswer"),
+    downMs: checkNonNegative,
+    keepRatio: checkRatio,
+    isTorn: checkBoolean,
+    losesDisk: checkBoolean
+  },
+  pause: { ...nodeField, ...durationField },
+  slowDisk: { ...nodeField, ...durationField, syncMs: checkNonNegative },
+  slowApply: { ...nodeField, ...durationField, applyMs: checkNonNegative },
+  transfer: nodeAndPeerFields,
+  campaign: nodeAndPeerFields,
+  forgetLeader: nodeAndPeerFields,
+  unreachable: nodeAndPeerFields,
+  snapshot: { ...nodeField, keep: checkNonNegative },
+  flood: { entries: checkNonNegative },
+  add: nodeAndPeerFields,
+  promote: nodeAndPeerFields,
+  demote: nodeAndPeerFields,
+  remove: nodeAndPeerFields,
+  replace: nodeAndPeerFields,
+  jointReplace: nodeAndPeerFields,
+  jointDemote: nodeAndPeerFields
 }
 
 /** The node names of a run: the initial voters, and two spares that may join later. */
@@ -82,7 +91,7 @@ export const validateFault = (fault: unknown, names: ReadonlyArray<string>): str
     return `kind is ${JSON.stringify(kind)}, and has to be one of ${Object.keys(fieldsByKind).join(", ")}`
   }
   for (const [field, check] of Object.entries({
-    at: nonNegative,
+    at: checkNonNegative,
     ...fieldsByKind[kind as Fault["kind"]]
   })) {
     const problem = check(record[field], names)

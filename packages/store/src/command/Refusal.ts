@@ -1,6 +1,6 @@
 /**
  * Defines the errors of commands and reads. A refused command changes only the database version and the
- * result stored for its sender.
+ * result that is stored for retries of the command.
  *
  * The replicated state stores a refusal as plain data (`Refused`), because an error object carries a stack,
  * which differs from node to node. Tags and fields are therefore a stored format, as well as a wire format.
@@ -175,7 +175,12 @@ export class CollectionFull extends Schema.TaggedError<CollectionFull>()("Collec
   }
 }
 
-/** @category errors @since 0.1.0 */
+/**
+ * A limit of the database would be exceeded. `what` names the counted thing, as in "operations in a batch".
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class LimitReached extends Schema.TaggedError<LimitReached>()("LimitReached", {
   what: Schema.String,
   max: Schema.Natural
@@ -204,7 +209,7 @@ export class SessionExpired extends Schema.TaggedError<SessionExpired>()("Sessio
 }
 
 /**
- * The sender has already acknowledged this sequence number, so its result was deleted.
+ * The command is a late duplicate: its session has acknowledged the result of `seq`, which was then deleted.
  *
  * @category errors
  * @since 0.1.0
@@ -233,7 +238,7 @@ export class TooManyUnacknowledged extends Schema.TaggedError<TooManyUnacknowled
   }
 }
 
-/** @category errors @since 0.1.0 */
+/** The caller has used this key for a different command. @category errors @since 0.1.0 */
 export class IdempotencyKeyReused extends Schema.TaggedError<IdempotencyKeyReused>()(
   "IdempotencyKeyReused",
   { key: Schema.String }
@@ -303,9 +308,9 @@ export const Refusal = Schema.Union([
   ApplyFailed
 ])
 
-/** @category models */
+/** A `Refusal` as plain data. @category models */
 export type Refused = typeof Refusal.Encoded
-/** @category models */
+/** An `OperationRefusal` as plain data. @category models */
 export type OperationRefused = typeof OperationRefusal.Encoded
 
 /**
@@ -333,7 +338,12 @@ export class CursorInvalid extends Schema.TaggedError<CursorInvalid>()("CursorIn
   }
 }
 
-/** The projection, sort or limit is invalid. @category errors @since 0.1.0 */
+/**
+ * A part of the query, such as its projection, sort or grouping, is invalid or exceeds a limit.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
 export class InvalidQuery extends Schema.TaggedError<InvalidQuery>()("InvalidQuery", {
   path: Schema.String,
   issue: Schema.String
@@ -351,7 +361,7 @@ export const ReadRefusal = Schema.Union([
   SortTooLarge,
   CursorInvalid
 ])
-/** @category models */
+/** A `ReadRefusal` as plain data. @category models */
 export type ReadRefused = typeof ReadRefusal.Encoded
 
 const formatIssue = ({ issue, path }: { readonly issue: string; readonly path: string }) =>

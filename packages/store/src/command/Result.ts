@@ -5,7 +5,8 @@ import { FieldsSchema } from "./Command.ts"
 import { Refusal, type Refused } from "./Refusal.ts"
 
 /**
- * The result of a successful command. This is a wire format.
+ * The result of a successful command, in the wire format of language 1. The type `Written` is wider: it
+ * also has the optional fields of `WrittenV2`.
  *
  * - `version`: the log index at which the command took effect.
  * - `matched`: the number of documents found. `modified`: the number added, changed or deleted.
@@ -30,7 +31,7 @@ export type Found = typeof Found.Type
  * `Written` with the fields that language 2 adds. It is a separate schema, because changing `Written` would
  * change the wire format for earlier releases.
  *
- * - `found`: the documents that `returning` asked for.
+ * - `found`: the affected documents, if the command's `returning` field asked for them.
  * - `next`: the cursor to continue with, if an update by filter stopped at its limit.
  *
  * @category schemas

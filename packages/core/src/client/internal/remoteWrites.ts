@@ -1,7 +1,8 @@
 /**
  * Implements a client's writes and transactions as calls of the database services.
  *
- * An operation that language 1 cannot express goes to a `V2` service, which nodes of earlier releases lack.
+ * An operation that language 1 cannot express (`requiresLatest`) goes to a `V2` service, which nodes of
+ * earlier releases lack.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -59,7 +60,8 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   /**
    * Runs a preview (a dry run) on the leader. A node that lacks the transaction's snapshot reports a
-   * conflict, and the preview is then repeated at `home`, the node that took the snapshot.
+   * conflict, and the preview is then repeated at `home`, the node that took the snapshot. If that node is
+   * gone, the preview fails with the conflict.
    */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
     Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
@@ -76,6 +78,7 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
         ? execute(operation, options)
         : orUpgradeNeeded(operation, execute(operation, options)),
     preview: (request, timeout) => orUpgradeNeeded(emptyTransaction, preview(request, timeout)),
+    // A reservation is only an advisory lock, so the transaction can run without it.
     reserve: (reservation) => Effect.ignore(call(Reserve, reservation))
   })
 })
@@ -90,20 +93,23 @@ const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
 const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallDetailed) {
   const random = yield* SecureRandom.SecureRandom
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
-  const { batcherFor, remainingMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
+  const { batcherFor, cappedTimeoutMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
   const writeWithoutSession = (operation: UserOperation, options: CallOptions) =>
     call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
 
-  /** Queues the write at once. Falls back to `slowPath` if no ticket is free or the session has expired. */
+  /**
+   * Queues the write at once. `prepared` is an operation whose documents have their ids. Falls back to
+   * `slowPath` if the session cannot issue a ticket without waiting, or has expired.
+   */
   const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
-    Effect.withFiber<Written, WriteError | CallError>((fiber) => {
+    Effect.withFiber<Written, Failure>((fiber) => {
       const refused = Validate.check(prepared)
       if (refused !== undefined) return refuse(refused)
       const request = Context.get(fiber.context, CurrentRequest)
       return Effect.callback((resume) => {
         const ticket = session.take()
         if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
-        const timeoutMs = remainingMs(timeout, request)
+        const timeoutMs = cappedTimeoutMs(timeout, request)
         const deadlineMs = nowMs() + timeoutMs
         // `release` returns true if the write did not run because its session had expired.
         const onExit = (exit: WriteBatcher.WriteExit) =>
@@ -132,10 +138,12 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const slowPath = Effect.fnUntraced(function* (
     operation: UserOperation,
     { idempotencyKey, timeout = defaultTimeoutMs }: WriteOptions = {}
-  ): Effect.fn.Return<Written, WriteError | CallError> {
+  ): Effect.fn.Return<Written, Failure> {
     const prepared = yield* withIds(random, operation)
     const refused = Validate.check(prepared)
     if (refused !== undefined) return yield* refuse(refused)
+    // `session` passes no ticket if the database has too many sessions, or too many writes have followed
+    // one that is still pending.
     if (idempotencyKey === undefined)
       return yield* session(timeout, (ticket, remaining) =>
         ticket === undefined
@@ -151,6 +159,7 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
     const { idempotencyKey, timeout = defaultTimeoutMs } = options
+    // Only `slowPath` resends an operation in language 1 after an outdated node has refused it.
     if (idempotencyKey !== undefined || canDowngrade(operation)) return slowPath(operation, options)
     const prepared = withIds(random, operation)
     // If `withIds` has finished synchronously, skip the `flatMap`.
@@ -169,7 +178,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
   const batcherFor = (operation: UserOperation) => (requiresLatest(operation) ? batcherV2 : batcher)
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
-  const remainingMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
+  const cappedTimeoutMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
     Math.min(millisOf(timeout), deadlineMs === Infinity ? Infinity : deadlineMs - nowMs())
 
   // The idempotency key is derived from the ticket, so an `UnknownOutcome` gives the caller a key to retry
@@ -183,7 +192,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
       batcherFor(operation)(
         WriteSession.keyOf(ticket),
         encode(operation, ticket),
-        remainingMs(timeout, request)
+        cappedTimeoutMs(timeout, request)
       )
     ).pipe(
       Effect.catch((error) =>
@@ -192,7 +201,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
           : Effect.fail(error)
       )
     )
-  return { batcherFor, remainingMs, nowMs, writeInSession }
+  return { batcherFor, cappedTimeoutMs, nowMs, writeInSession }
 })
 
 /** Whether the operation can be downgraded from language 2 to 1, by dropping its schema checks. */

@@ -13,7 +13,7 @@ import { reject, type Reads } from "./reads.ts"
  * Every aggregation first runs with this memory limit, concurrently with others. If it exceeds the limit, it
  * starts again with `memoryMaxBytes`, and only one such aggregation runs at a time.
  */
-const smallMaxBytes = 128 * 1024
+const firstAttemptMaxBytes = 128 * 1024
 
 export const make = (
   { pacer, stateFor }: Reads,
@@ -23,19 +23,19 @@ export const make = (
 
   const run = Effect.fnUntraced(function* (
     query: GroupQuery,
-    grouping: Aggregation.Grouping | QueryRefused,
+    parsed: Aggregation.Grouping | QueryRefused,
     options: ReadOptions = {}
   ) {
-    if (grouping._tag !== "Grouping") return yield* reject(grouping)
+    if (parsed._tag !== "Grouping") return yield* reject(parsed)
     /** Returns undefined if the groups need more than `maxBytes`. */
     const attempt = Effect.fnUntraced(function* (readOptions: ReadOptions, maxBytes: number) {
       const state = yield* stateFor(readOptions)
-      const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))
+      const result = yield* pacer.run(() => group(state, query, parsed, maxBytes))
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
       return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
     })
     return (
-      (yield* attempt(options, smallMaxBytes)) ??
+      (yield* attempt(options, firstAttemptMaxBytes)) ??
       // A local read is enough, because the first attempt has waited for the requested consistency.
       (yield* largeAggregationLock.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
       (yield* new InvalidQuery({

@@ -26,7 +26,7 @@ interface Options {
   readonly raftNode: () => RaftNode | undefined
   /** The leader and the members, as the other nodes last reported them. */
   readonly discovery: () => Discovery
-  /** This node's own log, which forwards no request to the leader. */
+  /** This node's own log. It rejects what it cannot serve locally, instead of forwarding it. */
   readonly local: ReplicatedLog["Service"]
   readonly nowMs: () => number
   readonly transport: RaftTransport["Service"]
@@ -42,12 +42,13 @@ export const make = (options: Options): LogMember["Service"] => {
   const { raftNode, discovery, id, local, nowMs } = options
   /** Whether this node is a voter, or the leader has replied that it is not needed as a member. */
   const hasRole = () => {
-    const current = raftNode()
-    if (current === undefined) return false
-    const isVoter = current.view.configuration.voters.includes(id)
-    return isVoter || (!current.hasLeader && discovery().isNeeded === false)
+    const raft = raftNode()
+    if (raft === undefined) return false
+    const isVoter = raft.view.configuration.voters.includes(id)
+    // `hasLeader` is true only on a member, so a replica has none even if `discovery` names the leader.
+    return isVoter || (!raft.hasLeader && discovery().isNeeded === false)
   }
-  const leaveOptions = { ...options, leader: () => leaderOf(options) }
+  const optionsWithLeader = { ...options, leader: () => leaderOf(raftNode(), discovery()) }
   return {
     local,
     status: Effect.sync(() => status(raftNode(), discovery(), id, nowMs())),
@@ -57,23 +58,19 @@ export const make = (options: Options): LogMember["Service"] => {
     recordSnapshotProgress: (member) => raftNode()?.transfers.recordProgress(member, nowMs()),
     awaitIsolated: pollUntil(options.isIsolated),
     awaitRole: pollUntil(hasRole),
-    transferLeadership: transferLeadership(leaveOptions),
-    // To remove itself, the leader must first transfer leadership, which `leave` does.
+    transferLeadership: transferLeadership(optionsWithLeader),
+    // If this node is the leader, it must transfer leadership before it removes itself, which `leave` does.
     remove: (node) =>
-      node === nodeOf(id) ? Leave.leave(leaveOptions) : Leave.remove(leaveOptions, node),
-    leave: Leave.leave(leaveOptions),
-    leaveForShutdown: Leave.leaveForShutdown(leaveOptions)
+      node === nodeOf(id) ? Leave.leave(optionsWithLeader) : Leave.remove(optionsWithLeader, node),
+    leave: Leave.leave(optionsWithLeader),
+    leaveForShutdown: Leave.leaveForShutdown(optionsWithLeader)
   }
 }
 
 /** The leader's node name: from Raft if this node is a member and knows it, otherwise from discovery. */
-const leaderOf = ({
-  raftNode,
-  discovery
-}: Pick<Options, "raftNode" | "discovery">): string | undefined => {
-  const current = raftNode()
-  const raftLeader = current?.hasLeader === true ? current.view.leader : undefined
-  return raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
+const leaderOf = (raftNode: RaftNode | undefined, discovery: Discovery): string | undefined => {
+  const raftLeader = raftNode?.hasLeader === true ? raftNode.view.leader : undefined
+  return raftLeader === undefined ? discovery.leader : nodeOf(raftLeader)
 }
 
 /** Handles a frame from the node `from`. Drops the messages in it that name another node as their sender. */
@@ -84,7 +81,7 @@ const receive = (
 ): RaftFrameResult => {
   const frame = Frame.decode(bytes)
   if ("issue" in frame) return frame
-  // Dropping the frame is safe, because Raft resends.
+  // If this node has no log with the frame's log id, it drops the frame. That is safe, because Raft resends.
   if (raftNode === undefined || frame.log !== raftNode.log) return undefined
   // An empty frame is a ping, with which a follower asks for the commit index.
   if (frame.messages.length === 0) raftNode.flushTo(from)
@@ -95,31 +92,36 @@ const receive = (
 /** Answers a `JoinLog` request, and tells the autopilot whether the caller is leaving or could join. */
 const join = (options: Options, request: JoinRequest): JoinResponse => {
   const { raftNode, durability, discovery, id, transport, autopilot } = options
-  const current = raftNode()
+  const raft = raftNode()
   // All members need the same durability, or an in-memory copy would count in a quorum like one on disk.
   if (request.durability === durability) {
     // Followers also record which nodes leave or could join, because any of them may be the next leader.
+    // If `leaves` is absent, an earlier mark stays.
     if (request.leaves === false) autopilot.unmarkLeaving(request.id)
     if (request.leaves === true) autopilot.markLeaving(request.id)
     // A node with a different log cannot become a member: it would drop this log's messages.
-    else if (request.log === undefined || request.log === current?.log)
+    else if (request.log === undefined || request.log === raft?.log)
       autopilot.addCandidate(request.id)
   }
+  // The request shows that the caller is up, so the transport may redial it at once.
   transport.resetBackoff(nodeOf(request.id))
-  if (current === undefined) return { id, durability, members: [] }
-  const { learners, voters } = current.view.configuration
-  const leader = leaderOf(options)
+  if (raft === undefined) return { id, durability, members: [] }
+  const { learners, voters } = raft.view.configuration
+  const leader = leaderOf(raft, discovery())
   const wanted = autopilot.needsMember(request.id)
   return {
     id,
     durability,
-    log: LogId.make(current.log),
-    holds: !current.isEmpty,
-    members: current.hasLeader ? [...voters, ...learners] : discovery().members,
+    log: LogId.make(raft.log),
+    holds: !raft.isEmpty,
+    members: raft.hasLeader ? [...voters, ...learners] : discovery().members,
     ...(leader !== undefined && { leader }),
     ...(wanted !== undefined && { wanted })
   }
 }
+
+/** The `faultTolerance` while no leader is known. A negative value means that writes have stopped. */
+const leaderlessTolerance = -1
 
 const status = (
   raftNode: RaftNode | undefined,
@@ -136,7 +138,7 @@ const status = (
       learners: [],
       commit: 0,
       retainedBytes: 0,
-      faultTolerance: -1
+      faultTolerance: leaderlessTolerance
     }
   const { configuration, log, role, term } = raftNode.view
   // A replica has no configuration of its own, so it reports the members that the other nodes named.
@@ -148,24 +150,19 @@ const status = (
     voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
   // A follower receives messages only from the leader, so it assumes that all voters are up.
   const responsiveCount = role === "leader" ? voters.filter(isResponsive).length : voters.length
+  const quorumSize = Math.floor(voters.length / 2) + 1
+  const followerRole = voters.includes(id) ? "voter" : learners.includes(id) ? "learner" : "replica"
   return {
-    role:
-      role === "leader"
-        ? "leader"
-        : voters.includes(id)
-          ? "voter"
-          : learners.includes(id)
-            ? "learner"
-            : "replica",
+    role: role === "leader" ? "leader" : followerRole,
     term,
-    leader: leaderOf({ raftNode: () => raftNode, discovery: () => discovery }),
+    leader: leaderOf(raftNode, discovery),
     voters: voters.map(nodeOf),
     learners: learners.map(nodeOf),
     commit: Math.max(log.commit, raftNode.committed.lastIndex),
     retainedBytes: raftNode.committed.retainedBytes,
     faultTolerance:
       raftNode.hasLeader || discovery.leader !== undefined
-        ? responsiveCount - (Math.floor(voters.length / 2) + 1)
-        : -1
+        ? responsiveCount - quorumSize
+        : leaderlessTolerance
   }
 }

@@ -25,28 +25,31 @@ export const committedIsDurable: Invariant = {
     const committedLog = new CommittedLog()
     // A lost disk never changes again, so its view can be retained.
     const lostDisks = new Map<IncarnationId, DiskView>()
+    /** The configuration of the node that last extended `committedLog`, at that moment. */
     let configuration = emptyConfiguration
     return (world, event) => {
       switch (event._tag) {
-        case "Stepped":
+        case "Stepped": {
           if (event.event._tag === "Persisted") {
             const problem = checkDurableIndex(event.node)
             if (problem !== undefined) return problem
           }
-          if (!committedLog.recordCommits(event.node)) return undefined
+          const hasNewCommits = committedLog.recordCommits(event.node)
+          if (!hasNewCommits) return undefined
           configuration = event.node.raft!.configuration
-          return checkCommit(
-            (id) => hasCommitted(world.node(id)?.disk ?? lostDisks.get(id), committedLog),
+          return checkQuorumHasEntry(
+            (id) => hasCommittedEntries(world.node(id)?.disk ?? lostDisks.get(id), committedLog),
             committedLog,
             configuration,
             event.node
           )
+        }
         case "DiskLost":
           lostDisks.set(event.id, event.disk)
           return checkNoQuorumLacksEntry(world, committedLog, configuration, event.node)
         case "Synced":
         case "Started":
-          return hasCommitted(event.node.disk, committedLog)
+          return hasCommittedEntries(event.node.disk, committedLog)
             ? undefined
             : checkNoQuorumLacksEntry(world, committedLog, configuration, event.node)
         default:
@@ -66,18 +69,24 @@ const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined =>
 }
 
 /** Whether the disk has all committed entries. By log matching (RA3), checking the last one is enough. */
-const hasCommitted = (disk: DiskView | undefined, committedLog: CommittedLog): boolean =>
+const hasCommittedEntries = (disk: DiskView | undefined, committedLog: CommittedLog): boolean =>
   disk !== undefined &&
   (disk.snapshot.index >= committedLog.lastIndex ||
     disk.term(committedLog.lastIndex) === committedLog.term(committedLog.lastIndex))
 
-const checkCommit = (
+/** Whether the voters that satisfy `predicate` form a quorum. True if there are no voters. */
+const isQuorum = (
+  configuration: Configuration,
+  predicate: (id: IncarnationId) => boolean
+): boolean => voteResult(configuration, predicate) === "won"
+
+const checkQuorumHasEntry = (
   hasEntry: (id: IncarnationId) => boolean,
   committedLog: CommittedLog,
   configuration: Configuration,
   { name }: SimNode
 ): string | undefined => {
-  if (voteResult(configuration, hasEntry) === "won") return undefined
+  if (isQuorum(configuration, hasEntry)) return undefined
   const votersWithoutEntry = configuration.voters.filter((id) => !hasEntry(id))
   return `${name} committed ${committedLog.lastIndex}, which is not on the disks of ${votersWithoutEntry.join(", ")}`
 }
@@ -88,11 +97,12 @@ const checkNoQuorumLacksEntry = (
   configuration: Configuration,
   { name }: SimNode
 ): string | undefined => {
-  const lacksEntry = (id: string) => {
+  // If an id has no node, its disk was lost. It never votes again, so it cannot help to elect a leader.
+  const lacksEntry = (id: IncarnationId) => {
     const node = world.node(id)
-    return node !== undefined && !hasCommitted(node.disk, committedLog)
+    return node !== undefined && !hasCommittedEntries(node.disk, committedLog)
   }
-  if (configuration.voters.length === 0 || voteResult(configuration, lacksEntry) !== "won") {
+  if (configuration.voters.length === 0 || !isQuorum(configuration, lacksEntry)) {
     return undefined
   }
   return `with the disk of ${name}, a quorum lacks the committed entry ${committedLog.lastIndex}`

@@ -22,12 +22,12 @@ export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTes
     assert(Option.isNone(yield* withRetry(leader.snapshots.latest)), "a new log has no snapshot")
     const chunks = Array.from({ length: 5 }, (_, index) => new Uint8Array(200_000).fill(index))
     yield* writeSnapshot(leader, LogIndex.make(indexes[2]!), Stream.fromIterable(chunks))
-    const older = yield* writeSnapshot(
+    const olderWriteResult = yield* writeSnapshot(
       leader,
       LogIndex.make(indexes[0]!),
       Stream.make(encodeText("old"))
     )
-    assertEqual(older.index, indexes[2], "an older snapshot does not replace the latest")
+    assertEqual(olderWriteResult.index, indexes[2], "an older snapshot does not replace the latest")
     const latest = Option.getOrThrow(yield* withRetry(leader.snapshots.latest))
     assertEqual(
       [latest.index, latest.bytes],
@@ -47,13 +47,13 @@ export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTes
     const { leader } = yield* open()
     const index = yield* append(leader, "a")
     const writeStarted = yield* Deferred.make<void>()
-    const endlessStream = Stream.concat(
+    const stalledStream = Stream.concat(
       Stream.make(encodeText("half")),
       Stream.fromEffectDrain(
         Effect.andThen(Deferred.succeed(writeStarted, undefined), Effect.never)
       )
     )
-    const writeFiber = yield* Effect.forkChild(writeSnapshot(leader, index, endlessStream))
+    const writeFiber = yield* Effect.forkChild(writeSnapshot(leader, index, stalledStream))
     yield* Deferred.await(writeStarted)
     yield* Fiber.interrupt(writeFiber)
     assert(
