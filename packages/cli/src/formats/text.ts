@@ -15,24 +15,24 @@ export type Text = Stream.Stream<string, Unusable>
  */
 export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: string) {
   const isGzip = (yield* firstBytes(bytes)).startsWith("\x1f\x8b")
-  const plain = isGzip ? gunzip(bytes) : bytes
-  const first = yield* firstBytes(plain)
+  const uncompressed = isGzip ? gunzip(bytes) : bytes
+  const prefix = yield* firstBytes(uncompressed)
   // The magic numbers of zip (also .xlsx) and of .xls.
-  if (first.startsWith("PK\x03\x04") || first.startsWith("\xd0\xcf\x11\xe0"))
+  if (prefix.startsWith("PK\x03\x04") || prefix.startsWith("\xd0\xcf\x11\xe0"))
     return yield* failCommand(
       "the input is a spreadsheet or a zip archive; save it as CSV, or unpack it"
     )
-  if (first.includes("distri snapshot") && first.includes("\0"))
+  if (prefix.includes("distri snapshot") && prefix.includes("\0"))
     return yield* failCommand(`the input is a backup; use "distri restore"`)
-  if (first.includes("\0\0\0") || first.slice(2, 4) === "\0\0")
+  if (prefix.includes("\0\0\0") || prefix.slice(2, 4) === "\0\0")
     return yield* failCommand(
       "the input is binary or UTF-32; save it as UTF-8. Convert BSON with bsondump first"
     )
-  const text = decode(plain, encoding ?? detectEncoding(first))
+  const text = decode(uncompressed, encoding ?? detectEncoding(prefix))
   return { text, start: yield* Stream.mkString(Stream.take(text, 1)) }
 })
 
-/** Up to 64 leading bytes, as a string with one character per byte. */
+/** Up to 64 leading bytes of the first chunk, as a string with one character per byte. */
 const firstBytes = (bytes: Bytes) =>
   Effect.map(Stream.runHead(bytes), (chunk) =>
     Buffer.from(Option.getOrElse(chunk, () => new Uint8Array())).toString("latin1", 0, 64)
@@ -46,10 +46,10 @@ const gunzip = (bytes: Bytes): Bytes =>
   })
 
 /** Without a byte order mark, UTF-16 shows in the zero bytes of its ASCII characters. */
-const detectEncoding = (first: string): string => {
-  if (first.startsWith("\xff\xfe")) return "utf-16le"
-  if (first.startsWith("\xfe\xff")) return "utf-16be"
-  const zero = first.indexOf("\0")
+const detectEncoding = (prefix: string): string => {
+  if (prefix.startsWith("\xff\xfe")) return "utf-16le"
+  if (prefix.startsWith("\xfe\xff")) return "utf-16be"
+  const zero = prefix.indexOf("\0")
   return zero < 0 ? "utf-8" : zero % 2 === 0 ? "utf-16be" : "utf-16le"
 }
 

@@ -40,6 +40,7 @@ export class Locks extends Collection.make(`${prefix}locks`, {
   document: Schema.Struct({ _id: Schema.String, lease: Schema.String })
 }) {}
 
+/** One per stored request to an entity. */
 export class Requests extends Collection.make(`${prefix}requests`, {
   document: Schema.Struct({
     _id: Schema.String,
@@ -58,6 +59,7 @@ export class Requests extends Collection.make(`${prefix}requests`, {
      * revision is that index.
      */
     position: Schema.optionalKey(Schema.Number),
+    /** True until the final reply is stored. */
     isPending: Schema.Boolean,
     finishedAt: Schema.optionalKey(Schema.Number),
     /** The id of the latest reply. */
@@ -79,6 +81,7 @@ export class Requests extends Collection.make(`${prefix}requests`, {
 }) {}
 export type Request = Collection.Type<typeof Requests>
 
+/** One per chunk of a streamed reply, and one per final reply. */
 export class Replies extends Collection.make(`${prefix}replies`, {
   document: Schema.Struct({
     _id: Schema.String,
@@ -90,9 +93,11 @@ export class Replies extends Collection.make(`${prefix}replies`, {
   indexes: [{ name: "request", keys: ["request", "sequence"] }]
 }) {}
 
+/** One per element of a `PersistedQueue`. */
 export class Jobs extends Collection.make(`${prefix}jobs`, {
   document: Schema.Struct({
     _id: Schema.String,
+    /** The hash of the queue's name. */
     queue: Schema.String,
     /** `{ id, element }` as JSON. */
     item: Schema.String,
@@ -109,7 +114,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
 }) {}
 export type Job = Collection.Type<typeof Jobs>
 
-/** Reads this node's replica, which has all writes of this node. */
+/** The options of a read from this node's replica, which has all writes of this node. */
 export const local = { consistency: "local" } as const
 
 /** Opens a collection whose reads fail on an undecodable document, which would otherwise seem missing. */
@@ -164,7 +169,7 @@ export const makeCheckQuota = Effect.fnUntraced(function* (bytesMax: number) {
     isFull = bytes >= bytesMax
     if (!isFull) return
     const error = new ClusterStorageFull({ bytes, bytesMax })
-    // Workflows retry without logging the cause.
+    // Logged here, because a workflow retries after this error without logging it.
     if (!wasFull) yield* Effect.logError(error.message)
     return yield* error
   })
@@ -178,7 +183,10 @@ export const hashOf = (...names: ReadonlyArray<string>): string => {
   return Hex.encode(hash.digest().subarray(0, 16))
 }
 
-/** The default limit leaves room for the other fields in a document of 512 KiB. */
+/**
+ * Serializes `value`, or fails if it exceeds `bytesMax`. `what` names the value in the error. The default
+ * limit leaves room for the other fields in a document of 512 KiB.
+ */
 export const toJson = (
   what: string,
   value: unknown,

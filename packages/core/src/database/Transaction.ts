@@ -41,6 +41,7 @@ import type { Changes, Guard, Upsert } from "./TypedUpdate.ts"
 export class TransactionTimedOut extends Schema.TaggedError<TransactionTimedOut>()(
   "TransactionTimedOut",
   {
+    /** The number of attempts that ended in a conflict. */
     conflicts: Schema.Natural
   }
 ) {
@@ -53,18 +54,18 @@ export class TransactionTimedOut extends Schema.TaggedError<TransactionTimedOut>
 
 /** @category models */
 export interface TransactionOptions {
-  /** For all attempts together. Default 10 s. A commit that has begun gets at least a second. */
+  /** For all attempts together. Default 10 s. A commit gets at least 1 s, so it can outlast the timeout. */
   readonly timeout?: Duration.Input | undefined
 }
 
 /** Runs a generator function, or a function that returns an effect, as a transaction. @category models */
-export type RunTransaction<E = never> = <A, Step extends Effect.Effect<any, any, any>>(
-  body: (tx: Transaction) => { [Symbol.iterator](): Iterator<Step, A, never> },
+export type RunTransaction<E = never> = <A, Yielded extends Effect.Effect<any, any, any>>(
+  body: (tx: Transaction) => { [Symbol.iterator](): Iterator<Yielded, A, never> },
   options?: TransactionOptions
 ) => Effect.Effect<
   A,
-  Effect.Error<Step> | WriteError | TransactionTimedOut | E,
-  Effect.Services<Step>
+  Effect.Error<Yielded> | WriteError | TransactionTimedOut | E,
+  Effect.Services<Yielded>
 >
 
 /** A write that a transaction can contain. @category models */

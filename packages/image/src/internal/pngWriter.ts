@@ -19,9 +19,9 @@ const ihdrBytes = 13
 const zlibOffset = signature.length + chunkOverhead + ihdrBytes + 8
 
 const zlibBytes = ({ height, width }: Size): number => {
-  const scanlineBytes = (width * 3 + 1) * height
+  const allRowsBytes = (width * 3 + 1) * height
   // The zlib header, the rows, the block headers and the Adler-32 checksum.
-  return 2 + scanlineBytes + 5 * Math.ceil(scanlineBytes / blockMaxBytes) + 4
+  return 2 + allRowsBytes + 5 * Math.ceil(allRowsBytes / blockMaxBytes) + 4
 }
 
 /** The exact size of the file that `writeStoredPng` writes: headers, zlib stream, IDAT checksum, IEND. */
@@ -46,7 +46,8 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
     offset += 5
   }
   const adler = new Adler32()
-  let crcEnd = zlibOffset - 4 // the checksum of a chunk covers its type
+  // `crc` covers the IDAT chunk up to this offset, starting with the chunk's type.
+  let crcEnd = zlibOffset - 4
   let crc = 0
   const updateCrc = () => {
     crc = crc32(file.subarray(crcEnd, offset), crc)
@@ -54,8 +55,8 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
   }
 
   for (let y = 0; y < size.height; y++) {
-    // Each row starts with its filter type, 0 (none). The buffer is already zeroed.
     if (blockFreeBytes === 0) openBlock()
+    // Each row starts with its filter type, 0 (none). The buffer is already zeroed.
     offset++
     blockFreeBytes--
     remainingBytes--

@@ -21,11 +21,15 @@ const leaseMs = 4000
 
 /** A stored format. `EngineStatus` describes the fields; `holder` is its `leader`. */
 const Lease = Schema.Struct({
+  /** Absent before the first election, and after the holder has resigned. */
   holder: Schema.optional(Schema.Struct({ node: Schema.String, address: Address })),
   term: Schema.Natural,
   commit: Schema.Natural,
   faultTolerance: Schema.Int
 })
+
+/** `EngineStatus` reports an outage as a negative fault tolerance. */
+const outage = -1
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
@@ -34,7 +38,7 @@ export const start = Effect.fnUntraced(function* (
   state: LogState,
   { address, node }: EngineNode["Service"]
 ) {
-  let lease: typeof Lease.Type = { term: 0, commit: 0, faultTolerance: -1 }
+  let lease: typeof Lease.Type = { term: 0, commit: 0, faultTolerance: outage }
   const { get, swap } = register(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
   const lock = yield* Semaphore.make(1)
@@ -54,14 +58,15 @@ export const start = Effect.fnUntraced(function* (
   const acquireOrRenew = Effect.gen(function* () {
     yield* read
     const isFree = lease.holder === undefined || (yield* nowMs) - seen.sinceMs > leaseMs
-    if (hasResigned || state.regression || !(isFree || isHolder())) return
+    const hasLostEntries = state.regression !== undefined
+    if (hasResigned || hasLostEntries || !(isFree || isHolder())) return
     const faultTolerance = yield* monitor.inspect
     const term = lease.term + (isHolder() ? 0 : 1)
     const renewed = { holder: { node, address }, term, commit: state.commit, faultTolerance }
-    const startMs = yield* nowMs
+    const beforeSwapMs = yield* nowMs
     yield* swap(seen.revision, renewed)
     lease = renewed
-    renewedAtMs = startMs
+    renewedAtMs = beforeSwapMs
   }).pipe(
     // The compare-and-set lost to another write.
     Effect.catchIf(
@@ -88,12 +93,13 @@ export const start = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(Effect.forever(Effect.delay(acquireOrRenew, renewEvery)))
   return {
     resign,
+    /** Unlike `isHolder`, false once the lease may have expired. */
     leads: Effect.map(nowMs, (ms) => isHolder() && ms - renewedAtMs < leaseMs),
     status: Effect.sync((): EngineStatus => ({
       leader: lease.holder,
       term: lease.term,
       commit: state.commit,
-      faultTolerance: monitor.isFailing() ? -1 : lease.faultTolerance
+      faultTolerance: monitor.isFailing() ? outage : lease.faultTolerance
     }))
   }
 })

@@ -46,9 +46,9 @@ export const check = <State, Input, Output>(
   const maxSteps = options.maxSteps ?? 10_000_000
   const problem = validateHistory(history)
   if (problem !== undefined) return { _tag: "Refused", problem }
-  const partitions = partitionsOf(model, history)
-  if (!Array.isArray(partitions)) return partitions
-  let undecided = partitions
+  const partitionsOrFailure = partitionsOf(model, history)
+  if (!Array.isArray(partitionsOrFailure)) return partitionsOrFailure
+  let undecided = partitionsOrFailure
   let steps = 0
   for (let budget = 10_000; undecided.length > 0; budget *= 10) {
     const stillUndecided: typeof undecided = []
@@ -150,7 +150,8 @@ const replay = <State, Input, Output>(
 
 /**
  * The operations that could follow the order found so far, whose indexes are in `linearized`: the remaining
- * operations that were called no later than the first of them returned. Omits those with an unknown outcome.
+ * operations that were called no later than the earliest return among them. Omits those with an unknown
+ * outcome.
  */
 const nextCandidates = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,

@@ -3,7 +3,8 @@
  * write needs its id or one of its unique keys, the write removes the expired document first.
  *
  * A `Draft` is the working copy of the state while one log entry is applied. `Work` is a computation that can
- * pause (see `Work.ts`). Refusals are returned as values, which the checks of `_tag` pass on.
+ * pause (see `Work.ts`). Refusals are returned as values: a check such as `_tag !== "Growth"` names the tag
+ * of success, and passes a refusal on.
  */
 import type { AddDocument, DeleteDocument, Update, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -57,7 +58,7 @@ export const update = (
 }
 
 /**
- * Updates `document` and stores the result. `before` is its stored form, or undefined for an upsert.
+ * Updates `document` and stores the result. `before` is its stored form, or undefined for a new document.
  *
  * @category combinators
  */
@@ -89,6 +90,7 @@ export const updateStored = Work.fn(function* (
     collection,
     updated.document,
     draft.state.index,
+    // The result of `applyChanges` is already normalized.
     op.replace && normalize
   )
   if (candidate._tag !== "Stored") return candidate
@@ -99,7 +101,7 @@ export const updateStored = Work.fn(function* (
   const after = before !== undefined && isSame(before, candidate.stored) ? before : candidate.stored
   const outcome =
     after === before
-      ? Draft.writtenResult(draft, 1, 0, id)
+      ? Draft.writtenResult(draft, /* matched */ 1, /* modified */ 0, id)
       : yield* Work.wait(put(draft, collection, after, existing))
   if (op.returning === undefined || outcome._tag !== "Written") return outcome
   const returned = op.returning === "before" ? before : after

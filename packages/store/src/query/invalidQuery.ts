@@ -11,7 +11,7 @@ export const invalidQuery = (path: string, issue: string): QueryRefused => ({
   issue
 })
 
-/** Validates `skip` and `limit`. Either may be absent. @category predicates */
+/** Validates `skip` and `limit`. The defaults only make an absent option pass. @category predicates */
 export const checkSkipAndLimit = (skip = 0, limit = 1): QueryRefused | undefined => {
   if (!Number.isSafeInteger(skip) || skip < 0)
     return invalidQuery("skip", "the number to skip must be an integer from 0")

@@ -18,13 +18,13 @@ const modulus = 2 ** 52
 export const of = (text: string): number => {
   let low = lowSeed
   let high = highSeed
-  const even = text.length & ~1
-  for (let at = 0; at < even; at += 2) {
+  const evenLength = text.length & ~1
+  for (let at = 0; at < evenLength; at += 2) {
     const word = text.charCodeAt(at) | (text.charCodeAt(at + 1) << 16)
     low = Math.imul(rotate(low ^ word, 13), lowFactor)
     high = Math.imul(rotate(high ^ word, 17), highFactor)
   }
-  const last = even < text.length ? text.charCodeAt(even) : 0
+  const last = evenLength < text.length ? text.charCodeAt(evenLength) : 0
   return finish(low, high, last, text.length)
 }
 
@@ -32,13 +32,13 @@ export const of = (text: string): number => {
 export const ofUnits = (units: Uint16Array, length: number): number => {
   let low = lowSeed
   let high = highSeed
-  const even = length & ~1
-  for (let at = 0; at < even; at += 2) {
+  const evenLength = length & ~1
+  for (let at = 0; at < evenLength; at += 2) {
     const word = units[at]! | (units[at + 1]! << 16)
     low = Math.imul(rotate(low ^ word, 13), lowFactor)
     high = Math.imul(rotate(high ^ word, 17), highFactor)
   }
-  return finish(low, high, even < length ? units[even]! : 0, length)
+  return finish(low, high, evenLength < length ? units[evenLength]! : 0, length)
 }
 
 /** @category combinators */
@@ -62,10 +62,10 @@ const highFactor = 0x1b873593
 const rotate = (lane: number, by: number) => (lane << by) | (lane >>> (32 - by))
 
 const finish = (low: number, high: number, last: number, length: number) => {
-  const left = Math.imul(rotate(low ^ last, 13), lowFactor)
-  const right = Math.imul(rotate(high ^ last, 17), highFactor)
-  const mixed = mix(left ^ length ^ (right >>> 11))
-  return (mix(right ^ mixed) & 0xfffff) * 2 ** 32 + mixed
+  const finalLow = Math.imul(rotate(low ^ last, 13), lowFactor)
+  const finalHigh = Math.imul(rotate(high ^ last, 17), highFactor)
+  const mixed = mix(finalLow ^ length ^ (finalHigh >>> 11))
+  return (mix(finalHigh ^ mixed) & 0xfffff) * 2 ** 32 + mixed
 }
 
 const mix = (lane: number) => {

@@ -4,7 +4,7 @@
  * If the request certainly did not start, the call tries another node at once, at no cost to the retry budget
  * (`RetryBudget.ts`). If the request may have started, the call is retried only if its service is idempotent,
  * and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling
- * a call, no third node is tried: the handler may be crashing them.
+ * a call, no third node is tried: the handler may be crashing them. The database's services are exempt.
  *
  * The caller supplies the time, the random number and the budget.
  */
@@ -54,7 +54,7 @@ export interface State {
   readonly repeat: Repeat
   /** Nodes that are not asked again until the next `Wait`. */
   readonly exclude: ReadonlySet<NodeId>
-  /** Nodes that can never serve this call. */
+  /** Nodes that can never serve this call. Always a subset of `exclude`. */
   readonly incompatible: ReadonlySet<NodeId>
   /** The number of `Wait` decisions so far, which sets the backoff. */
   readonly backoffs: number
@@ -98,8 +98,9 @@ const backoffMinMs = 10
 const backoffMaxMs = 1000
 
 /**
- * Decides the next step after an attempt at `node`. `remainingMs`: the time until the deadline. `random`: 0
- * to 1, for jitter. `tryWithdraw` takes one retry from the budget, and returns `false` if none is left.
+ * Decides the next step after an attempt at `node`, which is undefined if no node was chosen. `remainingMs`:
+ * the time until the deadline. `random`: 0 to 1, for jitter. `tryWithdraw` takes one retry from the budget,
+ * and returns `false` if none is left.
  */
 export const step = (
   state: State,

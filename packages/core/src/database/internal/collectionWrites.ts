@@ -29,7 +29,7 @@ export const make = <S extends DocumentSchema, E>(
   ) =>
     Effect.flatMap(operation, (encoded) => documents.execute(encoded, { idempotencyKey, timeout }))
 
-  const decodeFound = (written: Written) =>
+  const withDecodedDocuments = (written: Written) =>
     written.found === undefined
       ? Effect.succeed<unknown>(written)
       : Effect.map(Effect.forEach(written.found, codec.decode), (found) => ({
@@ -39,8 +39,9 @@ export const make = <S extends DocumentSchema, E>(
         }))
   // TypeScript cannot resolve the result type, which depends on the option `returning`.
   const decodeResult = <E2>(result: Effect.Effect<Written, E2>) =>
-    Effect.flatMap(result, decodeFound) as never
+    Effect.flatMap(result, withDecodedDocuments) as never
   const write = (...args: Parameters<typeof execute>) => decodeResult(execute(...args))
+  /** Like `write`, but returns only the affected document, as an `Option`. */
   const findAndModify = (...args: Parameters<typeof execute>) =>
     Effect.flatMap(execute(...args), ({ found }) =>
       found?.[0] === undefined ? Effect.succeedNone : codec.decodeSome(found[0])

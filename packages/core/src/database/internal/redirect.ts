@@ -7,7 +7,10 @@ import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 
-/** Runs a read within the request's remaining time, and redirects it if this node is unavailable. */
+/**
+ * Runs a read within the request's remaining time, but at most `waitMax`. Redirects the read if this node is
+ * unavailable.
+ */
 export const serveRead = <A, E extends ReadError | WatchError | WriteError>(
   read: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
 ) =>
@@ -24,8 +27,8 @@ const waitMax = Duration.seconds(5)
 
 /**
  * Redirects a request that failed with `Unavailable`, since this node may be partitioned or stopped while
- * others work. Returns normally if the caller should get the error instead, for example because too little
- * time is left. `started`: part of the request may have taken effect.
+ * others work. A redirect ends the handler, so this returns only if the caller should get the error instead,
+ * for example because too little time is left. `started`: part of the request may have taken effect.
  */
 export const redirectUnavailable = Effect.fnUntraced(function* (
   { reason }: Unavailable,
@@ -43,7 +46,7 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
   if (reason === "LogRegressed" || reason === "WrongCluster" || reason === "Unsupported")
     return yield* redirect(`its database replica has stopped (${reason})`, { started })
   const remaining = yield* timeLeft
-  if (transientReasons.includes(reason) && Duration.isGreaterThan(remaining, timeLeftMin))
+  if (transientReasons.includes(reason) && Duration.isGreaterThan(remaining, minTimeLeft))
     return yield* redirect(`its replicated log is unavailable (${reason})`, { started })
 })
 
@@ -53,12 +56,12 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
  */
 export const redirectAmbiguous = Effect.gen(function* () {
   const remaining = yield* timeLeft
-  if (Duration.isGreaterThan(remaining, timeLeftMin))
+  if (Duration.isGreaterThan(remaining, minTimeLeft))
     return yield* redirect("the outcome of a write is unknown on this node", { started: true })
 })
 
 /** With less time left than this, a retry on another node is not worthwhile. */
-const timeLeftMin = Duration.millis(redirectMinMs)
+const minTimeLeft = Duration.millis(redirectMinMs)
 
 const transientReasons: ReadonlyArray<Unavailable["reason"]> = [
   "NoLeader",

@@ -62,18 +62,18 @@ export const make = Effect.fnUntraced(function* (
   ) {
     const owner = yield* ownerFor(caller)
     const session = id ?? (yield* random.ulid)
-    const opening = { _tag: "OpenSession", owner, session } as const
-    const refused = Validate.check(opening)
+    const operation = { _tag: "OpenSession", owner, session } as const
+    const refused = Validate.check(operation)
     if (refused !== undefined) return yield* refuse(refused)
-    yield* propose.one(opening, systemSender, session, timeout, caller)
+    yield* propose.one(operation, systemSender, session, timeout, caller)
     return session
   })
 
   const write = makeWrite(random, propose, pacer)
 
   const inSession = WriteSession.make((timeout) => open(undefined, timeout, "local"))
-  // A write without a key goes into this node's own session, or gets a random key if it gets no ticket.
-  // Its caller cannot retry it on another node, so it is treated as local.
+  // A write without a key takes a ticket of this node's own session, or a random key if none is available.
+  // It counts as "local" even from a remote caller, which has no key with which to retry it on another node.
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
     inSession(timeout, (ticket, remaining) =>
       ticket === undefined
@@ -92,8 +92,9 @@ export const make = Effect.fnUntraced(function* (
       // A key of the form `session/ID/SEQ` retries a write of a session.
       const ticket = WriteSession.ticketOf(key)
       if (ticket === undefined) return write(operation, key, timeout, caller)
+      // The session of another owner is refused like an unknown one (SE5).
       return Effect.flatMap(CurrentRequest, (request) =>
-        caller === "local" || owns(replica.current(), ownerOf(request), ticket.session)
+        caller === "local" || owns(replica.current(), remoteOwnerOf(request), ticket.session)
           ? write(operation, ticket, timeout, caller)
           : refuse(sessionExpired(ticket.session))
       )
@@ -118,16 +119,16 @@ const makeExecuteAll =
     timeout: Duration.Input
   ): Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError> =>
     Effect.withFiber(({ context }) => {
-      const owner = ownerOf(Context.get(context, CurrentRequest))
+      const owner = remoteOwnerOf(Context.get(context, CurrentRequest))
       const parsed: Array<Parsed> = []
       const collect = (command: Parsed) => parsed.push(command)
-      const parsing = pacer.start(() =>
+      const parseAll = pacer.start(() =>
         // `copyToSlab` copies the bytes, so that the log does not retain the whole request buffer.
         Work.reduce(commands, 0, (_, data) =>
           Work.andThen(parseCommand(copyToSlab(data), replica.current(), owner), collect)
         )
       )
-      return Effect.flatMap(parsing, () => {
+      return Effect.flatMap(parseAll, () => {
         // The cache saves decoding the commands again when this node applies them.
         for (const each of parsed)
           if (Result.isSuccess(each)) replica.cacheDecoded(each.success.data, each.success.command)
@@ -147,20 +148,22 @@ const makeWrite = (
     timeout: Duration.Input,
     caller: Caller
   ) {
-    const prepared = yield* withIds(random, operation)
+    const operationWithIds = yield* withIds(random, operation)
     const owner = yield* ownerFor(caller)
-    const checked = yield* pacer.start(() =>
-      Work.andThen(Validate.checkInSteps(prepared), (refused): Result.Result<Sender, WriteError> =>
-        refused === undefined
-          ? Result.succeed(senderOf(prepared, keyOrTicket, owner))
-          : Propose.reject(refused)
+    const senderOrError = yield* pacer.start(() =>
+      Work.andThen(
+        Validate.checkInSteps(operationWithIds),
+        (refused): Result.Result<Sender, WriteError> =>
+          refused === undefined
+            ? Result.succeed(senderOf(operationWithIds, keyOrTicket, owner))
+            : Propose.reject(refused)
       )
     )
-    const sender = yield* Effect.fromResult(checked)
+    const sender = yield* Effect.fromResult(senderOrError)
     const invalidSender = Validate.checkSender(sender)
     if (invalidSender !== undefined) return yield* refuse(invalidSender)
     const id = typeof keyOrTicket === "string" ? keyOrTicket : WriteSession.keyOf(keyOrTicket)
-    return yield* propose.one(prepared, sender, id, timeout, caller)
+    return yield* propose.one(operationWithIds, sender, id, timeout, caller)
   })
 
 const senderOf = (
@@ -177,7 +180,13 @@ const senderOf = (
  * a handler's key, such as a payment id, deduplicates across the clients that it serves.
  */
 const ownerFor = (caller: Caller): Effect.Effect<string> =>
-  caller === "remote" ? Effect.map(CurrentRequest, ownerOf) : Effect.succeed(sharedOwner)
+  caller === "remote" ? Effect.map(CurrentRequest, remoteOwnerOf) : Effect.succeed(sharedOwner)
+
+/** Keys and sessions are scoped to their caller, so guessing a key cannot reach another caller's write. */
+const remoteOwnerOf = ({ sent }: Request): string => sent?.owner ?? sharedOwner
+
+/** Owns the keys and sessions of local writes, and of remote callers that have no identity. */
+const sharedOwner = "anyone"
 
 export const refuse = (refused: Refused) => Effect.fromResult(Propose.reject(refused))
 
@@ -204,12 +213,6 @@ const parseCommand = (data: Uint8Array, state: State, owner: string): Work.Work<
         : Propose.reject(refused)
     })
   })
-
-/** Owns the keys and sessions of local writes, and of remote callers that have no identity. */
-const sharedOwner = "anyone"
-
-/** Keys and sessions are scoped to their caller, so guessing a key cannot reach another caller's write. */
-const ownerOf = ({ sent }: Request): string => sent?.owner ?? sharedOwner
 
 /** Whether `owner` opened the session. A session unknown here passes, and is checked when applied. */
 const owns = ({ sessions }: State, owner: string, session: string): boolean => {

@@ -13,7 +13,7 @@ import type { ListChange } from "../Records.ts"
 /** `after` is the cursor: the `next` of the previous page, or "" for the first page. */
 export const streamPages = <A, E>(
   fetchPage: (
-    after?: string
+    after: string
   ) => Effect.Effect<{ readonly items: ReadonlyArray<A>; readonly next?: string | undefined }, E>
 ): Stream.Stream<A, E> =>
   Stream.paginate("", (after) =>

@@ -16,13 +16,14 @@ import * as Reservations from "./reservations.ts"
 
 /**
  * Makes the cache of the transactions' snapshots. The node is not notified when a transaction ends, so a full
- * cache evicts its least recently used snapshot, even one that was just read. It also evicts a snapshot once
- * `staleBytesMax` of documents were replaced or deleted. A transaction that loses its snapshot is retried.
+ * cache evicts its least recently used snapshot, even one that was just read (`evictAfterMs`). It also evicts
+ * a snapshot once `staleBytesMax` of documents were replaced or deleted. A transaction that loses its
+ * snapshot is retried.
  */
 export const makeSnapshots = (staleBytesMax: number) =>
   SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })
 
-/** `home` is this node's address. */
+/** `home` is this node's address. Each reply includes it, to name the node that keeps the snapshot. */
 export const make = Effect.fnUntraced(function* (
   { stateFor }: ReadConsistency,
   snapshots: SnapshotCursors.SnapshotCursors,
@@ -42,10 +43,10 @@ export const make = Effect.fnUntraced(function* (
       if (state === undefined) return yield* Effect.fromResult(reject(conflict))
       // The id includes the time, because a cloud that lost its data starts a new log and reuses indexes.
       const id = `${state.index}@${state.time}`
+      // A preview without a read is the last of its attempt, so it needs no snapshot afterwards.
       if (read !== undefined) snapshots.open(id, state, nowMs)
-      const outcome = yield* pacer.run(() =>
-        preview(state, Math.max(state.time, Math.floor(nowMs)), write, read)
-      )
+      const currentDateMs = Math.max(state.time, Math.floor(nowMs))
+      const outcome = yield* pacer.run(() => preview(state, currentDateMs, write, read))
       if (outcome._tag !== "Preview") return yield* Effect.fromResult(reject(outcome))
       return { ...outcome, snapshot: { home, id } }
     })
