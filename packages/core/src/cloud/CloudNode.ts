@@ -63,7 +63,7 @@ import { type ListenFailed, type Transport, transportOf } from "../transport/Tra
 import { AccessServices } from "./AccessServices.ts"
 import * as BackupService from "./BackupService.ts"
 import { Extension } from "./Extension.ts"
-import { databaseVersion } from "./internal/databaseVersion.ts"
+import { makeVersionReader } from "./internal/databaseVersion.ts"
 import * as ExternalLog from "./internal/externalLog.ts"
 import { startNode } from "./internal/lifecycle.ts"
 import * as OtherNodes from "./internal/otherNodes.ts"
@@ -277,7 +277,7 @@ const assemble = Effect.fnUntraced(function* (
   )
   const callers = configuredCallers(options, { hasCloudKey: transport.isProven === true })
   const RpcServer = Server.layer(group.merge(builtInServicesFor(options)), node, callers).pipe(
-    Layer.provide(Layer.effect(DatabaseVersion, databaseVersion))
+    Layer.provide(Layer.effect(DatabaseVersion, makeVersionReader))
   )
   // The log keeps up to 2 * `compactAfterBytes` = 3/4 of `retainedMaxBytes`, so it is compacted before it
   // is full. Otherwise a leader with a full log could wait forever for a snapshot.

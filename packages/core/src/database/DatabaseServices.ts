@@ -39,7 +39,12 @@ import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
-import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
+import {
+  consistencyFields,
+  pageFields,
+  PageReply,
+  readServiceOptions
+} from "./internal/readSchemas.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
 import { ZeroCopyBytes } from "../rpc/codec/CompactCodec.ts"
@@ -84,7 +89,7 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
   ...writeOptions,
   payload: Schema.Struct({ collection: Schema.String }),
   success: VersionReply,
-  bytes: { decode: JsonApi.decodeName }
+  bytes: { decode: JsonApi.decodeCollectionName }
 }) {}
 
 /**
@@ -97,7 +102,7 @@ export class AddDocument extends Service.make("AddDocument", {
   ...writeOptions,
   payload: packed(DocumentRequest),
   success: IdReply,
-  bytes: { decode: JsonApi.inCollection("document") }
+  bytes: { decode: JsonApi.decodeCollectionAnd("document") }
 }) {}
 
 /**
@@ -110,7 +115,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
   ...writeOptions,
   payload: packed(DocumentRequest),
   success: IdReply,
-  bytes: { decode: JsonApi.inCollection("document") }
+  bytes: { decode: JsonApi.decodeCollectionAnd("document") }
 }) {}
 
 /**
@@ -123,7 +128,7 @@ export class DeleteDocument extends Service.make("DeleteDocument", {
   ...writeOptions,
   payload: packed(DeleteRequest),
   success: ModifiedReply,
-  bytes: { decode: JsonApi.inCollection("filter") }
+  bytes: { decode: JsonApi.decodeCollectionAnd("filter") }
 }) {}
 
 /** Opens a session of numbered writes. @category protocols @since 0.1.0 */
@@ -178,7 +183,7 @@ export class ExecuteAll extends Service.make("ExecuteAll", {
  * @since 0.1.0
  */
 export class ReadCollection extends Service.make("ReadCollection", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(Schema.Struct({ query: Query, ...pageFields })),
   success: packed(PageReply),
   bytes: { decode: JsonApi.decodeRead, encode: JsonApi.encodePage }
@@ -203,7 +208,7 @@ export const knowsCollections = (
  * @since 0.1.0
  */
 export class GetDocument extends Service.make("GetDocument", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: Schema.Struct({ collection: Schema.String, id: Schema.String, ...consistencyFields }),
   success: packed(Schema.Struct({ found: Schema.optionalKey(Found) })),
   bytes: { decode: JsonApi.decodeGet, encode: JsonApi.encodeFound }
@@ -217,7 +222,7 @@ export class GetDocument extends Service.make("GetDocument", {
  * @since 0.1.0
  */
 export class GetDocuments extends Service.make("distri/GetDocuments", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: Schema.Struct({
     collection: Schema.String,
     ids: Schema.Array(Schema.String).check(Schema.isMaxLength(idsMax)),
@@ -228,7 +233,7 @@ export class GetDocuments extends Service.make("distri/GetDocuments", {
 
 /** How many documents match. @category protocols @since 0.1.0 */
 export class CountDocuments extends Service.make("CountDocuments", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(
     Schema.Struct({
       collection: Schema.String,
@@ -241,7 +246,7 @@ export class CountDocuments extends Service.make("CountDocuments", {
 
 /** Reports the plan of a query and its cost. @category protocols @since 0.1.0 */
 export class ExplainQuery extends Service.make("ExplainQuery", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(Schema.Struct({ query: Query, ...consistencyFields })),
   success: Explained
 }) {}
@@ -252,11 +257,11 @@ export class ExplainQuery extends Service.make("ExplainQuery", {
  * @category protocols
  */
 export class DescribeCollection extends Service.make("distri/DescribeCollection", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: Schema.Struct({ collection: Schema.String }),
   success: Schema.UndefinedOr(Description),
   error: DescribeError,
-  bytes: { decode: JsonApi.decodeName }
+  bytes: { decode: JsonApi.decodeCollectionName }
 }) {}
 
 const writeServicesV1 = [
@@ -300,7 +305,7 @@ export class DatabaseServices extends RpcGroup.make(
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
         AddDocument: (payload) => executeForId({ _tag: "AddDocument", ...payload }),
         UpdateDocument: ({ collection, document }) =>
-          executeForId(JsonApi.replacement(collection, document)),
+          executeForId(JsonApi.upsertOperation(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: openSession,
         ExecuteAll: executeAll,

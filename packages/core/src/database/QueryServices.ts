@@ -21,7 +21,12 @@ import * as JsonApi from "./internal/jsonApi.ts"
 import { livePoll } from "./internal/livePoll.ts"
 import { localChanges } from "./internal/liveQuery.ts"
 import * as Pacer from "./internal/pacer.ts"
-import { consistencyFields, pageFields, PageReply, readOptions } from "./internal/readSchemas.ts"
+import {
+  consistencyFields,
+  pageFields,
+  PageReply,
+  readServiceOptions
+} from "./internal/readSchemas.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { packed } from "./Packed.ts"
 import { WatchText } from "./WatchService.ts"
@@ -32,30 +37,30 @@ const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
 
 /** Reads one page of a query. An untyped caller gets `{documents, next?, version}`. @category protocols */
 export class Find extends Service.make("distri/Find", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(FindRequest),
   success: packed(PageReply),
-  bytes: { decode: JsonApi.decodeRequest(FindRequest), encode: JsonApi.encodePage }
+  bytes: { decode: JsonApi.decodeCollectionRequest(FindRequest), encode: JsonApi.encodePage }
 }) {}
 
 const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
 
 /** Reports the plan of a query and its cost. @category protocols */
 export class Explain extends Service.make("distri/Explain", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(ExplainRequest),
   success: Explained,
-  bytes: { decode: JsonApi.decodeRequest(ExplainRequest) }
+  bytes: { decode: JsonApi.decodeCollectionRequest(ExplainRequest) }
 }) {}
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
 /** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
 export class Aggregate extends Service.make("distri/Aggregate", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(AggregateRequest),
   success: packed(Schema.Struct({ groups: Schema.Array(FieldsSchema), version: LogIndex })),
-  bytes: { decode: JsonApi.decodeRequest(AggregateRequest), encode: JsonApi.encodeReply }
+  bytes: { decode: JsonApi.decodeCollectionRequest(AggregateRequest), encode: JsonApi.encodeReply }
 }) {}
 
 const DistinctRequest = Schema.Struct({
@@ -69,10 +74,10 @@ const DistinctRequest = Schema.Struct({
 
 /** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
 export class Distinct extends Service.make("distri/Distinct", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(DistinctRequest),
   success: packed(Schema.Struct({ values: Schema.Array(Schema.Any) })),
-  bytes: { decode: JsonApi.decodeRequest(DistinctRequest), encode: JsonApi.encodeReply }
+  bytes: { decode: JsonApi.decodeCollectionRequest(DistinctRequest), encode: JsonApi.encodeReply }
 }) {}
 
 const LiveRequest = Schema.Struct({
@@ -92,7 +97,7 @@ const LiveRequest = Schema.Struct({
  * @category protocols
  */
 export class LiveQuery extends Service.make("distri/LiveQuery", {
-  ...readOptions,
+  ...readServiceOptions,
   payload: packed(LiveRequest),
   success: packed(
     Schema.Struct({
@@ -106,7 +111,7 @@ export class LiveQuery extends Service.make("distri/LiveQuery", {
   concurrency: 10_000,
   waits: true,
   bodyBytesMax: 64 * 1024,
-  bytes: { decode: JsonApi.decodeRequest(LiveRequest), encode: JsonApi.encodeReply }
+  bytes: { decode: JsonApi.decodeCollectionRequest(LiveRequest), encode: JsonApi.encodeReply }
 }) {}
 
 /** @category protocols */

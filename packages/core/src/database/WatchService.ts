@@ -20,7 +20,8 @@ const decodeUntypedPoll = Effect.fnUntraced(function* (
   params: ReadonlyArray<string>
 ) {
   const [collection = "", after = "", limit = "", waitMs = ""] = params
-  const filterField = data.length === 0 ? {} : yield* JsonApi.inCollection("filter")(data, params)
+  const filterField =
+    data.length === 0 ? {} : yield* JsonApi.decodeCollectionAnd("filter")(data, params)
   return yield* decodePoll({
     ...filterField,
     collection,

@@ -173,7 +173,7 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
         if (connection !== undefined && release !== undefined && !isNeeded(connection.node))
           yield* release
     }),
-    connect: (address) => Effect.suspend(() => dial(book.entry(address, nowMs()))),
+    connect: (address) => Effect.suspend(() => dial(book.getOrAdd(address, nowMs()))),
     connectToAnother
   })
 })
@@ -206,7 +206,7 @@ const makeDial = Effect.fnUntraced(function* (
     error._tag === "HelloRefused" && hello.node !== undefined && error.name === nodeName(hello.node)
   const scope = yield* Effect.scope
 
-  const runDial = (entry: Entry, dialing: Deferred.Deferred<ClientConnection, OpenError>) =>
+  const runDial = (entry: Entry, pendingDial: Deferred.Deferred<ClientConnection, OpenError>) =>
     open(entry).pipe(
       Effect.tapError((error) =>
         Effect.suspend(() => {
@@ -221,8 +221,8 @@ const makeDial = Effect.fnUntraced(function* (
       ),
       Effect.onExit((exit) =>
         Effect.sync(() => {
-          entry.dialing = undefined
-          Deferred.doneUnsafe(dialing, exit)
+          entry.pendingDial = undefined
+          Deferred.doneUnsafe(pendingDial, exit)
         })
       )
     )
@@ -230,13 +230,16 @@ const makeDial = Effect.fnUntraced(function* (
   return (entry: Entry): Effect.Effect<ClientConnection, OpenError> =>
     Effect.suspend(() => {
       if (entry.connection !== undefined) return Effect.succeed(entry.connection)
-      if (entry.dialing !== undefined) return Deferred.await(entry.dialing)
+      if (entry.pendingDial !== undefined) return Deferred.await(entry.pendingDial)
       const error = backoffError(entry, nowMs())
       if (error !== undefined) return Effect.fail(error)
-      const dialing = Deferred.makeUnsafe<ClientConnection, OpenError>()
-      entry.dialing = dialing
+      const pendingDial = Deferred.makeUnsafe<ClientConnection, OpenError>()
+      entry.pendingDial = pendingDial
       // Forked, so that interrupting one caller does not cancel the dial for the others.
-      return Effect.andThen(Effect.forkIn(runDial(entry, dialing), scope), Deferred.await(dialing))
+      return Effect.andThen(
+        Effect.forkIn(runDial(entry, pendingDial), scope),
+        Deferred.await(pendingDial)
+      )
     })
 })
 

@@ -185,7 +185,7 @@ const make = Effect.fnUntraced(function* (
     state,
     endpoints,
     callers: ({ name, options }) => callers.get(name) ?? Service.callersOf(options),
-    onRuleDefect: (service, defect) =>
+    onCallersDefect: (service, defect) =>
       fork(Effect.logError(`the callers function of ${service} failed`, defect)),
     table,
     nowMs,
@@ -198,7 +198,7 @@ const make = Effect.fnUntraced(function* (
       return admit(...request)
     },
     recordProgress: (id) => Admission.recordProgress(state, id, nowMs()),
-    start: (id, body, receivedMs) => table.start(id, body, receivedMs),
+    start: (id, body, receivedMs) => table.completeUpload(id, body, receivedMs),
     cancel: (id) => table.cancel(id),
     load: (service) => Effect.map(getVersion(), (version) => loadHeadOf(state, service, version)),
     connectionLimits: {

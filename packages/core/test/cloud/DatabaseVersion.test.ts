@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { databaseVersion } from "../../src/cloud/internal/databaseVersion.ts"
+import { makeVersionReader } from "../../src/cloud/internal/databaseVersion.ts"
 import { Database } from "../../src/database/Database.ts"
 import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 
@@ -24,7 +24,7 @@ it.effect("[LM20] a node reports the log that it follows now, not one that it ab
         )
       })
     )
-    const current = yield* Effect.provide(databaseVersion, Parts)
+    const current = yield* Effect.provide(makeVersionReader, Parts)
     for (const log of [undefined, "first", undefined, "second"]) {
       followed = log
       assert.deepStrictEqual(yield* current(), { log: log ?? "", version: 3 })

@@ -11,7 +11,7 @@ it.effect("a wait for an index ends wherever the scheduler preempts its fiber", 
     for (let operations = 3; operations < 20; operations += 1) {
       const replica = yield* makeAppliedState()
       const waiting = yield* replica
-        .applied(1)
+        .awaitApplied(1)
         .pipe(
           Effect.provideService(Scheduler.MaxOpsBeforeYield, operations),
           Effect.forkChild({ startImmediately: true })

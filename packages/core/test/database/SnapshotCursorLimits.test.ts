@@ -17,7 +17,7 @@ const make = () => {
     const index = LogIndex.make(state.index + 1)
     const applied = apply(state, { index, time: LogTime.make(0), command })
     state = applied.state
-    cursors.push(applied.changes)
+    cursors.recordChanges(applied.changes)
   }
   return { cursors, run, state: () => state }
 }

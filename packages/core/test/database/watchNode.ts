@@ -78,11 +78,14 @@ export const makeNode = Effect.fnUntraced(function* (
     replica,
     read,
     home,
-    confirmLog: replica.running,
-    sessionPosition: Effect.map(Effect.andThen(replica.running, CurrentRequest), ({ seen }) => ({
-      log: "the-log",
-      seen
-    }))
+    confirmLog: replica.ensureRunning,
+    sessionPosition: Effect.map(
+      Effect.andThen(replica.ensureRunning, CurrentRequest),
+      ({ seen }) => ({
+        log: "the-log",
+        seen
+      })
+    )
   })
   return {
     ...watching,

@@ -13,7 +13,7 @@ const hourMs = 3600 * 1000
 const makeBook = () => {
   const book = new AddressBook([given])
   book.recordAdvertised(reported, NodeId.make("reported"), 0)
-  const entry = book.entry(other, 0)
+  const entry = book.getOrAdd(other, 0)
   const connection = { node: NodeId.make("other") } as ClientConnection
   book.recordConnect(entry, connection)
   return { book, entry, connection }
@@ -25,7 +25,7 @@ it("[CL1] forgets a discovered address a day after its last use", () => {
   const { book } = makeBook()
   book.pruneUnused(24 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
-  book.resetBackoff(book.entry(reported, 0), 24 * hourMs)
+  book.resetBackoff(book.getOrAdd(reported, 0), 24 * hourMs)
   book.pruneUnused(48 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
   book.pruneUnused(48 * hourMs + 1)

@@ -29,7 +29,7 @@ import type { CallError } from "../CallError.ts"
 import * as RetryBudget from "../pure/RetryBudget.ts"
 import * as SeenVersion from "../pure/SeenVersion.ts"
 import { Call, type SharedState } from "./attempts.ts"
-import { timed } from "./clientTelemetry.ts"
+import { recordDuration } from "./clientTelemetry.ts"
 import { makeNodeSelector } from "./nodeSelector.ts"
 
 const defaultTimeoutMs = 30_000
@@ -172,7 +172,7 @@ export const withDurations =
     if (!spec.countsTowardLimits) return result
     const { service } = spec.request.target
     // The name in an untyped call may be user input, so only a known service gets its own metric label.
-    return timed(result, () => {
+    return recordDuration(result, () => {
       const repeat = spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)
       const isKnownService = repeat !== undefined
       return isKnownService ? service : Tracing.other

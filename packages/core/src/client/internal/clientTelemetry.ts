@@ -38,7 +38,7 @@ const callDuration = Metric.histogram("rpc.client.call.duration", {
  * Records the duration of `call`. `serviceLabel` is evaluated after the call, when the client knows which
  * services exist.
  */
-export const timed = <A, E>(call: Effect.Effect<A, E>, serviceLabel: () => string) =>
+export const recordDuration = <A, E>(call: Effect.Effect<A, E>, serviceLabel: () => string) =>
   Effect.clockWith((clock) => {
     const start = clock.monotonicTimeNanosUnsafe()
     return Effect.onExit(call, (exit) => {

@@ -9,7 +9,7 @@ import { LogMember } from "../../log/LogMember.ts"
 import { CurrentDenyList, nodeName, type LogVersion } from "../../rpc/DenyList.ts"
 import { denyListCollection } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
-import { databaseVersion } from "./databaseVersion.ts"
+import { makeVersionReader } from "./databaseVersion.ts"
 
 /**
  * How long a refused node waits for any other node to accept it. The refusal may come from a node with an
@@ -28,7 +28,7 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   const pool = yield* ConnectionPool
   const member = yield* LogMember
   const denyList = yield* CurrentDenyList
-  const readLogVersion = yield* databaseVersion
+  const readLogVersion = yield* makeVersionReader
   // The log id and database version show how recent this node's deny list is. `DenyList` needs them
   // synchronously. If `readLogVersion` returns an effect that has yet to run, they count as unknown.
   denyList.localVersion = () => {

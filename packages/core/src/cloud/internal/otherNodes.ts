@@ -64,7 +64,9 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
         })
 
       return {
-        outdated: isPinnedToLanguage1 ? Effect.succeed([describeOutdated(self)]) : outdatedReasons,
+        outdatedReasons: isPinnedToLanguage1
+          ? Effect.succeed([describeOutdated(self)])
+          : outdatedReasons,
         // Returns whether another node granted the lock. If not, the database uses this node's own queue.
         reserveOnLeader: (reservation) =>
           Effect.flatMap(status, ({ leader = self }) =>

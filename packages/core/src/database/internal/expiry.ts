@@ -40,7 +40,7 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
   const propose = Effect.fnUntraced(function* (operation: Operation) {
     const command = { language, sender: { _tag: "System" } as const, operation }
     const index = yield* log.append(CommandCodec.encode(command), { id: yield* random.ulid })
-    yield* replica.applied(index)
+    yield* replica.awaitApplied(index)
   })
 
   const history = makeLogTimeHistory(keyLifetimeMs)

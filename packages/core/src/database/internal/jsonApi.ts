@@ -52,7 +52,7 @@ const collectionParam = ([collection = ""]: ReadonlyArray<string>) =>
     : Effect.succeed(collection)
 
 /** Decodes a request into `{collection, [field]: data}`. */
-export const inCollection =
+export const decodeCollectionAnd =
   <const Field extends string>(field: Field) =>
   (data: Uint8Array, params: ReadonlyArray<string>) =>
     Effect.map(
@@ -75,7 +75,8 @@ const parseCollection = (text: string) =>
   Effect.map(parseName(text.trim()), (collection) => ({ collection }))
 
 /** Decodes a request whose data is the name of a collection. */
-export const decodeName = (data: Uint8Array) => Effect.flatMap(decodeUtf8(data), parseCollection)
+export const decodeCollectionName = (data: Uint8Array) =>
+  Effect.flatMap(decodeUtf8(data), parseCollection)
 
 const CreateRequest = Schema.Struct({
   name: Schema.String,
@@ -126,7 +127,7 @@ export const decodeExecute = (data: Uint8Array) =>
   Effect.map(decodeOperation(data), (operation) => ({ operation }))
 
 /** The operation behind the `UpdateDocument` service: replaces the document of this `_id`, or adds it. */
-export const replacement = (collection: string, document: Fields): UserOperation => {
+export const upsertOperation = (collection: string, document: Fields): UserOperation => {
   const { _id = "" } = document
   return {
     _tag: "UpdateDocument",
@@ -195,7 +196,7 @@ export const encodePage = ({ found, next, version }: Page) =>
   encodeJson({ documents: found.map(({ document }) => Json.toJson(document)), next, version })
 
 /** Decodes a request whose only parameter is the collection. The data has its other fields, or is empty. */
-export const decodeRequest = <A>(schema: Schema.Codec<A, unknown>) => {
+export const decodeCollectionRequest = <A>(schema: Schema.Codec<A, unknown>) => {
   const decode = Schema.decodeUnknownEffect(schema, rejectExcess)
   return Effect.fnUntraced(function* (data: Uint8Array, params: ReadonlyArray<string>) {
     const collection = yield* collectionParam(params)

@@ -40,13 +40,13 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     operations: ReadonlyArray<Operation>,
     timeout: Duration.Duration
   ) {
-    const outdated = yield* nodes.outdated
+    const outdated = yield* nodes.outdatedReasons
     if (outdated.length === 0) {
       yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
     } else if (operations.some(requiresLatest)) {
       // A refusal says that nothing was written, but another node may have enabled the language and run an
       // earlier attempt of this write. So catch up with the log first.
-      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.applied)
+      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
     }
     return isEnabled() ? [] : outdated
   })

@@ -5,7 +5,7 @@ import type { Reservation } from "./transaction/protocol.ts"
 
 export interface OtherNodes {
   /** One message for each node that prevents the latest command language: its name, and the reason. */
-  readonly outdated: Effect.Effect<ReadonlyArray<string>>
+  readonly outdatedReasons: Effect.Effect<ReadonlyArray<string>>
   /**
    * Waits for a transaction's advisory lock (reservation) on the leader. Returns true once it is granted, and
    * false if this node leads, reaches no leader, or sees the leader change.
@@ -16,7 +16,7 @@ export interface OtherNodes {
 /** `CloudNode` provides this. The default is for a database outside a cloud. */
 export const OtherNodes = Context.Reference<OtherNodes>("@distri/core/database/OtherNodes", {
   defaultValue: () => ({
-    outdated: Effect.succeed([]),
+    outdatedReasons: Effect.succeed([]),
     reserveOnLeader: () => Effect.succeed(false)
   })
 })

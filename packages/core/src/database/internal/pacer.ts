@@ -26,7 +26,7 @@ export interface Pacer {
    */
   readonly slice: <A>(begin: () => Work.Work<A>) => Work.Work<A>
   /** How many times `slice` was called. The replica uses it as its progress counter. */
-  readonly slices: () => number
+  readonly sliceCount: () => number
   /**
    * Runs work round-robin with other work in shared slices. The first step runs when the Effect does, or is
    * queued if the current slice is used up.
@@ -93,7 +93,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     Work.isPaused(work) ? enqueue(work.resume) : Effect.succeed(work)
 
   return {
-    slices: () => sliceCount,
+    sliceCount: () => sliceCount,
     slice: (begin) => {
       sliceCount += 1
       const endMs = nowMs() + sliceMs

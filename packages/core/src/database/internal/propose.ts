@@ -91,7 +91,7 @@ export const make = Effect.fnUntraced(function* (
     id: string,
     plan: RetryPlan
   ): Effect.fn.Return<Written, WriteError> {
-    yield* replica.running
+    yield* replica.ensureRunning
     const encoded = yield* pacer.start(() =>
       encode({ language: Language.of(operation), sender, operation }, id)
     )
@@ -194,7 +194,7 @@ const makeProposeAll = (
     // enough, and only the retries need a timer.
     const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
     return Effect.andThen(
-      replica.running,
+      replica.ensureRunning,
       reliesOnLogTimer
         ? proposeAll(proposals, plan, withTimeout)
         : withTimeout(proposeAll(proposals, plan, identity))
@@ -212,7 +212,7 @@ const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>
 
 /** Waits until `index` is applied. If the caller can try another node, fails when the replica stalls. */
 const awaitApplied = (replica: Replica, index: LogIndex, { redirectAfterMs }: RetryPlan) => {
-  const applied = replica.applied(index)
+  const applied = replica.awaitApplied(index)
   return redirectAfterMs === undefined
     ? applied
     : Effect.raceFirst(applied, failOnStall(replica, redirectAfterMs))

@@ -64,10 +64,10 @@ export const make = Effect.fnUntraced(function* (
     Math.max(nowMs() - lastBarrier.monotonicMs, wallMs() - lastBarrier.wallMs)
 
   const barrier = Effect.gen(function* () {
-    yield* replica.running
+    yield* replica.ensureRunning
     const started = { monotonicMs: nowMs(), wallMs: wallMs() }
     const index = yield* log.barrier
-    yield* replica.applied(index)
+    yield* replica.awaitApplied(index)
     if (started.monotonicMs > lastBarrier.monotonicMs) lastBarrier = started
     return index
   })
@@ -95,7 +95,7 @@ export const make = Effect.fnUntraced(function* (
    * version of another log means nothing here, and counts as 0.
    */
   const sessionPosition: Effect.Effect<SessionPosition, Unavailable> = Effect.gen(function* () {
-    yield* replica.running
+    yield* replica.ensureRunning
     const { log: callerLogId, seen } = yield* CurrentRequest
     if (logId === undefined || !isSameLog(callerLogId, logId)) {
       const id = yield* confirmLog
@@ -146,7 +146,7 @@ type Log = ReplicatedLog["Service"]
 const awaitVersion = (log: Log, replica: Replica, seen: number) =>
   replica.current().index >= seen
     ? Effect.void
-    : Effect.raceFirst(replica.applied(seen), failIfBeyondLog(log, seen))
+    : Effect.raceFirst(replica.awaitApplied(seen), failIfBeyondLog(log, seen))
 
 /** Fails if `seen` is beyond the leader's commit index. Otherwise never completes. */
 const failIfBeyondLog = (log: Log, seen: number) =>

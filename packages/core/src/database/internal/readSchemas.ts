@@ -10,7 +10,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import { ReadError } from "../DatabaseError.ts"
 import { Consistency } from "../Documents.ts"
 
-export const readOptions = {
+export const readServiceOptions = {
   error: ReadError,
   access: "database",
   repeat: "read",

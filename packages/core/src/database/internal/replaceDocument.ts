@@ -31,7 +31,7 @@ type Update = typeof UpdateDocument.Type
 type Options = UpdateOptions & WriteOptions
 
 /** Builds the update that applies `changes`, or replaces the whole document if `changes` is undefined. */
-export const operation = (
+export const buildOperation = (
   collection: string,
   { _id: id, ...fields }: Document,
   changes: Pick<Difference, "set" | "unset"> | undefined,
@@ -60,7 +60,7 @@ export const make = <E>(
     { idempotencyKey, timeout, ...options }: Options,
     hints: DifferenceOptions = {}
   ): Effect.fn.Return<Written, WriteError | E> {
-    const update = operation(collection, document, changes, options)
+    const update = buildOperation(collection, document, changes, options)
     const result = yield* Effect.result(execute(update, { idempotencyKey, timeout }))
     if (Result.isSuccess(result)) return result.success
     const { failure } = result

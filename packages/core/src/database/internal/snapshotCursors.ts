@@ -54,7 +54,7 @@ export interface SnapshotCursors {
   /** Closes expired cursors. */
   readonly sweep: (nowMs: number) => void
   /** Must receive all changes of the database. Counts their stale bytes, and evicts states (see `make`). */
-  readonly push: (changes: ReadonlyArray<Change | Dropped>) => void
+  readonly recordChanges: (changes: ReadonlyArray<Change | Dropped>) => void
   /**
    * Closes all cursors when the database is restored from the log's snapshot, because the pinned states share
    * no memory with the new state.
@@ -132,7 +132,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       return cursor.pinned.state
     },
     close,
-    push: (changes: ReadonlyArray<Change | Dropped>) => {
+    recordChanges: (changes: ReadonlyArray<Change | Dropped>) => {
       for (const change of changes)
         replacedBytes +=
           change.kind === "dropped" ? droppedBytes(change, states) : (change.before?.bytes ?? 0)

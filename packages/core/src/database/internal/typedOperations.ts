@@ -78,7 +78,7 @@ export const make = <S extends DocumentSchema>(
         // Changes only the declared fields, so that the stored document keeps its others.
         const changes =
           declaredFields === undefined ? undefined : difference(declaredFields, encoded)
-        return ReplaceDocument.operation(collection, encoded, changes, options)
+        return ReplaceDocument.buildOperation(collection, encoded, changes, options)
       }),
     delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
     // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with

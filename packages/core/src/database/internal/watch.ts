@@ -71,8 +71,8 @@ export const make = Effect.fnUntraced(function* (
   const { changes, replica, home, read } = options
   const open = makeOpen(options)
   const nextEvents = makeNextEvents(changes, replica)
-  // `applied` waits for a log index. A wait for `Infinity` ends only when the replica stops.
-  yield* replica.applied(Infinity).pipe(
+  // A wait for `Infinity` ends only when the replica stops.
+  yield* replica.awaitApplied(Infinity).pipe(
     Effect.tapError((error) => Effect.sync(() => changes.stop(error))),
     Effect.ignore,
     Effect.forkScoped
@@ -138,7 +138,7 @@ export const make = Effect.fnUntraced(function* (
 /** Opens a watch: resolves its start position, and waits until this node has applied the log that far. */
 const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) => {
   const awaitApplied = (index: number) =>
-    Effect.timeoutOrElse(replica.applied(index), {
+    Effect.timeoutOrElse(replica.awaitApplied(index), {
       duration: catchUpTimeout,
       orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
     })
@@ -200,7 +200,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
   const awaitChanges = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
       const lastBuffered = ring.end.index - 1
-      return lastBuffered > index ? replica.applied(lastBuffered) : awaitChange(watch)
+      return lastBuffered > index ? replica.awaitApplied(lastBuffered) : awaitChange(watch)
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {

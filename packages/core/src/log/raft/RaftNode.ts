@@ -129,7 +129,7 @@ export class RaftNode {
     this.leaderChanged = this.#monitor.change.next
     this.#electionTimeoutMs = options.tickMs * config.electionTicks
     const onDurable = (durable: CompletedWrite) => {
-      this.#output.addDurable(durable)
+      this.#output.addCompletedWrite(durable)
       this.#loop.runNow()
     }
     this.disk = new GroupCommit(storage, onDurable, injectedBugs, {
@@ -336,7 +336,7 @@ export class RaftNode {
     const hadTick = this.#isTickDue
     const events = this.#inbox.splice(0, eventsPerIterationMax)
     if (this.#inbox.length > 0) this.#loop.schedule()
-    this.#output.reportDurable()
+    this.#output.reportCompletedWrites()
     for (const event of events) this.#handle(event)
     while (!this.#proposals.isQueueEmpty) this.#proposeQueued()
     const readToken = this.#readIndex.startRoundIfDue(nowMs())

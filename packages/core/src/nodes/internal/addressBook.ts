@@ -16,7 +16,7 @@ export interface Entry {
    */
   release?: Effect.Effect<void>
   /** The result of the dial in progress, which concurrent callers share. */
-  dialing: Deferred.Deferred<ClientConnection, OpenError> | undefined
+  pendingDial: Deferred.Deferred<ClientConnection, OpenError> | undefined
   /** Failures since the last `resetBackoff`. Each doubles the backoff, which ends at `nextDialMs`. */
   failures: number
   nextDialMs: number
@@ -60,12 +60,12 @@ export class AddressBook {
 
   /** Adds an address that is never forgotten. */
   addPermanent(address: Address): void {
-    this.entry(address, Infinity).lastUsedMs = Infinity
+    this.getOrAdd(address, Infinity).lastUsedMs = Infinity
   }
 
   /** Records that `node` advertises `address`. An open connection takes precedence for `Entry.node`. */
   recordAdvertised(address: Address, node: NodeId, nowMs: number): void {
-    const entry = this.entry(address, nowMs)
+    const entry = this.getOrAdd(address, nowMs)
     if (entry.connection === undefined) entry.node = node
     this.#advertised.set(node, address)
     this.#touch(entry, nowMs)
@@ -78,7 +78,7 @@ export class AddressBook {
   entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
     const advertised = this.#advertised.get(node) ?? (isAddress(node) ? node : undefined)
     if (advertised === undefined) return []
-    const first = this.entry(advertised, nowMs)
+    const first = this.getOrAdd(advertised, nowMs)
     first.node ??= node as NodeId
     const others = this.entries.filter((entry) => entry !== first && entry.node === node)
     return [first, ...others.toSorted((a, b) => a.failures - b.failures)]
@@ -90,8 +90,8 @@ export class AddressBook {
    */
   pruneUnused(nowMs: number): void {
     if (this.#connections.size === 0) return
-    for (const [address, { dialing, connection, lastUsedMs }] of this.#entries) {
-      const isIdle = connection === undefined && dialing === undefined
+    for (const [address, { pendingDial, connection, lastUsedMs }] of this.#entries) {
+      const isIdle = connection === undefined && pendingDial === undefined
       if (isIdle && nowMs - lastUsedMs > forgetAfterMs) this.#entries.delete(address)
     }
     for (const [node, advertised] of this.#advertised)
@@ -99,14 +99,14 @@ export class AddressBook {
   }
 
   /** Returns the entry of `address`, and creates it if it is missing. */
-  entry(address: Address, nowMs: number): Entry {
+  getOrAdd(address: Address, nowMs: number): Entry {
     const existing = this.#entries.get(address)
     if (existing !== undefined) return existing
     const entry: Entry = {
       address,
       node: undefined,
       connection: undefined,
-      dialing: undefined,
+      pendingDial: undefined,
       failures: 0,
       nextDialMs: 0,
       lastError: undefined,

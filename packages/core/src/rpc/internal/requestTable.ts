@@ -88,7 +88,7 @@ export class RequestTable {
    * Supplies the request's body. `Admission` then decides when the handler starts. `receivedMs` is when the
    * body was complete, by default now.
    */
-  start(id: number, body: Uint8Array, receivedMs?: number): void {
+  completeUpload(id: number, body: Uint8Array, receivedMs?: number): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     entry.body = body
@@ -327,7 +327,7 @@ export const makeAdmit = (options: {
   readonly endpoints: ReadonlyMap<string, Endpoint>
   readonly callers: (endpoint: Endpoint) => Callers
   /** Called if a service's `callers` function throws or returns an invalid value. */
-  readonly onRuleDefect: (service: string, defect: unknown) => void
+  readonly onCallersDefect: (service: string, defect: unknown) => void
   readonly table: RequestTable
   readonly nowMs: () => number
   readonly processLoad: () => { readonly heapRatio: number; readonly eventLoopP99Ms: number }
@@ -335,7 +335,7 @@ export const makeAdmit = (options: {
   readonly admit: Admit
   readonly mayCall: (service: string, caller: Principal) => boolean
 } => {
-  const { onRuleDefect, callers, endpoints, node, nowMs, processLoad, state, table } = options
+  const { onCallersDefect, callers, endpoints, node, nowMs, processLoad, state, table } = options
   let lastId = 0
   const refuse = (refusal: RpcError) => {
     Admission.recordRefusal(state, refusal._tag)
@@ -345,7 +345,7 @@ export const makeAdmit = (options: {
     try {
       return denialReason(callers(endpoint), caller)?.slice(0, reasonMaxLength)
     } catch (defect) {
-      onRuleDefect(endpoint.name, defect)
+      onCallersDefect(endpoint.name, defect)
       return "the service's callers function is broken; see the node's log"
     }
   }

@@ -1,6 +1,6 @@
 /**
  * Carries out Raft's output for `RaftNode`: sends messages, queues disk writes, publishes committed
- * entries, and replies to proposals and reads. Apart from `addDurable`, it runs inside an iteration of
+ * entries, and replies to proposals and reads. Apart from `addCompletedWrite`, it runs inside an iteration of
  * `RaftNode`'s loop, the synchronous call that processes all queued input.
  *
  * A *read* is a request for a barrier. A *reader* consumes committed entries, as the database does. A *batch*
@@ -55,7 +55,7 @@ export class OutputHandler {
     this.#options = options
   }
 
-  addDurable(write: CompletedWrite): void {
+  addCompletedWrite(write: CompletedWrite): void {
     this.#completedWrites.push(write)
   }
 
@@ -78,7 +78,7 @@ export class OutputHandler {
       if (!needsDisk && this.#node.disk.isIdle) this.#onPersisted({ batch, messages, snapshot })
       else this.#node.disk.add(output.persist)
       // Report completed batches to Raft before it produces the next one.
-      this.reportDurable()
+      this.reportCompletedWrites()
     }
     this.#publishCommits(output.commits)
     this.#reads.push(...output.reads)
@@ -108,7 +108,7 @@ export class OutputHandler {
   }
 
   /** Reports the completed writes to Raft, and sends the messages that waited for them. */
-  reportDurable(): void {
+  reportCompletedWrites(): void {
     const writes = this.#completedWrites
     if (writes.length === 0) return
     this.#completedWrites = []
