@@ -1,7 +1,7 @@
 /**
  * Defines and validates the flags that the commands share.
  */
-import { type Unusable, failCommand } from "@distri/cli/Program"
+import { type UserError, failCommand } from "@distri/cli/Program"
 import { Address } from "@distri/core"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
@@ -58,7 +58,7 @@ export const useKey = (file: Option.Option<string>) =>
 /** Parses `--ips`. Without a key, only loopback addresses are allowed. */
 export const addresses = Effect.fnUntraced(function* (
   ips: Option.Option<string>
-): Effect.fn.Return<Option.Option<Addresses>, Unusable> {
+): Effect.fn.Return<Option.Option<Addresses>, UserError> {
   if (Option.isNone(ips)) return Option.none()
   const list = Address.list(ips.value)
   if (Result.isFailure(list)) return yield* failCommand(`--ips: ${list.failure.message}`)

@@ -7,7 +7,7 @@ import * as FileSystem from "effect/FileSystem"
 import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
-import { atNode, CloudClient, withClient } from "./Connection.ts"
+import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
 import { describe, notFound, formatNumber, plural, report, reportAll, table } from "./Output.ts"
@@ -115,7 +115,7 @@ export const restore = Command.make(
       )
     }
 
-    const backup = yield* Backup.read(bytes, Files.nameOf(file))
+    const backup = yield* Backup.read(bytes, Files.inputNameOf(file))
     const { collections } = backup
     if (check) {
       const { json, text } = summarize(file, backup)
@@ -163,7 +163,7 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
   return yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
-    Backup.read(Stream.tap(bytes, write), Files.nameOf(sourceFile))
+    Backup.read(Stream.tap(bytes, write), Files.inputNameOf(sourceFile))
   )
 })
 
@@ -193,4 +193,4 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     KEPT: ({ kept }) => kept,
     DEFINITION: ({ created }) => (created ? "from the backup" : "unchanged")
   })
-}, Effect.provide(CloudClient))
+}, Effect.provide(clientLayer))

@@ -16,7 +16,7 @@ export const client = Command.make(
   "client",
   { name },
   Effect.fnUntraced(function* ({ name }) {
-    const clientKey = yield* KeyFile.makeClient(name, yield* cloudKey)
+    const clientKey = yield* KeyFile.makeClient(name, yield* readCloudKey)
     yield* report({ name, key: clientKey }, clientKey.trimEnd())
   })
 ).pipe(
@@ -27,7 +27,7 @@ export const client = Command.make(
 )
 
 /** Reads the key from DISTRI_KEY, which holds a path or the key itself. Fails unless it is the cloud key. */
-export const cloudKey = Effect.gen(function* () {
+export const readCloudKey = Effect.gen(function* () {
   const { DISTRI_KEY } = process.env
   if (DISTRI_KEY === undefined)
     return yield* failCommand("DISTRI_KEY is not set; it names the file of the cloud key")

@@ -34,13 +34,13 @@ export const seeds = Effect.flatMap(
       : Effect.fromResult(Address.list(given))
 )
 
-export const CloudClient = Layer.unwrap(Effect.map(seeds, (seeds) => Client.layer({ seeds }))).pipe(
+export const clientLayer = Layer.unwrap(Effect.map(seeds, (seeds) => Client.layer({ seeds }))).pipe(
   Layer.provide(DistriNode.layer)
 )
 
 export const withClient = <Name extends string, Input, ContextInput, E, R>(
   command: Command.Command<Name, Input, ContextInput, E, R>
-) => Command.provide(command, CloudClient)
+) => Command.provide(command, clientLayer)
 
 /**
  * Fills the client's node table. One reply from any seed is enough, because a node sends the reports of all
@@ -73,7 +73,7 @@ const currentViews = Effect.gen(function* () {
 })
 
 /** Discovers the nodes, and returns the latest report of each. */
-export const nodeViews = Effect.andThen(discover, currentViews)
+export const discoverViews = Effect.andThen(discover, currentViews)
 
 const describeError = (error: CallError) =>
   (error._tag === "CloudUnreachable" ? error.tried[0]?.why : undefined) ?? error.message
@@ -81,7 +81,7 @@ const describeError = (error: CallError) =>
 /** The options that pin a call to the node with this name or address. Empty if `name` is undefined. */
 export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   if (name === undefined) return {}
-  const all = (yield* nodeViews).map(({ info }) => info)
+  const all = (yield* discoverViews).map(({ info }) => info)
   const found = all.find(({ address, node }) => node === name || address === name)
   if (found === undefined)
     return yield* notFound(
@@ -104,7 +104,7 @@ export const currentStats = Effect.gen(function* () {
 })
 
 /** Like `currentStats`, but discovers the nodes first. */
-export const nodeStats = Effect.andThen(discover, currentStats)
+export const discoverStats = Effect.andThen(discover, currentStats)
 
 export interface Unreachable {
   readonly node: string

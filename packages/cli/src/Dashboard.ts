@@ -6,7 +6,7 @@ import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { nodeViews, withClient } from "./Connection.ts"
+import { discoverViews, withClient } from "./Connection.ts"
 import { booleanFlag, textFlag } from "./Flags.ts"
 import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
@@ -40,7 +40,7 @@ export const dashboard = Command.make(
   },
   Effect.fnUntraced(function* (flags) {
     // Only a connectivity check: if no node answers, the command fails before it serves the page.
-    yield* nodeViews
+    yield* discoverViews
     const token = yield* (yield* SecureRandom).uuidV4()
     const url = `${yield* serveDashboard({ ...flags, token })}/#token=${token}`
     yield* report({ url }, `Dashboard: ${url}`)

@@ -9,11 +9,11 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { prepareFolder, summarize } from "./Backups.ts"
-import { CloudClient, hasReplied, nodeStats, nodeViews } from "./Connection.ts"
+import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
 import { describe, formatBytes, report } from "./Output.ts"
-import { Unusable, failCommand } from "./Program.ts"
+import { UserError, failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
 const flags = {
@@ -42,7 +42,7 @@ const hasPort = (location: string) => /:\d+(\/|,|$)/.test(location)
 const loadJetStream = Effect.tryPromise({
   try: async () => (await import("@distri/jetstream")).JetStreamBackup,
   catch: (error) =>
-    new Unusable({
+    new UserError({
       issue: `${(error as Error).message}\nwith the package distri, install @nats-io/jetstream@3.4 and @nats-io/transport-node@3.4; with @distri/cli, install @distri/jetstream`
     })
 })
@@ -68,7 +68,7 @@ const restoreToDestination = Effect.fnUntraced(function* <E, R>(
   if (!isUrl(args.to)) return yield* prepareFolder(args.to, bytes, name)
   const { restore } = yield* loadJetStream
   const options = yield* natsOptions(args.to, args)
-  const backup = yield* Backup.read(bytes, Files.nameOf(name))
+  const backup = yield* Backup.read(bytes, Files.inputNameOf(name))
   const addProgress = yield* Progress.counter("writing", undefined, formatBytes)
   yield* restore(options, {
     ...backup,
@@ -79,13 +79,13 @@ const restoreToDestination = Effect.fnUntraced(function* <E, R>(
 
 const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
   // Discovers the nodes, and fails if none is reachable.
-  yield* nodeViews
+  yield* discoverViews
   const backup = yield* restoreToDestination(
     (yield* Client).stream(TakeBackup, {}),
     "the snapshot",
     args
   )
-  const changedCollection = (yield* nodeStats)
+  const changedCollection = (yield* discoverStats)
     .filter(hasReplied)
     .flatMap(({ collections }) => collections)
     .find(({ version }) => version > backup.version)
@@ -93,7 +93,7 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
   return yield* failCommand(
     `the copy has version ${backup.version}, but ${changedCollection.name} was written to after that. To lose no write, delete the copy, stop all writers, and copy again`
   )
-}, Effect.provide(CloudClient))
+}, Effect.provide(clientLayer))
 
 const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
   const { from } = args

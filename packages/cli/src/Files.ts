@@ -7,19 +7,19 @@ import * as fs from "node:fs"
 import { open, realpath, rename, rm, stat } from "node:fs/promises"
 import * as path from "node:path"
 import { getSystemErrorMap } from "node:util"
-import { StandardStreams, Unusable, failCommand } from "./Program.ts"
+import { StandardStreams, UserError, failCommand } from "./Program.ts"
 
-export type Bytes = Stream.Stream<Uint8Array, Unusable>
+export type Bytes = Stream.Stream<Uint8Array, UserError>
 
 const fileError = (action: string, file: string) => (error: unknown) => {
   const { errno = 0, message } = error as NodeJS.ErrnoException
-  return new Unusable({
+  return new UserError({
     issue: `cannot ${action} ${file}: ${getSystemErrorMap().get(errno)?.[1] ?? message}`
   })
 }
 
 /** The name of an input file in messages. */
-export const nameOf = (file: string) => (file === "-" ? "standard input" : file)
+export const inputNameOf = (file: string) => (file === "-" ? "standard input" : file)
 
 const statOf = (file: string) => Effect.promise(() => stat(file).catch(() => undefined))
 
@@ -30,9 +30,9 @@ export const sizeOf = (file: string) =>
 export const read = (file: string): Bytes =>
   Stream.unwrap(
     Effect.map(StandardStreams, (streams) =>
-      Stream.fromAsyncIterable<Uint8Array, Unusable>(
+      Stream.fromAsyncIterable<Uint8Array, UserError>(
         file === "-" ? streams.stdin : fs.createReadStream(file),
-        fileError("read", nameOf(file))
+        fileError("read", inputNameOf(file))
       )
     )
   )
@@ -60,7 +60,7 @@ export const spool = Effect.fnUntraced(function* <E, R>(
   return read(file)
 })
 
-type Write = (data: Uint8Array | string) => Effect.Effect<void, Unusable>
+type Write = (data: Uint8Array | string) => Effect.Effect<void, UserError>
 
 /**
  * Waits until the data is written, so that a slow reader applies backpressure. Removes control characters

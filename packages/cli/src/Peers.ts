@@ -16,8 +16,8 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { text as readText } from "node:stream/consumers"
-import { cloudKey } from "./ClientKey.ts"
-import { type AddressFlag, CloudClient, seeds } from "./Connection.ts"
+import { readCloudKey } from "./ClientKey.ts"
+import { type AddressFlag, clientLayer, seeds } from "./Connection.ts"
 import { durationFlag } from "./Flags.ts"
 import { describe, formatBytes, note, report } from "./Output.ts"
 import { folder, resolveHome } from "./PeerFlags.ts"
@@ -36,7 +36,7 @@ export const invite = Command.make(
   },
   Effect.fnUntraced(function* ({ name, validFor }) {
     const nodes = yield* seeds
-    const line = yield* Invite.make(name, yield* cloudKey, { nodes, validFor })
+    const line = yield* Invite.make(name, yield* readCloudKey, { nodes, validFor })
     yield* report({ name, invite: line }, line)
     if (nodes.filter(Address.is).every(Address.isLoopback))
       yield* note(
@@ -122,7 +122,7 @@ export const peers = Command.make(
   // With DISTRI_KEY and without --folder, connects with that key. Otherwise connects as the enrolled peer.
   Command.provide(({ folder }): Layer.Layer<Client, Error, typeof AddressFlag.Identifier> =>
     Option.isNone(folder) && process.env["DISTRI_KEY"] !== undefined
-      ? CloudClient
+      ? clientLayer
       : Layer.unwrap(Effect.map(resolveHome(folder), NodePeer.layerClient))
   )
 )

@@ -23,7 +23,7 @@ import * as Schema from "effect/Schema"
 import type { Readable, Writable } from "node:stream"
 
 /** A user error, such as a wrong argument or an unreadable input. `issue` explains how to fix it. */
-export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
+export class UserError extends Schema.TaggedError<UserError>()("Unusable", {
   issue: Schema.String
 }) {
   override get message() {
@@ -32,7 +32,7 @@ export class Unusable extends Schema.TaggedError<Unusable>()("Unusable", {
 }
 
 /** Fails the command: prints `issue` as an error, and exits with status 1. */
-export const failCommand = (issue: string) => Effect.fail(new Unusable({ issue }))
+export const failCommand = (issue: string) => Effect.fail(new UserError({ issue }))
 
 /**
  * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C;
@@ -108,7 +108,7 @@ const printError = (args: ReadonlyArray<string>, error: unknown) =>
     args.includes("--json") && error instanceof Error
       ? JSON.stringify({
           error: {
-            ...(error instanceof Unusable ? { _tag: error._tag } : error),
+            ...(error instanceof UserError ? { _tag: error._tag } : error),
             message: error.message
           }
         })
@@ -152,10 +152,15 @@ const usageErrorPresenter = (args: ReadonlyArray<string>) =>
           : messages
       return printError(
         args,
-        new Unusable({ issue: `${issues.join("; ")} (--help shows all flags)` })
+        new UserError({ issue: `${issues.join("; ")} (--help shows all flags)` })
       )
     }
   })
 
 /** @deprecated Use `failCommand`. */
 export const unusable = failCommand
+
+/** @deprecated Use `UserError`. */
+export const Unusable = UserError
+/** @deprecated Use `UserError`. */
+export type Unusable = UserError

@@ -8,7 +8,7 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { save, summarize } from "./Backups.ts"
-import { CloudClient, hasReplied, nodeStats } from "./Connection.ts"
+import { clientLayer, hasReplied, discoverStats } from "./Connection.ts"
 import { argument, force, repeatableFlag } from "./Flags.ts"
 import { describe, formatNumber, report, table } from "./Output.ts"
 import { failCommand } from "./Program.ts"
@@ -70,7 +70,7 @@ interface Copy {
  * copy has everything that the others have.
  */
 const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
-  const allStats = yield* Effect.catchTag(nodeStats, "Unusable", ({ issue }) =>
+  const allStats = yield* Effect.catchTag(discoverStats, "Unusable", ({ issue }) =>
     failCommand(`${issue}\nto read the folder of a stopped node, use --from DIR`)
   )
   const replies = allStats.filter(hasReplied).toSorted((a, b) => b.version - a.version)
@@ -102,7 +102,7 @@ const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean)
     caveats,
     copies: replies.map(({ node, term, version }): Copy => ({ source: node, term, version }))
   }
-}, Effect.provide(CloudClient))
+}, Effect.provide(clientLayer))
 
 /** Saves the folder with the most up-to-date log, as in Raft: by the last entry's term, then its index. */
 const saveFromFolders = Effect.fnUntraced(

@@ -4,7 +4,7 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { nodeViews, withClient } from "./Connection.ts"
+import { discoverViews, withClient } from "./Connection.ts"
 import { describe, note, report } from "./Output.ts"
 
 const nameArgument = Argument.String("NAME").pipe(
@@ -21,7 +21,7 @@ export const refuse = Command.make(
   { name: nameArgument },
   Effect.fnUntraced(function* ({ name }) {
     const { call } = yield* Client
-    const connectedNames = (yield* nodeViews).map(({ info }) => `node/${info.node}`)
+    const connectedNames = (yield* discoverViews).map(({ info }) => `node/${info.node}`)
     yield* call(Refuse, { name })
     yield* report({ name, refused: true }, `${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return

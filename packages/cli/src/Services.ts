@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { isUtf8 } from "node:buffer"
-import { atNode, nodeViews, withClient } from "./Connection.ts"
+import { atNode, discoverViews, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import {
   argument,
@@ -23,13 +23,13 @@ import {
 import { stringify } from "./formats/extendedJson.ts"
 import { decode } from "./formats/text.ts"
 import { describe, JsonFlag, note, notFound, reportAll, formatBytes } from "./Output.ts"
-import { StandardStreams, type Unusable, failCommand } from "./Program.ts"
+import { StandardStreams, type UserError, failCommand } from "./Program.ts"
 
 export const services = Command.make(
   "services",
   { all: booleanFlag("all", "Includes the built-in services") },
   Effect.fnUntraced(function* ({ all }) {
-    const running = (yield* nodeViews).filter(({ status }) => status === "up")
+    const running = (yield* discoverViews).filter(({ status }) => status === "up")
     const offers = running
       .flatMap(({ info }) => info.services.map((service) => ({ ...service, node: info.node })))
       .filter(({ name }) => all || !isBuiltIn(name))
@@ -106,7 +106,7 @@ export const call = Command.make(
           ? linesOf(chunks)
           : chunks
     // The branches look alike, but select different overloads.
-    const callForOneReply: Effect.Effect<Uint8Array, StreamError | Unusable> =
+    const callForOneReply: Effect.Effect<Uint8Array, StreamError | UserError> =
       body instanceof Uint8Array
         ? sendDataWithParams(body, service, params, options)
         : sendDataWithParams(body, service, params, options)

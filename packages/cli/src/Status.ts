@@ -9,7 +9,7 @@ import {
   currentStats,
   discover,
   hasReplied,
-  nodeStats,
+  discoverStats,
   type Unreachable,
   withClient
 } from "./Connection.ts"
@@ -59,7 +59,7 @@ export const nodes = Command.make(
   "nodes",
   {},
   Effect.fnUntraced(function* () {
-    const all = yield* nodeStats
+    const all = yield* discoverStats
     yield* reportAll(all, {
       ...commonColumns,
       ...(all.some(({ address, node }) => address !== node) && {
@@ -87,7 +87,7 @@ export const stats = Command.make(
   { name: optionalArgument("NODE", "The name or address of one node. Default: all") },
   Effect.fnUntraced(function* ({ name }) {
     const { node: address } = yield* atNode(name)
-    for (const one of yield* nodeStats)
+    for (const one of yield* discoverStats)
       if (address === undefined || one.address === address)
         yield* report(one, hasReplied(one) ? Stats.render(one) : `${one.node} (${one.error})`)
   })

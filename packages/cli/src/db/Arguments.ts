@@ -4,7 +4,7 @@ import type { Query } from "@distri/store/query/Query"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { hasReplied, nodeStats } from "../Connection.ts"
+import { hasReplied, discoverStats } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { argument, booleanFlag, countFlag, listFlag, optionalArgument } from "../Flags.ts"
 import { parse } from "../formats/extendedJson.ts"
@@ -68,7 +68,7 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
 })
 
 /** Streams the first `limit` documents of a query. The client lowers each page's `limit` to `pageMax`. */
-export const results = (query: Query, limit: number, options: PageOptions) =>
+export const streamDocuments = (query: Query, limit: number, options: PageOptions) =>
   Stream.paginate(
     undefined as string | undefined,
     Effect.fnUntraced(function* (cursor) {
@@ -80,7 +80,7 @@ export const results = (query: Query, limit: number, options: PageOptions) =>
 
 /** The collections of the node with the newest version. */
 export const collections = Effect.map(
-  nodeStats,
+  discoverStats,
   (all) => all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections ?? []
 )
 

@@ -12,7 +12,13 @@ import { toArray, toLines } from "../formats/jsonRecords.ts"
 import { describe, plural, report } from "../Output.ts"
 import { print, StandardStreams, failCommand, warn as printToStderr } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { consistencyOf, queryFlags, queryOf, results, suggestCollection } from "./Arguments.ts"
+import {
+  consistencyOf,
+  queryFlags,
+  queryOf,
+  streamDocuments,
+  suggestCollection
+} from "./Arguments.ts"
 
 const formats = ["jsonl", "json", "csv"] as const
 
@@ -47,7 +53,7 @@ export const exportCommand = Command.make(
       yield* (yield* Client).documents.count(query.collection, query.filter, options)
     )
     let exported = 0
-    const countedResults = results(query, limit, { ...options, mode: "snapshot" }).pipe(
+    const countedResults = streamDocuments(query, limit, { ...options, mode: "snapshot" }).pipe(
       Stream.mapArray((page) => {
         exported += page.length
         return page

@@ -15,19 +15,19 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { CloudClient } from "../Connection.ts"
+import { clientLayer } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { booleanFlag, onConflict, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
 import { csvFlags, fromCsv } from "../formats/csvReader.ts"
-import { fromJson, type Located, toLines } from "../formats/jsonRecords.ts"
+import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { openText } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
-import { StandardStreams, type Unusable, failCommand } from "../Program.ts"
+import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
-type Records = Stream.Stream<Located, Unusable>
+type Records = Stream.Stream<LocatedDocument, UserError>
 
 export const importCommand = Command.make(
   "import",
@@ -71,7 +71,7 @@ export const importCommand = Command.make(
       encoding
     )
     // A failed command earlier in a pipe must not look like a successful import.
-    if (firstChunk.trim() === "") return yield* failCommand(`${Files.nameOf(file)} is empty`)
+    if (firstChunk.trim() === "") return yield* failCommand(`${Files.inputNameOf(file)} is empty`)
     if (firstChunk.trimStart().startsWith("```"))
       return yield* failCommand("the input is a Markdown code block; remove the lines with ```")
     const isCsv = format ? format === "csv" : looksLikeCsv(file, firstChunk)
@@ -119,7 +119,10 @@ const looksLikeCsv = (file: string, firstChunk: string) =>
 const documentsOf = (records: Records) => Stream.map(records, ({ document }) => document)
 
 /** Copies `field` to `_id`. Ids are strings, so a numeric id is converted, also in `_id` itself. */
-const withId = (record: Located, field: string | undefined): Effect.Effect<Located, Unusable> => {
+const withId = (
+  record: LocatedDocument,
+  field: string | undefined
+): Effect.Effect<LocatedDocument, UserError> => {
   const { document, line } = record
   const id = document[field ?? "_id"]
   if (typeof id === "string" || typeof id === "number")
@@ -208,5 +211,5 @@ const load = Effect.fnUntraced(
     )
   },
   Effect.scoped,
-  Effect.provide(CloudClient)
+  Effect.provide(clientLayer)
 )

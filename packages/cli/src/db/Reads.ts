@@ -59,7 +59,7 @@ export const find = Command.make(
     if (count) return yield* print(String(yield* countMatches))
     if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
     const hasTerminalLimit = limit === undefined && (yield* StandardStreams).stdout.isTTY
-    const found = Arguments.results(
+    const found = Arguments.streamDocuments(
       query,
       hasTerminalLimit ? terminalLimit : (limit ?? Infinity),
       options

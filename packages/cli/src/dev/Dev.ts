@@ -14,7 +14,7 @@ import { AddressFlag } from "../Connection.ts"
 import { listenFlag, serveDashboard } from "../Dashboard.ts"
 import { countFlag, optionalArgument, optionalFlag } from "../Flags.ts"
 import { describe, JsonFlag, report } from "../Output.ts"
-import { StandardStreams, Unusable, failCommand } from "../Program.ts"
+import { StandardStreams, UserError, failCommand } from "../Program.ts"
 import { actionsByState, LocalCloud } from "./LocalCloud.ts"
 import { makeReloader } from "./Reloader.ts"
 
@@ -130,7 +130,7 @@ const makeDataFolder = (count: number) =>
       return join(".distri", `${count}-nodes`)
     },
     catch: (error) =>
-      new Unusable({ issue: `cannot write the data folder: ${(error as Error).message}` })
+      new UserError({ issue: `cannot write the data folder: ${(error as Error).message}` })
   })
 
 const makeLog = Effect.gen(function* () {

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
 import { note, notFound } from "../Output.ts"
-import { type Unusable, failCommand } from "../Program.ts"
+import { type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { countFilledCells, openTable, type Row } from "./csvTable.ts"
 import {
@@ -19,7 +19,7 @@ import {
   types,
   unescapeFormula
 } from "./csvTypes.ts"
-import type { Located } from "./jsonRecords.ts"
+import type { LocatedDocument } from "./jsonRecords.ts"
 import type { Text } from "./text.ts"
 
 export const csvFlags = {
@@ -95,7 +95,9 @@ export const fromCsv = Effect.fnUntraced(function* (
 
   // If only one parser fits a column, its flag (such as `--decimal comma`) also decides ambiguous columns.
   const impliedFlags = new Set(
-    columns.map(({ profile: { fitting } }) => (fitting.length === 1 ? fitting[0]!.flag : undefined))
+    columns.map(({ profile: { fittingParsers } }) =>
+      fittingParsers.length === 1 ? fittingParsers[0]!.flag : undefined
+    )
   )
   const typedColumns = yield* Effect.forEach(columns, ({ profile, ...column }) => {
     const parserOrIssue = profile.resolve(impliedFlags, delimiter)
@@ -192,7 +194,7 @@ interface Column {
 const toDocument = (
   { cells, line }: Row,
   columns: ReadonlyArray<Column>
-): Effect.Effect<Located, Unusable> => {
+): Effect.Effect<LocatedDocument, UserError> => {
   const document: Record<string, Value> = {}
   for (const { index, parser, path } of columns) {
     const text = parser.type === "string" ? cells[index] : cells[index]?.trim()

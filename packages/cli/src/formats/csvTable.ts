@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
 import * as Stream from "effect/Stream"
-import { Unusable, failCommand } from "../Program.ts"
+import { UserError, failCommand } from "../Program.ts"
 import type { Text } from "./text.ts"
 
 export interface Row {
@@ -73,12 +73,12 @@ const detectDelimiter = (prefix: string): string => {
   return isOneColumn ? "," : best
 }
 
-const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, Unusable> =>
+const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, UserError> =>
   text.pipe(
     Stream.pipeThroughChannel(Csv.decodeString({ delimiter })),
     Stream.mapError((error) =>
       Csv.isCsvError(error)
-        ? new Unusable({
+        ? new UserError({
             issue: `line ${error.line}: ${error.message}; a cell with a quote must be enclosed in quotes, without spaces around them, as in "5"" disk"`
           })
         : error

@@ -9,7 +9,7 @@ import type { Value } from "@distri/store/value/Value"
 import type * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { excelSerialToIso, parseDate, withSlashes } from "./dates.ts"
-import { exactNumber, finiteNumber, parseValue } from "./extendedJson.ts"
+import { parseExactNumber, parseFiniteNumber, parseValue } from "./extendedJson.ts"
 
 export const types = ["string", "number", "boolean", "date", "json"] as const
 export type Type = (typeof types)[number]
@@ -84,7 +84,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
       .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")
       .replace(",", ".")
     // Rounding a long fraction is harmless, but with 14 or more integer digits it could change the cents.
-    return /^-?\d{14}/.test(plain) ? exactNumber(plain) : finiteNumber(plain)
+    return /^-?\d{14}/.test(plain) ? parseExactNumber(plain) : parseFiniteNumber(plain)
   }
 })
 
@@ -162,7 +162,7 @@ export class ColumnProfile {
   }
 
   /** The parsers that read every cell. */
-  get fitting(): ReadonlyArray<Parser> {
+  get fittingParsers(): ReadonlyArray<Parser> {
     return this.#candidates
       .filter(({ parsedCount }) => parsedCount > 0 && parsedCount === this.#cellCount)
       .map(({ parser }) => parser)
@@ -176,17 +176,18 @@ export class ColumnProfile {
    * suggests a locale with a decimal comma.
    */
   resolve(impliedFlags: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
-    const { fitting } = this
+    const { fittingParsers } = this
     const locate = ({ line, text }: Cell) =>
       `line ${line}, column "${this.#name}": "${text.slice(0, 60)}"`
-    if (fitting.length > 1 && this.#ambiguousCell !== undefined) {
-      const implied = fitting.filter(({ flag }) => impliedFlags.has(flag))
+    if (fittingParsers.length > 1 && this.#ambiguousCell !== undefined) {
+      const implied = fittingParsers.filter(({ flag }) => impliedFlags.has(flag))
       if (implied.length === 1) return implied[0]!
-      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguousCell.text))) return fitting[0]!
-      return `${locate(this.#ambiguousCell)} is ambiguous; add ${fitting.map(({ flag }) => flag).join(" or ")}`
+      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguousCell.text)))
+        return fittingParsers[0]!
+      return `${locate(this.#ambiguousCell)} is ambiguous; add ${fittingParsers.map(({ flag }) => flag).join(" or ")}`
     }
     const [best] = this.#candidates.toSorted((a, b) => b.parsedCount - a.parsedCount)
-    if (best?.firstFailure === undefined) return fitting[0] ?? stringParser
+    if (best?.firstFailure === undefined) return fittingParsers[0] ?? stringParser
     const isText =
       this.#declared === undefined &&
       (this.#hasNumericIds || best.parsedCount * 2 <= this.#cellCount)

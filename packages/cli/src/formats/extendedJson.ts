@@ -112,12 +112,12 @@ const significantDigits = (text: string) =>
     .replaceAll(/^0+|(?<!0)0+$/g, "")
 
 /** Parses a decimal number. Returns undefined if its digits do not survive a round trip through a double. */
-export const exactNumber = (text: Value) => {
-  const number = finiteNumber(text)
+export const parseExactNumber = (text: Value) => {
+  const number = parseFiniteNumber(text)
   return significantDigits(String(number)) === significantDigits(String(text)) ? number : undefined
 }
 
-export const finiteNumber = (text: Value) =>
+export const parseFiniteNumber = (text: Value) =>
   /\d/.test(String(text)) && Number.isFinite(Number(text)) ? Number(text) : undefined
 
 const asString = (text: Value) => (typeof text === "string" ? text : undefined)
@@ -149,10 +149,10 @@ const converters = new Map<string, (operand: Value) => Value | undefined>(
     $date: toDate,
     $binary: decodeBinary,
     $bytes: decodeBinary,
-    $numberInt: exactNumber,
-    $numberLong: exactNumber,
-    $numberDecimal: exactNumber,
-    $numberDouble: finiteNumber,
+    $numberInt: parseExactNumber,
+    $numberLong: parseExactNumber,
+    $numberDecimal: parseExactNumber,
+    $numberDouble: parseFiniteNumber,
     $undefined: () => null,
     $timestamp: (fields: Value) => fields,
     $regularExpression: (fields: Value) => fields,

@@ -7,12 +7,12 @@
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { Unusable, failCommand } from "../Program.ts"
+import { UserError, failCommand } from "../Program.ts"
 import { parse, stringify } from "./extendedJson.ts"
 import type { Text } from "./text.ts"
 
 /** A document, and the line of the file where it begins. */
-export interface Located {
+export interface LocatedDocument {
   readonly document: Fields
   readonly line: number
 }
@@ -28,7 +28,7 @@ export const toArray = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
     { start: "[\n", middle: ",\n", end: "\n]\n" }
   )
 
-export const fromJson = (text: Text): Stream.Stream<Located, Unusable> =>
+export const fromJson = (text: Text): Stream.Stream<LocatedDocument, UserError> =>
   Stream.suspend(() => {
     const splitter = new Splitter()
     return Stream.concat(
@@ -47,10 +47,10 @@ const parsePart = ({ line, ...part }: Part) =>
   "issue" in part
     ? failCommand(`line ${line}: ${part.issue}`)
     : Effect.mapBoth(parse(part.text), {
-        onSuccess: (document): Located => ({ document, line }),
+        onSuccess: (document): LocatedDocument => ({ document, line }),
         // The parser counts lines from the start of the part. Convert its number to a line of the file.
         onFailure: (issue) =>
-          new Unusable({
+          new UserError({
             issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) => String(line + Number(lineInPart) - 1))}`
           })
       })

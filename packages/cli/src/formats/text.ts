@@ -5,9 +5,9 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { createGunzip } from "node:zlib"
 import type { Bytes } from "../Files.ts"
-import { Unusable, failCommand } from "../Program.ts"
+import { UserError, failCommand } from "../Program.ts"
 
-export type Text = Stream.Stream<string, Unusable>
+export type Text = Stream.Stream<string, UserError>
 
 /**
  * Returns the text, and its first chunk (`start`), from which the caller detects the format. Reads `bytes`
@@ -42,7 +42,7 @@ const gunzip = (bytes: Bytes): Bytes =>
   NodeStream.pipeThroughDuplex(bytes, {
     evaluate: () => createGunzip({ chunkSize: 65_536 }),
     onError: (error) =>
-      new Unusable({ issue: `the gzip data is damaged: ${(error as Error).message}` })
+      new UserError({ issue: `the gzip data is damaged: ${(error as Error).message}` })
   })
 
 /** Without a byte order mark, UTF-16 shows in the zero bytes of its ASCII characters. */
@@ -58,7 +58,7 @@ export const decode = (bytes: Bytes, encoding: string): Text =>
   Effect.try({
     try: () => new TextDecoder(encoding, { fatal: true }),
     catch: () =>
-      new Unusable({
+      new UserError({
         issue: `unknown encoding "${encoding}"; use a name such as windows-1252, macintosh or shift_jis`
       })
   }).pipe(
@@ -68,7 +68,7 @@ export const decode = (bytes: Bytes, encoding: string): Text =>
         Effect.try({
           try: () => decoder.decode(chunk, { stream: chunk !== undefined }),
           catch: () =>
-            new Unusable({
+            new UserError({
               issue: `the input is not valid ${encoding.toUpperCase()}; save it as UTF-8, or import it with its encoding, such as --encoding windows-1252`
             })
         })
