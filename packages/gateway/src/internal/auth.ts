@@ -10,7 +10,7 @@ import { tokenIn } from "./websocket/wire.ts"
 export interface Auth {
   readonly authenticate: (headers: IncomingHttpHeaders) => Effect.Effect<User, Problem>
   /** Returns the reason for denying the request, or `undefined` to allow it. */
-  readonly denial: (user: User, permission: Permission) => string | undefined
+  readonly denialReason: (user: User, permission: Permission) => string | undefined
 }
 
 export const anonymous: User = { id: "anonymous" }
@@ -47,7 +47,7 @@ export const make = ({
             )
           return user
         }),
-  denial: (user, permission) => {
+  denialReason: (user, permission) => {
     const isAllowed: unknown = authorize(user, permission)
     // A promise or an effect is truthy, and must not grant access by accident.
     if (isAllowed && isAllowed !== true) throw new TypeError("authorize must return true or false")

@@ -38,7 +38,7 @@ const attributesOf = (route: Route | undefined) => ({
 const statusOf = ({ response }: Exchange) => (response.headersSent ? response.statusCode : 499)
 
 /** Returns a middleware that times and traces a request. Its `route` is undefined if none matched. */
-export const makeObserve = Effect.gen(function* () {
+export const makeTelemetryMiddleware = Effect.gen(function* () {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
   const hasTracer = Tracing.hasTracer(context)

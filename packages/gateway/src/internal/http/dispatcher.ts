@@ -7,9 +7,9 @@ import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { Auth } from "../auth.ts"
 import type { Settings } from "../settings.ts"
-import { makeObserve } from "../telemetry.ts"
-import { atLimit, type Exchange } from "./exchange.ts"
-import { checkHost, checkOrigin, preflight } from "./origins.ts"
+import { makeTelemetryMiddleware } from "../telemetry.ts"
+import { failAtLimit, type Exchange } from "./exchange.ts"
+import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import type { Route } from "./route.ts"
 
@@ -22,7 +22,7 @@ export const make = Effect.fnUntraced(function* (
   fallback: ((exchange: Exchange) => Effect.Effect<void, Problem>) | undefined,
   settings: Settings
 ) {
-  const observe = yield* makeObserve
+  const observe = yield* makeTelemetryMiddleware
   const random = yield* SecureRandom
   const byPath = new Map(
     routes.map(({ path }) => [path, routes.filter((route) => route.path === path)])
@@ -43,10 +43,10 @@ export const make = Effect.fnUntraced(function* (
       (route?.allowsAnyHost ? undefined : checkHost(settings, exchange)) ??
       checkOrigin(settings, exchange)
     if (problem !== undefined) return Effect.fail(problem)
-    const preflightHeaders = preflight(exchange)
+    const preflightHeaders = preflightHeadersFor(exchange)
     if (preflightHeaders !== undefined) return exchange.sendEmpty(preflightHeaders)
     // The limit is checked after the CORS steps, so that a page of another origin can read the status.
-    if (isOverLimit && !route?.isUnlimited) return atLimit("requestsMax")
+    if (isOverLimit && !route?.isUnlimited) return failAtLimit("requestsMax")
     if (route !== undefined) return runRoute(settings.auth, route, exchange)
     const { path, request } = exchange
     const allow = routesAt(path)
@@ -93,7 +93,7 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
     return Effect.flatMap(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
-          const denial = auth.denial(
+          const denial = auth.denialReason(
             currentUser,
             action === "call" ? { action, name, payload } : { action, name }
           )

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { anonymous, untilRevoked } from "../auth.ts"
-import { type Headers, Problem, problemType } from "./problem.ts"
+import { type Headers, Problem, problemMediaType } from "./problem.ts"
 import type { Resources } from "./resources.ts"
 
 export const jsonType = "application/json"
@@ -65,7 +65,7 @@ export class Exchange {
     const { bodyBytesMax, bufferBytesMax } = resources.limits
     if ((this.header("content-encoding") ?? "identity") !== "identity")
       return Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
-    if (Number(this.header("content-length")) > bodyBytesMax) return tooLarge(bodyBytesMax)
+    if (Number(this.header("content-length")) > bodyBytesMax) return failTooLarge(bodyBytesMax)
     return Effect.callback((resume) => {
       const chunks: Array<Buffer> = []
       const onEnd = () =>
@@ -79,7 +79,11 @@ export class Exchange {
         resources.bodyBytes += chunk.length
         if (this.#bodyBytes <= bodyBytesMax && resources.bodyBytes <= bufferBytesMax) return
         request.off("data", onData).off("end", onEnd)
-        resume(this.#bodyBytes > bodyBytesMax ? tooLarge(bodyBytesMax) : atLimit("bufferBytesMax"))
+        resume(
+          this.#bodyBytes > bodyBytesMax
+            ? failTooLarge(bodyBytesMax)
+            : failAtLimit("bufferBytesMax")
+        )
       }
       request.on("data", onData).on("end", onEnd)
       // A client that sent `Expect: 100-continue` waits for this before it sends the body.
@@ -125,7 +129,7 @@ export class Exchange {
    * a `problem` event, and aborts any other response.
    */
   sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
-    if (!this.response.headersSent) return this.send(status, problemType, json, headers)
+    if (!this.response.headersSent) return this.send(status, problemMediaType, json, headers)
     return Effect.sync(() => {
       if (this.#streamType === eventsType && this.response.writableLength === 0)
         this.response.end(event(json, { name: "problem" }))
@@ -170,7 +174,7 @@ export class Exchange {
     const failOnRevocation = untilRevoked(this.recheck)
     return Effect.flatMap(
       this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, failOnRevocation)),
-      (served) => (served._tag === "Some" ? Effect.void : atLimit("streamsMax"))
+      (served) => (served._tag === "Some" ? Effect.void : failAtLimit("streamsMax"))
     )
   }
 
@@ -207,7 +211,7 @@ export class Exchange {
   }
 }
 
-export const tooLarge = (bytesMax: number) =>
+export const failTooLarge = (bytesMax: number) =>
   Effect.fail(
     new Problem(
       413,
@@ -218,7 +222,7 @@ export const tooLarge = (bytesMax: number) =>
     )
   )
 
-export const atLimit = (limit: keyof Resources["limits"]) =>
+export const failAtLimit = (limit: keyof Resources["limits"]) =>
   Effect.fail(
     new Problem(503, `the gateway has reached limits.${limit}; try again later`, {
       code: "Overloaded"

@@ -40,7 +40,9 @@ export const checkOrigin = (
 }
 
 /** The response headers for a CORS preflight request, or `undefined` for any other request. */
-export const preflight = ({ request: { headers, method } }: Exchange): Headers | undefined =>
+export const preflightHeadersFor = ({
+  request: { headers, method }
+}: Exchange): Headers | undefined =>
   method === "OPTIONS" && headers["access-control-request-method"] !== undefined
     ? {
         "access-control-allow-methods": "GET, POST, PUT, PATCH, DELETE",

@@ -7,10 +7,14 @@ import { badRequest, type Problem } from "./problem.ts"
 import type { Parameters } from "./route.ts"
 
 /** The schema of a string parameter or header, with its description for the OpenAPI document. */
-export const text = (description: string) => Schema.String.annotate({ description })
+export const stringParameter = (description: string) => Schema.String.annotate({ description })
 
-export const timeoutHeader = { "Request-Timeout": text("The deadline, such as `2s` or `500ms`.") }
-export const keyHeader = { "Idempotency-Key": text("Requests with the same key take effect once.") }
+export const timeoutHeader = {
+  "Request-Timeout": stringParameter("The deadline, such as `2s` or `500ms`.")
+}
+export const idempotencyKeyHeader = {
+  "Idempotency-Key": stringParameter("Requests with the same key take effect once.")
+}
 
 /** The `decode` of a route without a body. A filter or condition in a body must not be silently ignored. */
 export const rejectBody = (body: Uint8Array, { request }: Exchange): Effect.Effect<void, Problem> =>

@@ -1,7 +1,7 @@
 /** Turns failures into a status and problem details (RFC 9457). */
 import { STATUS_CODES } from "node:http"
 
-export const problemType = "application/problem+json"
+export const problemMediaType = "application/problem+json"
 
 export type Headers = Readonly<Record<string, string>>
 

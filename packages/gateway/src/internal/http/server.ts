@@ -11,7 +11,7 @@ import type { Settings } from "../settings.ts"
 import { path as webSocketPath } from "../websocket/wire.ts"
 import type { Dispatch } from "./dispatcher.ts"
 import { Exchange } from "./exchange.ts"
-import { badRequest, Problem, problemType } from "./problem.ts"
+import { badRequest, Problem, problemMediaType } from "./problem.ts"
 import type { Resources } from "./resources.ts"
 
 const serverOptions = {
@@ -144,7 +144,7 @@ const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
 export const reject = (socket: Socket, { json, status }: Problem) => {
   const head = [
     `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}`,
-    `content-type: ${problemType}`,
+    `content-type: ${problemMediaType}`,
     `content-length: ${Buffer.byteLength(json)}`,
     "connection: close"
   ]

@@ -14,17 +14,19 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { event, eventsType } from "../http/exchange.ts"
-import { queryDecoder, text } from "../http/parameters.ts"
+import { queryDecoder, stringParameter } from "../http/parameters.ts"
 import type { Failure } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
 import { toJson } from "../storedTypes.ts"
 import type { DocumentJson } from "./documentJson.ts"
 
-export const filterParameter = { filter: text('A filter as JSON: `{"done":false}`.') }
+export const filterParameter = { filter: stringParameter('A filter as JSON: `{"done":false}`.') }
 
 const parameters = {
   ...filterParameter,
-  from: text("`now` (default), `start` for the existing documents first, or the id of an event.")
+  from: stringParameter(
+    "`now` (default), `start` for the existing documents first, or the id of an event."
+  )
 }
 const decodeQuery = queryDecoder(parameters)
 
@@ -77,7 +79,7 @@ export const changesRoute = (
     // Tracing is off, because each poll of the watch would add a span to the request's trace.
     handle: Effect.fnUntraced(function* (exchange) {
       const query = yield* decodeQuery(exchange)
-      const filter = yield* json.filter(query.filter)
+      const filter = yield* json.decodeFilter(query.filter)
       const from = ResumeToken.make(exchange.header("last-event-id") || (query.from ?? "now"))
       const events = watch(filter, from)
       const isResumed = from !== "now" && from !== "start"
@@ -91,7 +93,7 @@ export const changesRoute = (
       tag: name,
       summary: "Follow changes",
       query: parameters,
-      headers: { "Last-Event-ID": text("Resumes after this event. Overrides `from`.") },
+      headers: { "Last-Event-ID": stringParameter("Resumes after this event. Overrides `from`.") },
       responses: { 200: { type: eventsType, schema: eventSchemaOf(definition.document) } }
     }
   }

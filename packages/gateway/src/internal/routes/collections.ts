@@ -13,10 +13,10 @@ import * as Schema from "effect/Schema"
 import { type Exchange, jsonType } from "../http/exchange.ts"
 import {
   callOptions,
-  keyHeader,
+  idempotencyKeyHeader,
   rejectBody,
   queryDecoder,
-  text,
+  stringParameter,
   timeoutHeader
 } from "../http/parameters.ts"
 import { badRequest, type Failure, type Problem } from "../http/problem.ts"
@@ -58,12 +58,12 @@ const readParameters = {
 }
 const findParameters = {
   ...filterParameter,
-  sort: text("Fields, with `-` for descending: `-due,title`."),
+  sort: stringParameter("Fields, with `-` for descending: `-due,title`."),
   limit: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax })).annotate({
     description: "Default 100."
   }),
   skip: Schema.Natural.annotate({ description: "Documents to skip before the first page." }),
-  cursor: text("The `next` of the previous page."),
+  cursor: stringParameter("The `next` of the previous page."),
   ...readParameters
 }
 const decodeFind = queryDecoder(findParameters)
@@ -76,7 +76,10 @@ const find = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   permissions: [{ action: "read", name }],
   handle: Effect.fnUntraced(function* (exchange) {
     const { filter, sort, ...page } = yield* decodeFind(exchange)
-    const query = { filter: yield* json.filter(filter), sort: sort && (yield* json.sortKeys(sort)) }
+    const query = {
+      filter: yield* json.decodeFilter(filter),
+      sort: sort && (yield* json.decodeSort(sort))
+    }
     const { found, next, undecodable, version } = yield* collection.read(query as never, {
       ...page,
       ...(yield* callOptions(exchange))
@@ -99,10 +102,12 @@ const find = ({ collection, json, name, schema }: Resource): ApiRoute => ({
 const pageOf = (document: Schema.Top) =>
   Schema.Struct({
     documents: Schema.Array(document),
-    next: Schema.optionalKey(text("The `cursor` of the next page. Absent on the last page.")),
+    next: Schema.optionalKey(
+      stringParameter("The `cursor` of the next page. Absent on the last page.")
+    ),
     version: LogIndex,
     undecodable: Schema.optionalKey(
-      Schema.Array(text("The id of a matching document that does not fit the schema."))
+      Schema.Array(stringParameter("The id of a matching document that does not fit the schema."))
     )
   })
 
@@ -144,7 +149,7 @@ const add = ({ collection, json, name }: Resource): ApiRoute => ({
   method: "POST",
   path: `/collections/${name}`,
   permissions: [{ action: "write", name }],
-  decode: (body) => json.document(body),
+  decode: (body) => json.decodeDocument(body),
   handle: Effect.fnUntraced(function* (exchange, document) {
     yield* rejectQuery(exchange)
     if (exchange.header("if-match") !== undefined)
@@ -164,7 +169,7 @@ const add = ({ collection, json, name }: Resource): ApiRoute => ({
     id: `${name}.add`,
     tag: name,
     summary: "Add a document",
-    headers: { ...timeoutHeader, ...keyHeader },
+    headers: { ...timeoutHeader, ...idempotencyKeyHeader },
     body: { type: jsonType, schema: json.NewDocument },
     responses: { 201: writeResult }
   }
@@ -184,7 +189,7 @@ const replace = (resource: Resource): ApiRoute => ({
       resource.collection.replace(document as never, { upsert: true, ...options })
   ),
   decode: (body, exchange) =>
-    Effect.flatMap(idOf(exchange), (id) => resource.json.document(body, id))
+    Effect.flatMap(idOf(exchange), (id) => resource.json.decodeDocument(body, id))
 })
 
 const updateResult = ({ schema }: Resource) => ({
@@ -205,7 +210,7 @@ const update = (resource: Resource): ApiRoute => ({
     // The body holds both the operators and options such as `if`.
     (id, body, options) => resource.collection.update(id, body, { ...body, ...options })
   ),
-  decode: resource.json.update
+  decode: resource.json.decodeUpdate
 })
 
 const remove = (resource: Resource): ApiRoute =>
@@ -254,9 +259,9 @@ const writeById = (
   operation: {
     tag: name,
     headers: {
-      "If-Match": text("Writes only if this is still the document's `ETag`."),
+      "If-Match": stringParameter("Writes only if this is still the document's `ETag`."),
       ...timeoutHeader,
-      ...keyHeader
+      ...idempotencyKeyHeader
     },
     responses: { 200: writeResult },
     ...operation,

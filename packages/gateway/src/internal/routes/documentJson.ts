@@ -69,7 +69,7 @@ export const make = (definition: Collection.Any) => {
     /** Returns the document's stored form, which the caller serializes as JSON. */
     encode: (document: { readonly _id: string }) => Effect.orDie(encode(document)),
     /** Decodes a whole document. `id` is the id in the URL, if there is one. */
-    document: Effect.fnUntraced(function* (body: Uint8Array, id?: string) {
+    decodeDocument: Effect.fnUntraced(function* (body: Uint8Array, id?: string) {
       const fields = yield* Effect.mapError(reviveOrFail(yield* parseBody(body)), badRequest)
       if (id === undefined) return yield* decodeNew(fields)
       if ((fields["_id"] ?? id) !== id)
@@ -77,7 +77,7 @@ export const make = (definition: Collection.Any) => {
       return yield* decodeNew({ ...fields, _id: id })
     }),
     /** Decodes the body of a PATCH. */
-    update: Effect.fnUntraced(function* (body: Uint8Array) {
+    decodeUpdate: Effect.fnUntraced(function* (body: Uint8Array) {
       // The operands of `rename` are paths, not values.
       const revived = Record.map(yield* parseBody(body), (operand, operator) =>
         operator === "rename" ? operand : revive(operand, types)
@@ -93,7 +93,7 @@ export const make = (definition: Collection.Any) => {
       return update
     }),
     /** Parses a list such as `-due,title` into pairs of path and direction. */
-    sortKeys: (text: string) =>
+    decodeSort: (text: string) =>
       Effect.forEach(text.split(","), (key) => {
         const path = key.trim().replace(/^[+-]/, "")
         return typesAt(types, path).length > 0
@@ -102,7 +102,7 @@ export const make = (definition: Collection.Any) => {
               badRequest(`a sort looks like -due,title: the schema has no field "${path}"`)
             )
       }),
-    filter: (text = "{}") =>
+    decodeFilter: (text = "{}") =>
       Effect.mapError(
         Effect.flatMap(parseObject(text), decodeFilter),
         (issue) =>

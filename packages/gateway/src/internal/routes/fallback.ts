@@ -9,8 +9,8 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import type { GatewayLimits } from "../../GatewayOptions.ts"
 import { notFound } from "../http/dispatcher.ts"
-import { type Exchange, tooLarge } from "../http/exchange.ts"
-import { type Problem, problemType } from "../http/problem.ts"
+import { type Exchange, failTooLarge } from "../http/exchange.ts"
+import { type Problem, problemMediaType } from "../http/problem.ts"
 
 /** The services that a layer of routes requires, and that the gateway does not provide. */
 export type Requirements<R> = Exclude<
@@ -19,7 +19,7 @@ export type Requirements<R> = Exclude<
 >
 
 const notFoundResponse = Effect.map(HttpServerRequest, ({ url }) =>
-  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemType })
+  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemMediaType })
 )
 
 /** Builds `routes`, and returns a handler that serves one request and ends when its response closes. */
@@ -42,7 +42,7 @@ export const make = Effect.fnUntraced(function* (
   const handle = yield* NodeHttpServer.makeHandler(app, { scope: yield* Effect.scope })
   return ({ request, response }: Exchange): Effect.Effect<void, Problem> =>
     Number(request.headers["content-length"]) > bodyBytesMax
-      ? tooLarge(bodyBytesMax)
+      ? failTooLarge(bodyBytesMax)
       : Effect.callback((resume) => {
           // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
           if (request.headers.expect !== undefined) response.writeContinue()

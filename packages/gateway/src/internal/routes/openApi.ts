@@ -10,8 +10,8 @@ import * as Schema from "effect/Schema"
 import { STATUS_CODES } from "node:http"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import { bytesType } from "../http/exchange.ts"
-import { text as describedString } from "../http/parameters.ts"
-import { problemType } from "../http/problem.ts"
+import { stringParameter } from "../http/parameters.ts"
+import { problemMediaType } from "../http/problem.ts"
 import type { ApiRoute, Content, Parameters, Route } from "../http/route.ts"
 
 /** The document and the page are built on first request, because the page's script alone is 5 MB. */
@@ -75,8 +75,8 @@ const renderPage = (document: object) =>
 const problemFields = {
   title: Schema.String,
   status: Schema.Int,
-  code: describedString("The name of the error, for programs."),
-  detail: describedString("The cause and the remedy, for people.")
+  code: stringParameter("The name of the error, for programs."),
+  detail: stringParameter("The cause and the remedy, for people.")
 }
 const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
 
@@ -115,7 +115,7 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
     [type]: {
       schema: schema
         ? schemas.add(
-            type === problemType
+            type === problemMediaType
               ? Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) })
               : schema
           )
@@ -139,7 +139,7 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
       })),
       default: {
         description: "Error",
-        content: { [problemType]: { schema: schemas.add(ProblemDetails) } }
+        content: { [problemMediaType]: { schema: schemas.add(ProblemDetails) } }
       }
     }
   }

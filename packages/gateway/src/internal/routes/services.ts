@@ -12,8 +12,14 @@ import * as SchemaAST from "effect/SchemaAST"
 import * as Stream from "effect/Stream"
 import { isCallError } from "../callErrors.ts"
 import { bytesType, event, eventsType, type Exchange, jsonType } from "../http/exchange.ts"
-import { callOptions, keyHeader, timeoutHeader } from "../http/parameters.ts"
-import { badRequest, type CloudError, type Failure, Problem, problemType } from "../http/problem.ts"
+import { callOptions, idempotencyKeyHeader, timeoutHeader } from "../http/parameters.ts"
+import {
+  badRequest,
+  type CloudError,
+  type Failure,
+  Problem,
+  problemMediaType
+} from "../http/problem.ts"
 import type { ApiRoute, Content } from "../http/route.ts"
 
 export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
@@ -55,12 +61,12 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
       id: name,
       tag: "services",
       summary: inputItem ? needsWebSocket : `Call ${name}`,
-      headers: { ...timeoutHeader, ...(repeat === "keyed" && keyHeader) },
+      headers: { ...timeoutHeader, ...(repeat === "keyed" && idempotencyKeyHeader) },
       body: contentOf(payload),
       responses: {
         [responseContent ? 200 : 204]: responseContent,
         ...Object.fromEntries(
-          errors.map(({ schema, status }) => [status, { type: problemType, schema }])
+          errors.map(({ schema, status }) => [status, { type: problemMediaType, schema }])
         )
       }
     }

@@ -29,14 +29,14 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   )
 
   /** Returns the reason why the user may not access the collection `name`, or undefined if the user may. */
-  const denial = (user: User, action: "read" | "write", name: string) =>
+  const denialReason = (user: User, action: "read" | "write", name: string) =>
     exposed.has(name)
-      ? auth.denial(user, { action, name })
+      ? auth.denialReason(user, { action, name })
       : `the gateway does not expose the collection "${name.slice(0, 64)}"`
 
   /** A request carries independent writes, each with its own result, so a denial has to be a `WriteError`. */
-  const authorize = (...permission: Parameters<typeof denial>) => {
-    const issue = denial(...permission)
+  const authorize = (...permission: Parameters<typeof denialReason>) => {
+    const issue = denialReason(...permission)
     return issue === undefined
       ? Effect.void
       : Effect.fail(new InvalidCommand({ path: "collection", issue }))
@@ -91,7 +91,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
         : client.documents.execute(rebuilt, options)
     )
 
-  return { denial, authorize, check, write }
+  return { denialReason, authorize, check, write }
 }
 
 /** Returns a function that validates one operation against the schema, and builds an update anew from it. */

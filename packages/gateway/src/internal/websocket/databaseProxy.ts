@@ -69,7 +69,7 @@ type ReadRequest = (Query & { readonly query?: Query; readonly cursor?: string }
 /** A read that names no collection is denied. */
 const readForwarder = (
   client: Client["Service"],
-  { denial: denialReason }: CheckedWrites,
+  { denialReason }: CheckedWrites,
   service: Service.Any
 ): Forwarder => ({
   service,
@@ -92,7 +92,7 @@ const readForwarder = (
 
 const transactionForwarders = (
   { call }: Client["Service"],
-  { authorize, check: checkWrite, denial: denialReason }: CheckedWrites
+  { authorize, check: checkWrite, denialReason }: CheckedWrites
 ): ReadonlyArray<Forwarder> => [
   {
     service: Preview,

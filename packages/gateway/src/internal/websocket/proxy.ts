@@ -63,7 +63,11 @@ const serviceForwarder = (
   service,
   forward: Effect.fnUntraced(function* (payload, _, options, latestUser) {
     const authorize = Effect.suspend(() => {
-      const reason = auth.denial(latestUser(), { action: "call", name: service._tag, payload })
+      const reason = auth.denialReason(latestUser(), {
+        action: "call",
+        name: service._tag,
+        payload
+      })
       return reason === undefined
         ? Effect.void
         : Effect.fail(new NotAuthorized({ service: service._tag, reason }))
