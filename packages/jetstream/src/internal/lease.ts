@@ -62,7 +62,7 @@ export const start = Effect.fnUntraced(function* (
     if (hasResigned || hasLostEntries || !(isFree || isHolder())) return
     const faultTolerance = yield* monitor.inspect
     const term = lease.term + (isHolder() ? 0 : 1)
-    const renewed = { holder: { node, address }, term, commit: state.commit, faultTolerance }
+    const renewed = { holder: { node, address }, term, commit: state.commitIndex, faultTolerance }
     const beforeSwapMs = yield* nowMs
     yield* swap(seen.revision, renewed)
     lease = renewed
@@ -98,7 +98,7 @@ export const start = Effect.fnUntraced(function* (
     status: Effect.sync((): EngineStatus => ({
       leader: lease.holder,
       term: lease.term,
-      commit: state.commit,
+      commit: state.commitIndex,
       faultTolerance: monitor.isFailing() ? outage : lease.faultTolerance
     }))
   }

@@ -5,15 +5,15 @@ import * as Latch from "effect/Latch"
 
 export class LogState {
   /** The highest index known to be committed. */
-  commit = 0
+  commitIndex = 0
   isClosed = false
   /** Set once the JetStream stream that holds the log has lost entries. */
   regression: LogRegressed | undefined = undefined
   /** Opens when the stream needs to be compacted. */
-  readonly full = Latch.makeUnsafe()
+  readonly needsCompaction = Latch.makeUnsafe()
 
   observe(committedIndex: number): void {
-    this.commit = Math.max(this.commit, committedIndex)
+    this.commitIndex = Math.max(this.commitIndex, committedIndex)
   }
 
   /**
@@ -21,17 +21,21 @@ export class LogState {
    * phrases for the error's message.
    */
   regress(expected: string, found: string): void {
-    this.regression ??= new LogRegressed({ index: LogIndex.make(this.commit), expected, found })
+    this.regression ??= new LogRegressed({
+      index: LogIndex.make(this.commitIndex),
+      expected,
+      found
+    })
   }
 
   /** The error for a failed call. While the log is open and intact, any failure counts as `NoLeader`. */
-  readonly unavailable = (): Unavailable => {
+  readonly makeUnavailableError = (): Unavailable => {
     if (this.isClosed) return new Unavailable({ reason: "Stopping" })
     return new Unavailable({ reason: this.regression ? "LogRegressed" : "NoLeader" })
   }
 
   /** Fails if the log is closed or has regressed. */
   readonly ensureRunning = Effect.suspend(() =>
-    this.isClosed || this.regression ? Effect.fail(this.unavailable()) : Effect.void
+    this.isClosed || this.regression ? Effect.fail(this.makeUnavailableError()) : Effect.void
   )
 }

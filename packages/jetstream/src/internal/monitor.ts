@@ -42,7 +42,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     // Records the committed index. The index of an entry is `offset` plus its sequence number in the stream.
     state.observe(offset + info.state.last_seq)
     const needsCompaction = max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio
-    if (needsCompaction) yield* state.full.open
+    if (needsCompaction) yield* state.needsCompaction.open
     return faultToleranceOf(info)
   }).pipe(
     Effect.catch(({ message }) =>

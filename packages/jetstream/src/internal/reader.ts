@@ -111,7 +111,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
         if (entries.length > 0) mustFetch = false
         else if (mustFetch || live.hasMessages()) {
-          const isBehind = state.commit > position.index || live.hasMessages()
+          const isBehind = state.commitIndex > position.index || live.hasMessages()
           mustCheckRollback = true
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
@@ -211,7 +211,7 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
     bytes += entryBytes(message.data)
     // Wake the reader after all messages that arrived together.
     if (buffer.push(message) === 1) queueMicrotask(() => arrived.openUnsafe())
-  }).pipe(Effect.mapError(state.unavailable))
+  }).pipe(Effect.mapError(state.makeUnavailableError))
   return {
     arrival: arrived.await,
     clear,

@@ -28,7 +28,7 @@ export const make = Effect.fnUntraced(function* (
   let lastDelivered: Snapshots.Position | undefined
 
   const toUnavailable = (error: NatsError | Unavailable) =>
-    error._tag === "NatsError" ? state.unavailable() : error
+    error._tag === "NatsError" ? state.makeUnavailableError() : error
   const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
     Effect.andThen(state.ensureRunning, Effect.mapError(self, toUnavailable))
   const latestSnapshot = orUnavailable(
@@ -45,7 +45,7 @@ export const make = Effect.fnUntraced(function* (
       const position =
         knownPosition ??
         Option.getOrThrow(
-          yield* Effect.mapError(Stream.runHead(readEntries(at)), state.unavailable)
+          yield* Effect.mapError(Stream.runHead(readEntries(at)), state.makeUnavailableError)
         )
       return yield* snapshots.commit(yield* snapshots.upload(position, yield* random.ulid, data))
     },
@@ -72,7 +72,7 @@ export const make = Effect.fnUntraced(function* (
     },
     trim: (through) => orUnavailable(snapshots.trim(through)),
     // Waits until the latch opens, and closes it again for the next wait.
-    full: Effect.asVoid(state.full.whenOpen(state.full.close)),
+    full: Effect.asVoid(state.needsCompaction.whenOpen(state.needsCompaction.close)),
     leads,
     members
   })

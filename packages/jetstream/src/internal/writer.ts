@@ -62,8 +62,8 @@ export const make = Effect.fnUntraced(function* (
     if (data.length > entryMaxBytes)
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
-    if (!connectionState.isConnected) return yield* state.unavailable()
-    const commitBefore = state.commit
+    if (!connectionState.isConnected) return yield* state.makeUnavailableError()
+    const commitBefore = state.commitIndex
     const { seq } = yield* attemptWhileConnected(connectionState, () => {
       pendingBytes += entryBytes(data)
       // `retries` counts all attempts, so 1 means that the NATS client never publishes twice.
@@ -93,7 +93,7 @@ export const make = Effect.fnUntraced(function* (
     (error) => {
       // `pendingMaxBytes` limits only commands, so `Overloaded` means that NATS had no room for the entry.
       if (error._tag === "Overloaded") return new Unavailable({ reason: "StorageFull" })
-      return error._tag === "Unavailable" ? error : state.unavailable()
+      return error._tag === "Unavailable" ? error : state.makeUnavailableError()
     }
   )
   return { append, barrier: Effect.andThen(state.ensureRunning, yield* coalesce(appendEmptyEntry)) }
