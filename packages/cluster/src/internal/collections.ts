@@ -115,7 +115,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
 export type Job = Collection.Type<typeof Jobs>
 
 /** The options of a read from this node's replica, which has all writes of this node. */
-export const local = { consistency: "local" } as const
+export const fromLocalReplica = { consistency: "local" } as const
 
 /** Opens a collection whose reads fail on an undecodable document, which would otherwise seem missing. */
 export const open = <S extends Collection.DocumentSchema>(

@@ -16,8 +16,8 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { local, open, type Request, Requests, retryTransient } from "./collections.ts"
-import { entityOf, envelopeOf, type MessageReads } from "./messageReads.ts"
+import { fromLocalReplica, open, type Request, Requests, retryTransient } from "./collections.ts"
+import { hashOfEntity, envelopeOf, type MessageReads } from "./messageReads.ts"
 import { type Delivery, Inbox } from "./pure/Inbox.ts"
 import type { Fence } from "./runnerStorage.ts"
 
@@ -49,7 +49,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
   const operations = {
     unprocessedMessages: Effect.fnUntraced(function* (shards, nowMs, options) {
       yield* refreshInbox
-      const entities = options?.addresses && new Set(options.addresses.map(entityOf))
+      const entities = options?.addresses && new Set(options.addresses.map(hashOfEntity))
       const claimed = inbox.claim(shards, nowMs, options?.limit ?? Infinity, entities)
       const waitMs = inbox.nextDueMs(shards, nowMs) - nowMs
       if (waitMs < Infinity)
@@ -68,7 +68,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
     resetAddresses: (entityAddresses) =>
       Effect.sync(() => {
         const shards = entityAddresses.map(({ shardId }) => shardId.toString())
-        inbox.releaseShards(shards, new Set(entityAddresses.map(entityOf)))
+        inbox.releaseShards(shards, new Set(entityAddresses.map(hashOfEntity)))
       }),
     resetShards: (shards) => Effect.sync(() => inbox.releaseShards(shards))
   } satisfies Partial<MessageStorage.Encoded>
@@ -112,7 +112,10 @@ const makeRefreshInbox = Effect.fnUntraced(function* (inbox: Inbox) {
     ] as const
     const pageSize = 1000
     yield* Stream.runForEach(
-      requests.stream({ filter: pendingQuery.filter, sort }, { ...local, limit: pageSize }),
+      requests.stream(
+        { filter: pendingQuery.filter, sort },
+        { ...fromLocalReplica, limit: pageSize }
+      ),
       ({ document, rev }) => Effect.sync(() => inbox.put(document, rev))
     )
     return start

@@ -12,17 +12,10 @@ import { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import {
-  hashOf,
-  local as fromLocalReplica,
-  open,
-  Replies,
-  type Request,
-  Requests
-} from "./collections.ts"
+import { hashOf, fromLocalReplica, open, Replies, type Request, Requests } from "./collections.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
-export const entityOf = (address: { readonly entityType: string; readonly entityId: string }) =>
+export const hashOfEntity = (address: { readonly entityType: string; readonly entityId: string }) =>
   hashOf(address.entityType, address.entityId)
 
 export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
@@ -78,7 +71,7 @@ export const make = Effect.gen(function* () {
         PersistenceError.refail
       ),
     requestsForAddress: ({ address, tag }) =>
-      requests.stream({ filter: { entity: entityOf(address) } }).pipe(
+      requests.stream({ filter: { entity: hashOfEntity(address) } }).pipe(
         Stream.map(({ document }) => envelopeOf(document)),
         Stream.filter((envelope) => envelope.tag === tag),
         Stream.runCollect,

@@ -21,7 +21,7 @@ import {
   type CheckQuota,
   hashOf,
   ignoreObsolete,
-  local as fromLocalReplica,
+  fromLocalReplica,
   open,
   reasonOf,
   Replies,
@@ -58,7 +58,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
       if (options?.expectedReplyId === undefined) yield* delivery.operations.resetRequests([id])
     }),
     clearAddress: (address) =>
-      deleteRequests({ filter: { entity: MessageReads.entityOf(address) } }, Infinity),
+      deleteRequests({ filter: { entity: MessageReads.hashOfEntity(address) } }, Infinity),
     deleteProcessed: ({ completedBefore, entityType, limit }) => {
       // A filter accepts only finite numbers. The negation also catches NaN.
       if (!(completedBefore > -Infinity)) return Effect.succeed(0)
@@ -145,7 +145,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (
       envelope: yield* Effect.orDie(toJson(`the request ${address.entityType}.${tag}`, envelope)),
       shard: ShardId.toString(address.shardId),
       entityType: address.entityType,
-      entity: MessageReads.entityOf(address),
+      entity: MessageReads.hashOfEntity(address),
       primaryKey: key === null ? null : hashOf(key),
       deliverAt: deliverAt ?? 0,
       isPending: true

@@ -23,7 +23,7 @@ import {
   ignoreObsolete,
   type Job,
   Jobs,
-  local,
+  fromLocalReplica,
   open,
   reasonOf,
   retryTransient,
@@ -192,7 +192,7 @@ const makeAwaitDue = Effect.gen(function* () {
     while (true) {
       const { found, version } = yield* jobs.read(
         { filter, sort: earliestFirst },
-        { ...local, limit: 1 }
+        { ...fromLocalReplica, limit: 1 }
       )
       // The log time is that of the last applied entry, so it stands still while the log is idle.
       const nowMs = Math.max(yield* Clock.currentTimeMillis, yield* logTime)

@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { ignoreObsolete, Leases, local as localRead, Locks, open, reasonOf } from "./collections.ts"
+import { ignoreObsolete, Leases, fromLocalReplica, Locks, open, reasonOf } from "./collections.ts"
 
 /**
  * Returns operations that change nothing, but refuse their batch unless this runner still owns the shard
@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   }, renewalMutex.withPermits(1))
 
   const storage = RunnerStorage.makeEncoded({
-    getRunners: leases.stream({ filter: { isListed: true } }, localRead).pipe(
+    getRunners: leases.stream({ filter: { isListed: true } }, fromLocalReplica).pipe(
       Stream.map(({ document }) => [document.runner, document.isHealthy] as const),
       Stream.runCollect,
       PersistenceError.refail
@@ -157,7 +157,9 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
   const { collection } = Locks
 
   const reloadHeld = Effect.fnUntraced(function* ({ held, id }: Lease) {
-    const found = yield* Stream.runCollect(locks.stream({ filter: { lease: id } }, localRead))
+    const found = yield* Stream.runCollect(
+      locks.stream({ filter: { lease: id } }, fromLocalReplica)
+    )
     held.clear()
     for (const { document, rev } of found) held.set(document._id, rev)
   }, Semaphore.makeUnsafe(1).withPermits(1))
@@ -166,7 +168,7 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
     // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
     const lockDocuments = yield* Stream.runCollect(locks.stream({}, { limit: lockPageSize }))
     const owners = new Map(lockDocuments.map(({ document }) => [document._id, document.lease]))
-    const leaseDocuments = yield* Stream.runCollect(leases.stream({}, localRead))
+    const leaseDocuments = yield* Stream.runCollect(leases.stream({}, fromLocalReplica))
     const liveLeases = new Set(leaseDocuments.map(({ document }) => document._id))
     if (!liveLeases.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }
