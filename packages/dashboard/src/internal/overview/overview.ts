@@ -24,7 +24,7 @@ export interface State {
   readonly lastLeader: { readonly atMs: number; readonly term?: number }
   readonly digests: ReadonlyArray<Digest>
   /** Two digests that differ at the same version, or empty. */
-  readonly divergent: ReadonlyArray<Digest>
+  readonly divergentNodes: ReadonlyArray<Digest>
 }
 
 const eventsMax = 60
@@ -47,7 +47,7 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
   const liveStats = nodes.flatMap((node) => (isSilent(node) ? [] : node.lastReply!.stats))
   const voters = (leader ?? mostUpToDate ?? liveStats[0])?.voters ?? []
   const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
-  const { digests, divergent } = compareDigests(previous, byName)
+  const { digests, divergentNodes } = compareDigests(previous, byName)
   const facts = {
     atMs,
     nodes,
@@ -55,7 +55,7 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
     leaderlessForMs: atMs - lastLeader.atMs,
     voters,
     absentVoters,
-    divergent,
+    divergentNodes,
     error
   }
   const verdict = verdictOf(facts)
@@ -79,7 +79,7 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
     events: previous ? eventsOf(previous, facts, verdict) : []
   }
-  return { overview, nodes: byName, lastLeader, digests, divergent }
+  return { overview, nodes: byName, lastLeader, digests, divergentNodes }
 }
 
 /**
@@ -104,28 +104,29 @@ const compareDigests = (previous: State | undefined, nodes: State["nodes"]) => {
   const isCurrent = ({ incarnation, node }: Digest) =>
     nodes.get(node)?.lastReply?.stats.incarnation === incarnation
   const digests = previous?.digests.filter(isCurrent) ?? []
-  let divergent = previous?.divergent.every(isCurrent) ? previous.divergent : []
+  let divergentNodes = previous?.divergentNodes.every(isCurrent) ? previous.divergentNodes : []
   for (const { reply } of nodes.values()) {
     if (reply?.stats.state !== "ready") continue
     const { digest, incarnation, node, version } = reply.stats
     const reported = { digest, incarnation, node, version }
     const other = digests.find((known) => known.version === version)
     if (other === undefined) digests.push(reported)
-    else if (other.digest !== digest && divergent.length === 0) divergent = [other, reported]
+    else if (other.digest !== digest && divergentNodes.length === 0)
+      divergentNodes = [other, reported]
   }
-  return { digests: digests.slice(-digestsMax), divergent }
+  return { digests: digests.slice(-digestsMax), divergentNodes }
 }
 
 const eventsOf = (
   previous: State,
-  { atMs, divergent, leader, nodes }: Facts,
+  { atMs, divergentNodes, leader, nodes }: Facts,
   { level, summary }: Verdict
 ) => {
   const events: Array<CloudEvent> = [...nodeEvents(previous.nodes, nodes)]
   if (leader && leader.term !== previous.lastLeader.term)
     events.push({ atMs, level: "ok", text: `${leader.node} became leader, term ${leader.term}.` })
   const becameCritical = level === "critical" && previous.overview.verdict.level !== level
-  if (becameCritical || divergent.length > previous.divergent.length)
+  if (becameCritical || divergentNodes.length > previous.divergentNodes.length)
     events.push({ atMs, level, text: summary })
   return [...events.toReversed(), ...previous.overview.events]
     .toSorted((a, b) => b.atMs - a.atMs)

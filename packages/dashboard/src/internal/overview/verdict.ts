@@ -14,7 +14,7 @@ export interface Facts {
   /** The voters that are silent (`isSilent`), or that are not among `nodes`. */
   readonly absentVoters: ReadonlyArray<string>
   /** Two nodes that had different digests at one version, or empty. */
-  readonly divergent: ReadonlyArray<Pick<Stats, "node" | "version">>
+  readonly divergentNodes: ReadonlyArray<Pick<Stats, "node" | "version">>
   /** The message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
 }
@@ -30,7 +30,7 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
 })
 
 export const verdictOf = (facts: Facts): Verdict => {
-  const { divergent, error = "no node is known", leader, nodes, voters } = facts
+  const { divergentNodes, error = "no node is known", leader, nodes, voters } = facts
   if (nodes.every(isSilent))
     return verdict(
       "critical",
@@ -41,11 +41,11 @@ export const verdictOf = (facts: Facts): Verdict => {
   const isLogExternal = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
   if (leader === undefined)
     return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
-  if (divergent.length > 0)
+  if (divergentNodes.length > 0)
     return verdict(
       "warning",
       "Two nodes hold different data.",
-      `${list(divergent.map(({ node }) => node))} differ at version ${number(divergent[0]!.version)}. Keep both running, and report this as a bug.`
+      `${list(divergentNodes.map(({ node }) => node))} differ at version ${number(divergentNodes[0]!.version)}. Keep both running, and report this as a bug.`
     )
   // The number of further voter failures that the cloud tolerates.
   const { survives } = leader
