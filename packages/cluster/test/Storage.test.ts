@@ -14,6 +14,7 @@ import {
   A,
   behaviours,
   exit,
+  idOf,
   leaseMs,
   ownShards,
   queueOf,
@@ -37,7 +38,14 @@ const onDistri = Effect.fnUntraced(function* ({ bytesMax = Infinity, changesMax 
     const [a, b] = [yield* Runners.make(leaseMs), yield* Runners.make(leaseMs)]
     const { storage: messages } = yield* Messages.make(a.fence, checkQuota)
     const queues = yield* Queues.make(leaseMs, checkQuota)
-    return { messages, a: a.storage, b: b.storage, queues, node: yield* CloudNode }
+    return {
+      messages,
+      a: a.storage,
+      b: b.storage,
+      queues,
+      node: yield* CloudNode,
+      replies: yield* Collections.open(Collections.Replies)
+    }
   }).pipe(Effect.provideContext(services))
 })
 
@@ -111,6 +119,20 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
         Effect.andThen(messages.saveRequest(request(2)), messages.saveReply(exit(1, 3)))
       )
       assert.isEmpty(yield* read(messages))
+    })
+  )
+
+  simulated("clears more replies than one write may delete", () =>
+    Effect.gen(function* () {
+      const { messages, replies } = yield* Effect.tap(onDistri(), ownShards)
+      yield* messages.saveRequest(request(1))
+      yield* messages.saveReply(exit(1, 2))
+      const chunk = { request: String(idOf(1)), sequence: 0, reply: "" }
+      yield* replies.addAll(Array.from({ length: 10_000 }, (_, at) => ({ ...chunk, _id: `${at}` })))
+      yield* messages.clearReplies(idOf(1), { expectedReplyId: idOf(9) })
+      assert.equal(yield* replies.count(), 10_001)
+      yield* messages.clearReplies(idOf(1), { expectedReplyId: idOf(2) })
+      assert.deepEqual([yield* replies.count(), yield* read(messages)], [0, [1]])
     })
   )
 

@@ -64,7 +64,7 @@ const rpc = Rpc.make("Count", { payload: Keyed, success: Schema.Number, stream: 
 const context = Context.empty() as Context.Context<any>
 
 const timeOf = (id: number) => Snowflake.constEpochMillis + id
-const idOf = (id: number) =>
+export const idOf = (id: number) =>
   Snowflake.make({ timestamp: timeOf(id), machineId: MachineId.make(0), sequence: 0 })
 const numberOf = (id: string | bigint) => Snowflake.timestamp(Snowflake.Snowflake(id)) - timeOf(0)
 

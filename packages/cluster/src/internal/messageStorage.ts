@@ -6,6 +6,7 @@
  * reply is either a `Chunk` of a stream, or the final result (`WithExit`).
  */
 import { Database } from "@distri/core/database/Database"
+import type { WriteError } from "@distri/core/database/DatabaseError"
 import type { Found } from "@distri/core/database/Documents"
 import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import { PersistenceError } from "effect/cluster/ClusterError"
@@ -240,31 +241,43 @@ const deleteReplies = (ids: ReadonlyArray<string>) =>
     filter: { request: { $in: ids } }
   }) as const
 
+/**
+ * Builds a function that deletes the replies of a request and makes it pending again. With `expectedReplyId`,
+ * it does so only if that is still the last reply.
+ */
+const makeClearReplies = Effect.gen(function* () {
+  const { documents } = yield* Database
+  const requests = yield* open(Requests)
+  const commit = (...operations: ReadonlyArray<SingleOperation>) =>
+    documents.execute({ _tag: "Batch", operations })
+
+  return Effect.fnUntraced(function* (id: string, expectedReplyId: string | undefined) {
+    const request = Option.getOrUndefined(yield* requests.get(id))
+    if (request === undefined) return
+    const guard = expectedReplyId === undefined ? {} : { if: { lastReply: expectedReplyId } }
+    const unset = ["lastReply", "sent", "ack", "finishedAt"]
+    // An interrupt that followed the expected reply is meant for the next run.
+    if (expectedReplyId === undefined) unset.push("interrupt")
+    const reopen = updateOf(request, { ...guard, set: { isPending: true }, unset })
+    const deleteEarlierReplies = commit(updateOf(request, guard), {
+      ...deleteReplies([id]),
+      filter: { request: id, _id: { $ne: request.document.lastReply ?? "" } },
+      limit: matchesMax
+    })
+    // If one write cannot delete all replies, the earlier ones go first.
+    const clear: Effect.Effect<unknown, WriteError> = Effect.catchIf(
+      commit(reopen, deleteReplies([id])),
+      (error) => reasonOf(error)._tag === "TooManyMatches",
+      () => Effect.andThen(deleteEarlierReplies, clear)
+    )
+    yield* ignoreObsolete(clear)
+  }, toPersistenceError)
+})
+
 const makeDeletes = Effect.gen(function* () {
   const { documents } = yield* Database
   const requests = yield* open(Requests)
-
-  /**
-   * Deletes the replies of a request and makes it pending again. With `expectedReplyId`, does so only if
-   * that is still the last reply.
-   */
-  const clearReplies = Effect.fnUntraced(function* (
-    id: string,
-    expectedReplyId: string | undefined
-  ) {
-    const request = yield* requests.get(id)
-    if (Option.isNone(request)) return
-    const unset = ["lastReply", "sent", "ack", "finishedAt"]
-    const reopen = updateOf(request.value, {
-      set: { isPending: true },
-      // An interrupt that followed the expected reply is meant for the next run.
-      ...(expectedReplyId === undefined
-        ? { unset: [...unset, "interrupt"] }
-        : { unset, if: { lastReply: expectedReplyId } })
-    })
-    const operations = [reopen, deleteReplies([id])]
-    yield* ignoreObsolete(documents.execute({ _tag: "Batch", operations }))
-  }, toPersistenceError)
+  const clearReplies = yield* makeClearReplies
 
   /** Returns how many were deleted: none, if one of them has changed since it was read. */
   const deletePage = Effect.fnUntraced(
