@@ -156,6 +156,19 @@ describe("Wire", () => {
     assert.deepStrictEqual(frames.map(Hex.encode), ofFirstRelease)
   })
 
+  it("a string in a head keeps a leading byte order mark", () => {
+    const head = {
+      target: { service: "Echo", mode: "bytes" as const, params: ["\uFEFFa"] },
+      size: 0,
+      remainingMs: 1,
+      idempotencyKey: "\uFEFFk",
+      log: "",
+      seen: 0
+    }
+    const decoded = JSON.stringify(read(Wire.encodeRequest(newest, 1, head)))
+    assert.deepStrictEqual(decoded.match(/\uFEFF./g), ["\uFEFFa", "\uFEFFk"])
+  })
+
   it("[WI5] protocol 2 ignores unknown trailing fields in a head", () => {
     const load = { inFlight: 1, queued: 2, meanMs: 3, log: "l", version: 4 }
     const request = {

@@ -11,7 +11,7 @@
 const floatScratch = new Float64Array(1)
 const floatBytes = new Uint8Array(floatScratch.buffer)
 const encoder = new TextEncoder()
-const decoder = new TextDecoder()
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true } as object)
 
 /** The shared output buffer. Larger than the frame prefix (`Wire.ts`) plus the largest head (64 KiB). */
 export const buffer = new Uint8Array(192 * 1024)
