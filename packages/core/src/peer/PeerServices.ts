@@ -135,7 +135,12 @@ const makeLongPollLimiter = () => {
   return <A, E, R>(poll: Effect.Effect<A, E, R>) =>
     Effect.flatMap(currentPeer, ({ id }) => {
       const adjust = (delta: number) =>
-        Effect.sync(() => counts.set(id, (counts.get(id) ?? 0) + delta).get(id)!)
+        Effect.sync(() => {
+          const count = (counts.get(id) ?? 0) + delta
+          if (count === 0) counts.delete(id)
+          else counts.set(id, count)
+          return count
+        })
       return Effect.acquireUseRelease(
         adjust(1),
         (count): Effect.Effect<A, E | Overloaded, R> =>

@@ -48,7 +48,7 @@ export type Connections = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const scope = yield* Effect.scope
-  /** The peers reached through a relay. Only `invalidate` removes one; the idle timeout does not. */
+  /** The peers whose latest connection went through a relay. */
   const relayedPeers = new Set<PeerId>()
   /** Makes the next call reconnect. Running calls keep their connection. */
   const invalidate = (peer: PeerId): Effect.Effect<void> =>
@@ -62,7 +62,11 @@ export const make = Effect.fnUntraced(function* (rendezvous: Rendezvous) {
   const pool = yield* RcMap.make({
     lookup: (peer: PeerId) =>
       connect(rendezvous, peer, invalidateRelayed).pipe(
-        Effect.tap(({ path }) => Effect.sync(() => path === "relayed" && relayedPeers.add(peer))),
+        Effect.tap(({ path }) =>
+          Effect.sync(() =>
+            path === "relayed" ? relayedPeers.add(peer) : relayedPeers.delete(peer)
+          )
+        ),
         // `RcMap` would cache the failure. Forked, because `invalidate` interrupts this fiber.
         Effect.tapError(() => Effect.forkIn(invalidate(peer), scope, { startImmediately: true }))
       ),
