@@ -16,8 +16,8 @@ import * as Wire from "../Wire.ts"
 
 /**
  * A body larger than `Wire.inlineMaxBytes` follows its head in chunks, normally after the node's `Proceed`
- * frame. If no other request is in flight, a body up to this size is sent without waiting, which saves a
- * round trip. If the node rejects the request, it drops the chunks.
+ * frame. If its request is the only one that counts toward the node's limits, a body up to this size is sent
+ * without waiting, which saves a round trip. If the node rejects the request, it drops the chunks.
  */
 const eagerMaxBytes = 1024 * 1024
 
@@ -263,6 +263,7 @@ export class PendingRequests {
     }
     this.#options.send(id, entry.request)
     if (
+      entry.request.countsTowardLimits &&
       this.#inFlightCount === 1 &&
       entry.bodyBytes > Wire.inlineMaxBytes &&
       entry.bodyBytes <= eagerMaxBytes

@@ -71,7 +71,8 @@ export const queryDecoder = <P extends Parameters>(parameters: P) => {
             `"${name}" is not a parameter of this route, which takes ${names.join(", ") || "none"}`
           )
         )
-      if (name in given) return Effect.fail(badRequest(`the parameter ${name} is given twice`))
+      if (Object.hasOwn(given, name))
+        return Effect.fail(badRequest(`the parameter ${name} is given twice`))
       if (value !== "") given[name] = value
     }
     return Effect.mapError(decode(given), ({ message }) => badRequest(message))
