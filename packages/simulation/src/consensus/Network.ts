@@ -124,11 +124,11 @@ export class Network<Message> {
   }
 
   private drawDelayMs(link: Link): number {
-    const { delayMinMs, delayMaxMs, stragglerMs } = this.profile
+    const { delayMinMs: baseMs, delayMaxMs: usualJitterMs, stragglerMs } = this.profile
     const isStraggler = link.random.chance(this.stragglerRatio)
     const jitterMs =
-      (isStraggler ? stragglerMs : delayMaxMs) + this.stormExtraMs + link.slowLinkExtraMs
-    return delayMinMs + link.random.next() * jitterMs
+      (isStraggler ? stragglerMs : usualJitterMs) + this.stormExtraMs + link.slowLinkExtraMs
+    return baseMs + link.random.next() * jitterMs
   }
 
   private scheduleDelivery(atMs: number, to: number, message: Message): void {

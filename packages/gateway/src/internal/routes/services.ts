@@ -48,7 +48,8 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
     permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
       if (inputItem) return Effect.fail(new Problem(501, needsWebSocket))
-      // The service's `bytes` option decodes a binary body, as for `Client.sendDataWithParams`.
+      // The service's `bytes` option turns a binary body into the payload. It also gets the query's values,
+      // `?param=a&param=b` as ["a", "b"], and decides what they mean.
       const isBytes = isOctetStream(exchange.header("content-type"))
       const query = new URLSearchParams(exchange.search)
       const params = isBytes ? query.getAll("param") : []

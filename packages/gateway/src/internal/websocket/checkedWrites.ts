@@ -60,21 +60,23 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
 
   /**
    * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
-   * conflict, so the gateway makes one attempt. It sends the batch as it arrived, not rebuilt: it checks the
-   * documents of a dry run against the schema, and commits if the outcome is still the same.
+   * conflict, so the gateway makes one attempt. It must send the batch unchanged, because the hashes of the
+   * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
+   * commits if the outcome is still the same.
    */
   const commit = Effect.fnUntraced(function* (batch: typeof Batch.Type, options: CallOptions) {
-    // `isReserved` keeps the dry run from waiting for the advisory locks of other transactions.
+    // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
     const preview = yield* Effect.result(client.call(Preview, { write: batch, isReserved: true }))
-    const { hash = 0, written = [] } = preview._tag === "Success" ? preview.success : {}
+    const { hash = hashOfNoOutcome, written = [] } =
+      preview._tag === "Success" ? preview.success : {}
     const invalidWrite = written.find(
       ({ collection, document }) =>
         Schema.decodeUnknownExit(exposed.get(collection)!.schema)(document)._tag === "Failure"
     )
-    // If the dry run failed or is invalid, send the hash 0, which matches no outcome. The write then cannot
-    // take effect, but a retry of an already committed write still gets its stored result.
+    // The batch is sent even if the dry run failed or is invalid: a retry of a committed batch must get its
+    // stored result. Any other batch is then refused, for its own fault or as a conflict (`InvalidCommand`).
     const execution = client.documents.execute(
-      { ...batch, previewed: invalidWrite ? 0 : hash },
+      { ...batch, previewed: invalidWrite ? hashOfNoOutcome : hash },
       options
     )
     if (invalidWrite === undefined) return yield* execution
@@ -94,7 +96,12 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   return { denialReason, authorize, check, write }
 }
 
-/** Returns a function that validates one operation against the schema, and builds an update anew from it. */
+const hashOfNoOutcome = 0
+
+/**
+ * Returns a function that validates one operation against the schema. It builds an add or an update anew with
+ * the typed API, which fills in defaults and attaches the checks that keep an updated document valid.
+ */
 const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
   const { add, update, updateAll } = client.collection(definition).operations
   const decodeNew = strictDecoder<object>(newDocumentSchema(definition.document))
