@@ -25,7 +25,7 @@ export const waitMaxMs = 20_000
  * - `after`: the `token` of a reply or an event, or `{ version }` from a read of this collection. Default:
  *   from now on.
  * - `after.log`: the id of the log that `version` refers to, since a cloud that lost its data starts a new
- *   log. Default: the log that the caller saw last.
+ *   log. Default: the log id that a client sends with each request, or else the node's own.
  * - `limit`: events per reply, default and at most 1,000. A reply also ends at about 768 KiB.
  * - `waitMs`: how long to wait for a change. The node caps it at 20 s. Default 0.
  *

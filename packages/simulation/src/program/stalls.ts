@@ -22,6 +22,10 @@ const describeNodeStall = ({ fiber, name, services }: Machine): string | undefin
     ? undefined
     : `${name} is still not built, in ${innermostName(fiber)}`
 
+/**
+ * An unfinished client is stalled if it is in a call that has not ended with the run, or if it has no timer
+ * that could resume it. One that only sleeps between calls may be designed to run forever.
+ */
 const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client
   const isDown = fiber === undefined || process === undefined
@@ -32,7 +36,6 @@ const describeClientStall = ({ kernel, recorder }: World, client: Machine): stri
     const sinceMs = Math.round(pending.startedAtMs)
     return `${name} has been waiting since ${sinceMs} ms for the end of ${pending.description}, ${location}`
   }
-  // A client may be designed to run forever. It is stalled only if it has no pending timer.
   if (kernel.hasTimer(process)) return undefined
   return `${name} waits for something outside of the simulation, ${location}`
 }

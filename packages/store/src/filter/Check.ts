@@ -71,13 +71,13 @@ export const prefix = (text: string): Check => ({
 })
 
 /** `$contains`: ignores case and accents. `folded` is the operand after `fold`. @category constructors */
-export const contains = (folded: string): Check => ({
+export const containsFolded = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).includes(folded),
   testsElements: true
 })
 
 /** `$startsWith`: like `prefix`, but ignores case and accents. @category constructors */
-export const startsWith = (folded: string): Check => ({
+export const startsWithFolded = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).startsWith(folded),
   testsElements: true
 })
@@ -174,3 +174,8 @@ const intervalPredicate = ({ high, low }: Interval): Predicate => {
     return excludesHigh ? comparedToHigh < 0 : comparedToHigh <= 0
   }
 }
+
+/** @deprecated Use `containsFolded`. */
+export const contains = containsFolded
+/** @deprecated Use `startsWithFolded`. */
+export const startsWith = startsWithFolded

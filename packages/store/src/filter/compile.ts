@@ -119,9 +119,9 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
     case "Prefix":
       return [Check.prefix(test.prefix)]
     case "Contains":
-      return [Check.contains(test.folded)]
+      return [Check.containsFolded(test.folded)]
     case "StartsWith":
-      return [Check.startsWith(test.folded)]
+      return [Check.startsWithFolded(test.folded)]
     case "All":
       return test.values.map(Check.equal)
     case "Size":

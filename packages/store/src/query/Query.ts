@@ -39,7 +39,7 @@ export interface Position {
 }
 
 /** A decoded cursor: a position, and the collection and query that it belongs to. @category models */
-export interface Resume {
+export interface DecodedCursor {
   /** The log index of the collection's creation, which distinguishes it from a dropped one of that name. */
   readonly uid: LogIndex
   /** A hash of the collection's name, the sort, filter and projection. */
@@ -52,7 +52,7 @@ export interface Page {
   /** The documents, projected, each with its revision: the log index of its last change. */
   readonly found: ReadonlyArray<{ readonly document: Fields; readonly rev: LogIndex }>
   /** Absent on the last page. */
-  readonly next?: Resume
+  readonly next?: DecodedCursor
 }
 
 /**
@@ -85,3 +85,6 @@ export type Explained = typeof Explained.Type
 
 /** @category models */
 export type { Stored }
+
+/** @deprecated Use `DecodedCursor`. */
+export type Resume = DecodedCursor

@@ -1,7 +1,7 @@
 /**
  * Reads one page of a query incrementally, so that other work can run in between.
  *
- * A cursor (`Resume`) holds the sort values of a page's last document, not an offset. An unchanged document
+ * A cursor holds the sort values of a page's last document, not an offset. An unchanged document
  * is therefore returned exactly once, regardless of writes between pages and of the index that each page
  * uses.
  *
@@ -18,7 +18,7 @@ import { PageBuilder } from "./PageBuilder.ts"
 import type { Matches } from "./Matches.ts"
 import { plan, type AccessPath } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
-import type { Page, Query, Resume } from "./Query.ts"
+import type { Page, Query, DecodedCursor } from "./Query.ts"
 import { locate, openMatches, type Located } from "./locate.ts"
 import { TopK } from "./TopK.ts"
 
@@ -50,7 +50,7 @@ export interface ReadOptions {
   /** Matches to leave out before the first page; default 0. Has no effect with `resume`. */
   readonly skip?: number | undefined
   /** The cursor: the `next` of the previous page of the same query. */
-  readonly resume?: Resume | undefined
+  readonly resume?: DecodedCursor | undefined
 }
 
 /** @category constructors */
@@ -70,7 +70,7 @@ export const open = (
 export const more: More = { _tag: "More" }
 
 const belongsToQuery = (
-  { position, query: queryFingerprint, uid: collectionUid }: Resume,
+  { position, query: queryFingerprint, uid: collectionUid }: DecodedCursor,
   { prepared, search }: Located
 ): boolean =>
   collectionUid === search.collection.uid &&
@@ -83,7 +83,7 @@ class PageReader implements Reader<PageRead> {
   readonly _tag = "Reader"
 
   private readonly located: Located
-  private readonly resume: Resume | undefined
+  private readonly resume: DecodedCursor | undefined
   private readonly builder: PageBuilder
   /** An index in sort order, used if there are too many matches to sort in memory. */
   private fallback: AccessPath | undefined
@@ -95,7 +95,7 @@ class PageReader implements Reader<PageRead> {
   /** Set if the last `next` paused in the middle of a computation, which the following call resumes. */
   private paused: Work.Paused<Progress> | undefined
 
-  constructor(located: Located, limit: number, skip: number, resume: Resume | undefined) {
+  constructor(located: Located, limit: number, skip: number, resume: DecodedCursor | undefined) {
     const { prepared, search } = located
     const { access, fallback } = plan(search.collection, search.clauses, prepared.sort)
     const after = resume?.position

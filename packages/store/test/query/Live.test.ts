@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import * as Limits from "../../src/command/Limits.ts"
-import type { Query, Resume } from "../../src/query/Query.ts"
+import type { Query, DecodedCursor } from "../../src/query/Query.ts"
 import { get } from "../../src/query/locate.ts"
 import { count, explain } from "../../src/query/count.ts"
 import * as Collections from "../../src/state/Collections.ts"
@@ -53,7 +53,7 @@ describe("live pages", () => {
         const touched = new Set<string>()
         let collection = first
         let timeMs = 0
-        let resume: Resume | undefined
+        let resume: DecodedCursor | undefined
         // After the last step, read the remaining pages.
         const rest = Array.from({ length: 200 }, (): Step => ({ _tag: "Read" }))
         for (const step of [...steps, ...rest]) {

@@ -1,7 +1,7 @@
 /** Tests page limits, cursors and in-memory sorts. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Limits from "../../src/command/Limits.ts"
-import type { Query, Resume } from "../../src/query/Query.ts"
+import type { Query, DecodedCursor } from "../../src/query/Query.ts"
 import { open } from "../../src/query/Reader.ts"
 import { count, explain } from "../../src/query/count.ts"
 import * as Collections from "../../src/state/Collections.ts"
@@ -32,7 +32,7 @@ describe("pages", () => {
     const state = stateOf(collectionOf(large, []))
     const sizes = (query: Query) => {
       const found: Array<number> = []
-      let resume: Resume | undefined
+      let resume: DecodedCursor | undefined
       do {
         const page = readPage(state, query, { limit: 10, resume })
         found.push(page.found.length)

@@ -6,7 +6,7 @@ import * as Filter from "../../src/filter/Filter.ts"
 import { parsePath, values } from "../../src/filter/Path.ts"
 import { invariant } from "../../src/invariant.ts"
 import { find } from "../../src/query/find.ts"
-import type { Query, Resume } from "../../src/query/Query.ts"
+import type { Query, DecodedCursor } from "../../src/query/Query.ts"
 import { open, type Reader } from "../../src/query/Reader.ts"
 import * as Collections from "../../src/state/Collections.ts"
 import * as State from "../../src/state/State.ts"
@@ -273,7 +273,7 @@ export const finish = <A extends { readonly _tag: string }>(
 export const readPage = (
   state: State.State,
   asks: Query,
-  options: { limit: number; skip?: number; resume?: Resume | undefined; budget?: number }
+  options: { limit: number; skip?: number; resume?: DecodedCursor | undefined; budget?: number }
 ) => {
   const result = finish(open(state, asks, options), options.budget)
   invariant(result._tag === "Page", `a page: ${JSON.stringify(result)}`)
@@ -283,7 +283,7 @@ export const readPage = (
 /** All pages, one after the other. */
 export const readAll = (state: State.State, asks: Query, limit = 1000, budget?: number) => {
   const found: Array<Fields> = []
-  let resume: Resume | undefined
+  let resume: DecodedCursor | undefined
   do {
     const page = readPage(state, asks, {
       limit,

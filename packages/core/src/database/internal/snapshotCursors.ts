@@ -7,7 +7,7 @@
  */
 import * as Base64Url from "effect/encoding/Base64Url"
 import * as Schema from "effect/Schema"
-import type { Resume } from "@distri/store/query/Query"
+import type { DecodedCursor } from "@distri/store/query/Query"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Canonical from "@distri/store/value/Canonical"
@@ -177,7 +177,7 @@ export interface Pin {
 
 export interface Cursor {
   /** Where the next page begins. */
-  readonly resume: Resume
+  readonly resume: DecodedCursor
   /** Only in a snapshot cursor. */
   readonly pin?: Pin
 }

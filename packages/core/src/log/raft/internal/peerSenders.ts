@@ -37,7 +37,7 @@ const burstEntriesMin = 8
 const burstGapMs = 5
 /** The longest delay of a commit index or of entries. */
 const delayMaxMs = 20
-/** After a follower has asked for the commit index, its entries are not delayed for this long. */
+/** For this long after `cancelDelay`, entries are not delayed: that follower will likely get more reads. */
 const eagerMs = 1000
 
 interface Outbox {
@@ -96,8 +96,8 @@ export class PeerSenders {
   }
 
   /**
-   * Called when `node` has asked for the commit index. The next `flush` sends it the delayed messages, and
-   * its entries are not delayed for `eagerMs`.
+   * Called when the follower `node` has sent a `ping`, as it does when a read or write waits there. The next
+   * `flush` sends it the delayed messages.
    */
   cancelDelay(node: string): void {
     const outbox = this.#outboxes.get(node)
