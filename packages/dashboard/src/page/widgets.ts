@@ -29,8 +29,7 @@ export const preformatted = (text: string) => h("pre", { tabindex: 0 }, text)
 const runAndRedraw = async (action: () => unknown) => {
   const result = action()
   redraw()
-  await result
-  redraw()
+  await Promise.resolve(result).finally(redraw)
 }
 
 /** With `aria-disabled` instead of `disabled`, a button keeps the focus. */

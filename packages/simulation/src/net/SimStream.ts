@@ -14,7 +14,7 @@ import type * as Socket from "effect/socket/Socket"
 import type { SimProcess } from "../kernel/SimProcess.ts"
 import type { Timer } from "../kernel/TimerHeap.ts"
 import type { Link } from "./Link.ts"
-import { resetError, endOfStream, closedError } from "./socketErrors.ts"
+import { endOfStream, closedError } from "./socketErrors.ts"
 
 /** The links between a sender and a receiver. */
 export interface Route {
@@ -56,8 +56,7 @@ export class SimStream {
   /** Written but not yet read, whether in flight or in `receiveBuffer`. They fill the window. */
   private unreadBytes = 0
   private receiveBuffer: Array<Uint8Array> = []
-  /** Set once sending has stopped. Only its presence matters: writes always fail with `closedError`. */
-  private writeError: Socket.SocketError | undefined = undefined
+  private hasStoppedSending = false
   private readError: Socket.SocketError | undefined = undefined
   private resumeWriter: ((result: WriteResult) => void) | undefined = undefined
   private resumeReader: ((read: ReadResult) => void) | undefined = undefined
@@ -83,7 +82,7 @@ export class SimStream {
     return Effect.callback((resume) => {
       // A process that has ended sends nothing, and its fiber is never resumed.
       if (!this.endpoints.sender.isAlive) return
-      if (this.writeError !== undefined) return resume(Effect.fail(closedError))
+      if (this.hasStoppedSending) return resume(Effect.fail(closedError))
       this.unreadBytes += bytes.length
       for (const payload of this.splitIntoPackets(bytes)) this.send(payload)
       if (this.unreadBytes <= windowBytes) return resume(Effect.void)
@@ -96,15 +95,15 @@ export class SimStream {
 
   /** Ends the stream. Data written earlier still arrives. */
   finish(): void {
-    if (this.writeError !== undefined) return
-    this.stopSending(closedError)
+    if (this.hasStoppedSending) return
+    this.stopSending()
     this.send(undefined)
   }
 
-  /** Fails the blocked writer and later writes. They get `closedError`, whatever `error` is. */
-  stopSending(error: Socket.SocketError): void {
-    if (this.writeError !== undefined) return
-    this.writeError = error
+  /** Fails the blocked writer and later writes. Earlier releases took an error, and ignored it too. */
+  stopSending(_error?: Socket.SocketError): void {
+    if (this.hasStoppedSending) return
+    this.hasStoppedSending = true
     this.wakeWriter(Effect.fail(closedError))
   }
 
@@ -131,7 +130,7 @@ export class SimStream {
 
   /** Fails the writer and drops the packets that have not left the sender's machine. */
   dropUnsent(): void {
-    this.stopSending(resetError)
+    this.stopSending()
     const transmitted = this.inFlight.filter(({ timer }) => timer !== undefined)
     this.inFlight.splice(0, Infinity, ...transmitted)
   }

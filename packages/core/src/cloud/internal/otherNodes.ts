@@ -1,6 +1,7 @@
 /**
  * Provides `OtherNodes`, through which the database finds the nodes that do not support language 2
- * ("V2"), and requests a transaction's advisory lock from the leader.
+ * ("V2"), and sends reservations to the leader. A reservation queues a transaction that had a conflict, so
+ * that its retry does not collide with the others again.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -67,7 +68,7 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
         outdatedReasons: isPinnedToLanguage1
           ? Effect.succeed([describeOutdated(self)])
           : outdatedReasons,
-        // Returns whether another node granted the lock. If not, the database uses this node's own queue.
+        // Returns whether another node granted the reservation. If not, the database uses this node's own queue.
         reserveOnLeader: (reservation) =>
           Effect.flatMap(status, ({ leader = self }) =>
             leader === self
