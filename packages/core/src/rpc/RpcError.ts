@@ -65,7 +65,8 @@ export class NotReady extends Schema.TaggedError<NotReady>()("NotReady", {
   started: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    return `${this.node} is not ready (${this.state})`
+    const ran = this.started === true ? "; the request may have taken effect" : ""
+    return `${this.node} is not ready (${this.state})${ran}`
   }
 }
 

@@ -228,15 +228,12 @@ const hasChecksOrTransformation = (ast: SchemaAST.AST) =>
   ast.checks !== undefined || isTransformed(ast) || hasEncodingChecks(ast)
 
 /** Whether decoding changes the value. A default does not count, since it leaves a stored value as it is. */
-const isTransformed = ({ encoding }: SchemaAST.AST): boolean => {
-  if (encoding === undefined) return false
-  const [{ to, transformation }] = encoding
-  return (
-    encoding.length > 1 ||
-    !SchemaAST.isOptional(to) ||
-    transformation.encode !== SchemaGetter.passthrough()
-  )
-}
+const isTransformed = ({ encoding }: SchemaAST.AST): boolean =>
+  encoding !== undefined && (encoding.length > 1 || !isDecodingDefault(encoding[0]))
+
+/** Effect represents a default as a step from an optional stored value, which encoding passes through. */
+const isDecodingDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
+  SchemaAST.isOptional(to) && transformation.encode === SchemaGetter.passthrough()
 
 const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>
   ast._tag === "Arrays" && ast.elements.length === 0 && ast.rest.length === 1

@@ -43,21 +43,14 @@ const sessionsMax = 100_000
 /** Returns an error if the command exceeds a limit. A full database accepts commands that cannot grow it. */
 export const limitError = (
   state: State,
-  { operation, sender }: Command,
-  { heap, maxBytes, maxDocuments, maxResultBytes }: Limits
+  command: Command,
+  limits: Limits
 ): Overloaded | DatabaseFull | undefined => {
-  const { bytes, documents, keys, resultBytes, sessions } = state
-  const areResultsFull = resultBytes >= maxResultBytes
-  const bytesPerSession = maxResultBytes / Math.max(1, sessions.size)
-  const isOverloaded =
-    (sender._tag === "Key" &&
-      (keys.size >= idempotencyKeysMax || heap.isDeduplicationFull(state, mayGrow(operation)))) ||
-    (sender._tag === "Session" &&
-      areResultsFull &&
-      !mayStoreResult(state, sender, bytesPerSession)) ||
-    (operation._tag === "OpenSession" &&
-      (areResultsFull || sessions.size >= sessionsMax || heap.isDeduplicationFull(state, false)))
-  if (isOverloaded) return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
+  if (isOverloaded(state, command, limits))
+    return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
+  const { bytes, documents } = state
+  const { operation } = command
+  const { heap, maxBytes, maxDocuments } = limits
   const isFull =
     (documents >= maxDocuments && addsDocument(state, operation)) ||
     bytes >= maxBytes ||
@@ -65,9 +58,35 @@ export const limitError = (
   return isFull && mayGrow(operation) ? new DatabaseFull({ bytes, documents }) : undefined
 }
 
+/** Whether there is no room for what the command adds for deduplication: a session, a key or a result. */
+const isOverloaded = (
+  state: State,
+  { operation, sender }: Command,
+  { heap, maxResultBytes }: Limits
+): boolean => {
+  const { keys: idempotencyKeys, resultBytes, sessions } = state
+  const areResultsFull = resultBytes >= maxResultBytes
+  // A session gets the higher limit of commands that add no data, because a delete needs one too.
+  if (
+    operation._tag === "OpenSession" &&
+    (areResultsFull || sessions.size >= sessionsMax || heap.isDeduplicationFull(state, false))
+  )
+    return true
+  if (sender._tag === "Key")
+    return (
+      idempotencyKeys.size >= idempotencyKeysMax ||
+      heap.isDeduplicationFull(state, mayGrow(operation))
+    )
+  const fairShareBytes = maxResultBytes / Math.max(1, sessions.size)
+  return (
+    sender._tag === "Session" && areResultsFull && !mayStoreResult(state, sender, fairShareBytes)
+  )
+}
+
 /**
- * Updates and deletes in Distri's own collections (`systemCollections.ts`) are exempt, so that access can be
- * revoked even when the database is full. `AddDocument` is not exempt, because peers can trigger it.
+ * Whether `propose.ts` ignores the `limitError` of this operation. That holds for Distri's own collections
+ * (`systemCollections.ts`), so that access can be revoked even when the database is full. Only `AddDocument`
+ * is limited there too, because peers can trigger it.
  */
 export const isExemptFromLimits = (operation: Operation): boolean =>
   operation._tag === "Batch"
