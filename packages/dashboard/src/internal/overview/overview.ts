@@ -83,8 +83,8 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
 }
 
 /**
- * The leader, if it has the majority that it needs to commit writes (`survives` is not negative). A leader
- * that missed one poll still counts while another node follows it.
+ * The leader, if it has the majority that it needs to commit writes. A leader that missed one poll still
+ * counts while another node follows it.
  */
 const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
   const followed = new Set(nodes.map(({ reply }) => reply?.stats.leader))
@@ -93,7 +93,8 @@ const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
       followed.has(node.row.name) && !isSilent(node) ? node.lastReply!.stats : []
     )
   )
-  return leader && leader.survives >= 0 ? leader : undefined
+  const faultTolerance = leader?.survives ?? -1
+  return faultTolerance >= 0 ? leader : undefined
 }
 
 /**

@@ -56,8 +56,9 @@ export class Replay {
   }
 
   /**
-   * The first head supplies the initial state, and may have entries that follow its `lastIndex`. A later head
-   * has no entries, and must agree with the replayed state on the log id and the last index.
+   * The first head supplies the initial state. The head that creates a log also holds its first entries, so
+   * that creation is one atomic write. A later head has no entries, and must agree with the replayed state on
+   * the log id and the last index.
    */
   private applyHead(body: Uint8Array): string | undefined {
     const head = decodeHead(body)
