@@ -25,7 +25,7 @@ export const makePerson = (index: number): Person => ({
   note: "a few words about this person, as programs keep them, to make it as long as usual"
 })
 
-/** The number of documents in the benchmarks of this folder. */
+/** The number of documents in the comparisons with other databases. */
 export const documentCount = 100_000
 
 /** The number of documents in the read benchmarks of `../log`: enough to exceed a processor cache. */

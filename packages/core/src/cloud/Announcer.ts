@@ -183,7 +183,7 @@ const makeSender = Effect.fnUntraced(function* (
   const sendReport = (subscriber: Subscriber, { heardAtMs, info, status }: NodeView) => {
     const isOwn = info.node === ownNode
     if (subscriber.isUnauthenticated && !isOwn) return false
-    // `ownReport` keeps its identity while its content is unchanged, so that a heartbeat can replace it.
+    // `ownReport` stays the same object until it changes or is due again, so a heartbeat can replace it.
     const unredacted =
       subscriber.supportsHeartbeat && isOwn && ownReport !== undefined ? ownReport.info : info
     const report = redact(unredacted, subscriber)

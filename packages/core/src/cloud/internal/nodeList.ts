@@ -58,7 +58,6 @@ export class ListNodes extends Service.make("distri/ReadRoster", {
   repeat: "read"
 }) {}
 
-/** The handler of `ListNodes`. */
 export const layer = ListNodes.toLayer((request) =>
   Effect.map(NodeTable, ({ nodes }) => {
     const views = SubscriptionRef.getUnsafe(nodes)

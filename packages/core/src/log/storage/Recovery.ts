@@ -59,7 +59,7 @@ const corruption = (file: string, offset: number, problem: string): Corruption =
 interface LoadedSegment extends SealedSegment {
   /** The random seed of the checksums in this segment. */
   readonly salt: number
-  readonly contents: Uint8Array
+  readonly bytes: Uint8Array
   /** The offset after the last record. The header fills the first page, so `pageBytes` means no records. */
   readonly end: number
 }
@@ -246,7 +246,7 @@ const rewriteActiveSegment = Effect.fnUntraced(function* (
   scope: Scope.Scope,
   { active, sealed, sequence, checksum }: Recovered
 ) {
-  const { name, salt, contents, end, lastIndex } = active
+  const { name, salt, bytes: contents, end, lastIndex } = active
   const records = contents.subarray(pageBytes, end)
   const plan = { salt, records, bytes: contents.length }
   const copy = yield* createSegment(folder, scope, `${name}.part`, plan)
@@ -293,7 +293,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
   const segment: LoadedSegment = {
     name,
     salt: header.salt,
-    contents: bytes,
+    bytes,
     end: scanEnd.position,
     lastIndex: replay.highestIndex
   }

@@ -302,7 +302,7 @@ export interface Caller extends Principal {
 /**
  * Decides on a request from its head alone. Returns the id of the accepted request, or the refusal. After a
  * schema mismatch, `body` may hold a description of the node's schemas (an encoded `Shape`). If the request's
- * body came with its head, `arrivedMs` can serve as the `receivedMs` of `start`.
+ * body came with its head, `arrivedMs` can serve as the `receivedMs` of `completeUpload`.
  */
 export type Admit = (
   caller: Caller,
