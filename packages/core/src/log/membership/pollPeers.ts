@@ -76,7 +76,10 @@ export const make = Effect.fnUntraced(function* (
       return leaderResult
     const subsetResult = yield* pollAddresses(PollTargets.subset(state))
     // While a node of the subset may still reply, polling all nodes could not decide anything either.
-    if (subsetResult.mayStillReply || PollTargets.areRepliesSufficient(state, subsetResult.replies))
+    if (
+      subsetResult.isReplyOutstanding ||
+      PollTargets.areRepliesSufficient(state, subsetResult.replies)
+    )
       return subsetResult
     return yield* pollAddresses(Array.from(state.nodeByAddress.keys()))
   })
@@ -183,7 +186,7 @@ const makePoller = Effect.fnUntraced(function* (
       ...result,
       lastReplyAtMs: Math.max(...succeeded.map(({ endedAtMs }) => endedAtMs)),
       // An address that has neither replied nor refused the connection may only be slow.
-      mayStillReply: result.unreachable.some((address) => !refused.includes(address))
+      isReplyOutstanding: result.unreachable.some((address) => !refused.includes(address))
     }
   })
 })
