@@ -33,7 +33,7 @@ interface RunningProgram {
 const runningPrograms = new Set<RunningProgram>()
 const folders: Array<string> = []
 /** Processor time of the programs that `kill` has stopped. */
-let exitedCpuUs = 0
+let stoppedCpuUs = 0
 let isClosed = false
 
 let rejectServerExit: (reason: Error) => void
@@ -60,13 +60,12 @@ export const start = async (
   })
   const program = { name, child, stopSignal }
   runningPrograms.add(program)
-  child.once("exit", (status) => {
+  child.once("exit", (code) => {
     runningPrograms.delete(program)
-    if (installHint === undefined) return
+    const isExternalServer = installHint !== undefined
+    if (!isExternalServer) return
     const hint = `to get another version: ${installHint}`
-    rejectServerExit(
-      new Error(`skipped, ${command} exited with code ${status} at startup; ${hint}`)
-    )
+    rejectServerExit(new Error(`skipped, ${command} exited with code ${code} at startup; ${hint}`))
   })
   return child
 }
@@ -82,7 +81,7 @@ export const versionOf = (command: string): string | undefined => {
 export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
   if (child.exitCode !== null || child.signalCode !== null) return
   const exited = once(child, "exit")
-  exitedCpuUs += cpuUsOf(child.pid!)
+  stoppedCpuUs += cpuUsOf(child.pid!)
   child.kill(signal)
   const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
   await exited
@@ -123,7 +122,7 @@ export interface User {
 
 /** The processor time of all programs, in microseconds. 0 on systems without /proc. */
 export const cpuUs = (): number =>
-  [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), exitedCpuUs)
+  [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), stoppedCpuUs)
 
 /** The processor time of each running program, by name. */
 export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
@@ -132,8 +131,8 @@ export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
 /** The processor time of a process and its children. PostgreSQL has a child for each connection. */
 const cpuUsOf = (pid: number): number => {
   const stat = readOrEmpty(`/proc/${pid}/stat`)
-  // The name may contain spaces, so split after it. Indexes 11 to 14 are utime, stime, cutime and cstime.
-  // The last two count the children that have exited and been waited for.
+  // The name, in parentheses, may contain spaces, so split after it. Indexes 11 to 14 are utime, stime,
+  // cutime and cstime. The last two count the children that have exited and been waited for.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
   const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0)
   const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)

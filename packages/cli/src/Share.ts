@@ -69,7 +69,7 @@ export const share = Command.make(
     const peersToGrant = yield* findPeers(viewersToGrant)
     const peersToRevoke = yield* findPeers(viewersToRevoke)
     const fileNames = yield* publish(files, namesToWithdraw)
-    const currentGrantOptions = Effect.map(DateTime.now, (now) => ({
+    const grantOptionsFromNow = Effect.map(DateTime.now, (now) => ({
       expires: Option.getOrNull(
         Option.map(validFor, (duration) => DateTime.addDuration(now, duration))
       )
@@ -88,7 +88,7 @@ export const share = Command.make(
     }
     for (const { id: viewer, name: viewerName } of peersToGrant)
       for (const name of fileNames) {
-        yield* peer.grantResource(viewer, name, views, yield* currentGrantOptions)
+        yield* peer.grantResource(viewer, name, views, yield* grantOptionsFromNow)
         yield* report(
           { event: "granted", name, viewer, viewerName, views },
           `granted ${formatViews(views)} of ${name} to ${viewerName} (${viewer})`
@@ -100,7 +100,7 @@ export const share = Command.make(
       `${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`
     )
     const answerRequests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
-      promptAndGrant(request, currentGrantOptions)
+      promptAndAnswer(request, grantOptionsFromNow)
     )
     const printGrantUsage = Stream.runForEach(
       eachItem(peer.sharedImagesChanges),
@@ -133,6 +133,7 @@ const publish = Effect.fnUntraced(function* (
   const fs = yield* FileSystem.FileSystem
   const names = files.map(resourceNameOf)
   for (const [index, file] of files.entries()) {
+    const name = resourceNameOf(file)
     const { size, type } = yield* fs
       .stat(file)
       .pipe(Effect.catch(({ reason }) => failCommand(`cannot read ${file} (${reason._tag})`)))
@@ -141,8 +142,8 @@ const publish = Effect.fnUntraced(function* (
       return yield* failCommand(
         `${file} has ${formatBytes(Number(size))}, and a shared file must have 1 byte to 16 MiB`
       )
-    if (names.indexOf(resourceNameOf(file)) < index)
-      return yield* failCommand(`two files are named ${resourceNameOf(file)}; rename one`)
+    if (names.indexOf(name) < index)
+      return yield* failCommand(`two files are named ${name}; rename one`)
   }
   for (const name of namesToWithdraw.map(resourceNameOf)) {
     // `keep` selects which of the previously published files stay published.
@@ -152,17 +153,12 @@ const publish = Effect.fnUntraced(function* (
       : note(`${name} was not published`)
   }
   for (const file of files) {
+    const name = resourceNameOf(file)
     const bytes = yield* fs.readFile(file)
-    const { changed } = yield* publishInfo([{ name: resourceNameOf(file), bytes }], {
-      keep: () => true
-    })
+    const { changed } = yield* publishInfo([{ name, bytes }], { keep: () => true })
     yield* report(
-      {
-        event: changed.length > 0 ? "published" : "unchanged",
-        name: resourceNameOf(file),
-        bytes: bytes.length
-      },
-      `${changed.length > 0 ? "published" : "unchanged:"} ${resourceNameOf(file)}, ${formatBytes(bytes.length)}`
+      { event: changed.length > 0 ? "published" : "unchanged", name, bytes: bytes.length },
+      `${changed.length > 0 ? "published" : "unchanged:"} ${name}, ${formatBytes(bytes.length)}`
     )
   }
   return names
@@ -171,9 +167,9 @@ const publish = Effect.fnUntraced(function* (
 /** The name under which a file is published: its base name, in Unicode NFC. */
 const resourceNameOf = (file: string) => path.basename(file).normalize()
 
-const promptAndGrant = Effect.fnUntraced(function* (
+const promptAndAnswer = Effect.fnUntraced(function* (
   { name, note: message, viewer, viewerName, views }: ResourceRequest,
-  currentGrantOptions: Effect.Effect<GrantOptions>
+  grantOptionsFromNow: Effect.Effect<GrantOptions>
 ) {
   const { grantResource } = yield* Peer
   yield* report(
@@ -182,14 +178,14 @@ const promptAndGrant = Effect.fnUntraced(function* (
   )
   const grantedViews = yield* promptForViews
   if (grantedViews === undefined) return
-  yield* grantResource(viewer, name, grantedViews, yield* currentGrantOptions).pipe(
+  yield* grantResource(viewer, name, grantedViews, yield* grantOptionsFromNow).pipe(
     Effect.catch((error) => note(errorLine(error)))
   )
 })
 
 /**
- * Prompts for the number of views to grant. Returns undefined to leave the request open. Input typed before
- * the prompt appeared is discarded.
+ * Prompts for the number of views to grant. Returns 0 to deny the request, and undefined to leave it open.
+ * Input typed before the prompt appeared is discarded.
  */
 const promptForViews = Effect.gen(function* () {
   if (!process.stdin.isTTY) return undefined

@@ -10,8 +10,8 @@
  *
  * **Gotchas**
  *
- * - A connection counts towards `connectionsMax` as soon as it is accepted, before its handshake.
- * - A listener answers handshakes only after `run` is called. Until then a dial to it waits.
+ * - A connection counts towards the transport's `connectionsMax` once it is accepted, before its handshake.
+ * - A listener answers handshakes only after its `run` is called. Until then a dial to it waits.
  */
 import type * as Address from "@distri/core/transport/Address"
 import { ListenFailed, Transport } from "@distri/core/transport/Transport"

@@ -6,7 +6,7 @@ import { loopSync } from "../closedLoop.ts"
 export type Tasks = Readonly<Record<string, (port: number) => RunLoad | Promise<RunLoad>>>
 type RunLoad = (load: Load) => Promise<Run>
 
-/** Selects the task named in the module's URL. */
+/** Selects the task named by the parameter `task` of the module's URL. */
 export const selectTask =
   (moduleUrl: string, tasks: Tasks): Contender["connect"] =>
   async (port) => {

@@ -37,7 +37,7 @@ export const tracedRequest: Benchmark = {
   ]
 }
 
-const peopleOptions = { message: "people" }
+const hundredPeople = { message: "people" }
 
 /** The cost of schema checks: Distri checks every field at both ends, the others check nothing. */
 export const checkedRequest: Benchmark = {
@@ -47,8 +47,8 @@ export const checkedRequest: Benchmark = {
   warmUpOperations,
   metrics,
   contenders: [
-    ["distri", contenderUrl(import.meta.url, "distri", peopleOptions)],
-    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer", peopleOptions)],
-    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson", peopleOptions)]
+    ["distri", contenderUrl(import.meta.url, "distri", hundredPeople)],
+    ["Moleculer, TCP", contenderUrl(import.meta.url, "moleculer", hundredPeople)],
+    ["raw JSON over TCP", contenderUrl(import.meta.url, "rawJson", hundredPeople)]
   ]
 }

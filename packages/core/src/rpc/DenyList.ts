@@ -58,11 +58,11 @@ export class DenyList {
       : localVersion
   }
 
-  /** Replaces the list. `versions` maps each name to the database version at which it was denied. */
-  set(versions: ReadonlyMap<string, number>): void {
-    this.#deniedAtVersion = versions
+  /** Replaces the list. `deniedAtVersion` maps each name to the database version that added it. */
+  set(deniedAtVersion: ReadonlyMap<string, number>): void {
+    this.#deniedAtVersion = deniedAtVersion
     for (const [name, waiters] of this.#waitersByName)
-      if (versions.has(name))
+      if (deniedAtVersion.has(name))
         for (const { notify, remoteVersion } of waiters) if (this.has(name, remoteVersion)) notify()
   }
 
@@ -98,7 +98,7 @@ export const denyListName = (identity: Identity): string | undefined => {
   return identity._tag === "Client" ? `client/${identity.name}` : undefined
 }
 
-/** The name by which a node can be denied. @category getters */
+/** The node's name on the deny list, as in `node/b`. @category getters */
 export const nodeName = (node: string): string => `node/${node}`
 
 /** The error message for a denied caller. @category getters */

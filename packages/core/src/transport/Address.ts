@@ -90,14 +90,15 @@ const describeCommonMistake = (text: unknown): string | undefined => {
   return /[:\]]/.test(text) ? undefined : "the port is missing"
 }
 
-/** Parses an address from a JavaScript caller, which may pass any string. An invalid one is a defect. */
+/** Parses `address` despite its type: a JavaScript caller may pass any string. An invalid one is a defect. */
 export const checked = (address: Address): Effect.Effect<Address> =>
   Effect.orDie(Effect.fromResult(parse(address)))
 
-/** Parses the addresses in all `texts`, separated by commas, semicolons or white space. */
+/** Splits `texts` at commas, semicolons and white space, and parses each part. Fails if there is none. */
 const parseAll = (
   texts: ReadonlyArray<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
+  // A JavaScript caller may pass values other than strings, which `parse` then rejects.
   const tokens = texts.flatMap((text) =>
     typeof text === "string" ? text.split(/[\s,;]+/).filter((part) => part !== "") : [text]
   )
@@ -133,7 +134,6 @@ export const list = (text: string): Result.Result<ReadonlyArray<Address>, Invali
 export const seeds = (
   input: string | Iterable<string>
 ): Result.Result<ReadonlyArray<Address>, InvalidAddress> => {
-  // A JavaScript caller may pass any other value, which `parse` then rejects.
   const texts =
     typeof input !== "string" && Predicate.isIterable(input) ? Array.from(input) : [input as string]
   return texts.length === 0

@@ -25,6 +25,7 @@ export type Manifest = typeof Manifest.Type
 
 /** All chunks but the last have this size. It is part of the stored format: `download` seeks by it. */
 const chunkBytes = 256 * 1024
+const startOfNextChunk = (at: number) => at - (at % chunkBytes) + chunkBytes
 
 export type Snapshots = ReturnType<typeof make>
 
@@ -69,8 +70,8 @@ export const make = (streams: Streams) => {
       }))
       const { api, log, offset } = streams
       // JetStream purges the messages before `seq`. An entry's index is its sequence number plus `offset`.
-      const purge = { seq: compacted.index - offset + 1 }
-      if (purge.seq > 1) yield* retry(attempt(() => api.purge(log.name, purge)))
+      const firstKept = compacted.index - offset + 1
+      if (firstKept > 1) yield* retry(attempt(() => api.purge(log.name, { seq: firstKept })))
     })
   }
 }
@@ -84,25 +85,26 @@ const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
       data: Stream.Stream<Uint8Array>
     ) {
       const id = `${index}-${nonce}`
-      let bytes = 0
+      let sentBytes = 0
       let unsent = Buffer.alloc(0)
-      const sendChunks = Effect.fnUntraced(function* (minBytes: number) {
-        for (; unsent.length >= minBytes; unsent = unsent.subarray(chunkBytes)) {
+      const sendWhileAtLeast = Effect.fnUntraced(function* (minBytes: number) {
+        while (unsent.length >= minBytes) {
           const chunk = unsent.subarray(0, chunkBytes)
-          yield* retry(attempt(() => client.publish(subjectOf(id, bytes / chunkBytes), chunk)))
-          bytes += chunk.length
+          yield* retry(attempt(() => client.publish(subjectOf(id, sentBytes / chunkBytes), chunk)))
+          sentBytes += chunk.length
+          unsent = unsent.subarray(chunkBytes)
         }
       })
       yield* Stream.runForEach(data, (piece) => {
         unsent = Buffer.concat([unsent, piece])
-        return sendChunks(chunkBytes)
+        return sendWhileAtLeast(chunkBytes)
       })
-      yield* sendChunks(1)
-      return { id, index, time, bytes } satisfies StoredSnapshot
+      yield* sendWhileAtLeast(1)
+      return { id, index, time, bytes: sentBytes } satisfies StoredSnapshot
     }),
 
     download: ({ bytes, id }: SnapshotRef, fromByte = 0) =>
-      Stream.iterate(fromByte, (at) => at - (at % chunkBytes) + chunkBytes).pipe(
+      Stream.iterate(fromByte, startOfNextChunk).pipe(
         Stream.takeWhile((at) => at < bytes),
         Stream.mapEffect(
           Effect.fnUntraced(function* (at) {
@@ -115,8 +117,8 @@ const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
       ),
 
     /**
-     * Purges replaced and abandoned snapshots. Spares those with a higher index than `kept[0]`, because their
-     * upload may still be running. An id begins with its snapshot's index.
+     * Purges replaced and abandoned snapshots. Spares those with a higher index than the newest, `kept[0]`,
+     * because their upload may still be running. An id begins with its snapshot's index.
      */
     purgeExcept: (kept: ReadonlyArray<StoredSnapshot>) =>
       attempt(async () => {

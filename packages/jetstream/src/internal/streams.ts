@@ -41,8 +41,9 @@ type Config = Partial<StreamConfig> & { readonly name: string }
 export interface Streams extends Connection, Identity {
   /** The common start of all subjects. */
   readonly prefix: string
-  /** The configuration that the log stream must have. `state` is the same for the state stream. */
+  /** The configuration that the log stream must have. */
   readonly log: Config
+  /** The configuration that the state stream must have. */
   readonly state: Config
 }
 
@@ -75,32 +76,34 @@ const layoutOf = ({ maxBytes, replicas, stream }: Settings, identity: Identity) 
   return { prefix, log, state }
 }
 
-/** Opens the log, and checks its settings. If there is none, creates it with the identity `ifMissing`. */
+/** Opens both streams and checks their settings. Creates a missing log with `ifMissing`, or else fails. */
 export const open = Effect.fnUntraced(function* (connection: Connection, ifMissing?: Identity) {
   const { settings } = connection
   const { stream } = settings
   // Looks up the state stream first, since it is created last. Otherwise, while another node creates both,
   // the log stream could seem deleted.
   const foundState = yield* find(connection, stateStreamOf(stream))
-  let log = yield* find(connection, stream)
-  if (log === undefined) {
+  let logInfo = yield* find(connection, stream)
+  if (logInfo === undefined) {
     if (foundState !== undefined)
       return yield* failWithIssue(
         `the stream ${stream} is missing, but ${foundState.config.name} exists; restore ${stream}, or delete ${foundState.config.name} too for an empty database`
       )
     if (ifMissing === undefined)
       return yield* failWithIssue(`there is no stream ${stream}; check the name`)
-    log = yield* create(connection, layoutOf(settings, ifMissing).log)
+    logInfo = yield* create(connection, layoutOf(settings, ifMissing).log)
   }
-  const identity = Option.getOrUndefined(Schema.decodeUnknownOption(Identity)(log.config.metadata))
+  const identity = Option.getOrUndefined(
+    Schema.decodeUnknownOption(Identity)(logInfo.config.metadata)
+  )
   if (identity === undefined)
     return yield* failWithIssue(
       `the stream ${stream} was created by another program or a newer release; name a stream that does not exist yet, or upgrade`
     )
   const streams: Streams = { ...connection, ...identity, ...layoutOf(settings, identity) }
-  yield* requireSettings(log.config, streams.log)
-  const state = foundState ?? (yield* create(connection, streams.state))
-  yield* requireSettings(state.config, streams.state)
+  yield* requireSettings(logInfo.config, streams.log)
+  const stateInfo = foundState ?? (yield* create(connection, streams.state))
+  yield* requireSettings(stateInfo.config, streams.state)
   return streams
 })
 

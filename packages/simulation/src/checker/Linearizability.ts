@@ -150,8 +150,8 @@ const replay = <State, Input, Output>(
 
 /**
  * The operations that could follow the order found so far, whose indexes are in `linearized`: the remaining
- * operations that were called no later than the earliest return among them. Omits those with an unknown
- * outcome.
+ * operations that were called no later than the earliest return among them. Omits those that never
+ * returned and have no known outcome.
  */
 const nextCandidates = <Input, Output>(
   operations: ReadonlyArray<Operation<Input, Output>>,

@@ -66,7 +66,7 @@ export class FaultInjector {
       case "campaign":
       case "forgetLeader":
       case "unreachable":
-        return node.run(() => this.injectEvent(node, fault))
+        return node.run(() => this.injectRaftEvent(node, fault))
       default:
         // A membership change, which the simulated human operator carries out.
         return this.operator.add(fault)
@@ -86,7 +86,7 @@ export class FaultInjector {
     }
   }
 
-  private injectEvent(node: Process, { kind, peer }: InjectedEvent): void {
+  private injectRaftEvent(node: Process, { kind, peer }: InjectedEvent): void {
     const peerId = this.cloud.nodeByName(peer)?.id
     if (kind === "campaign") node.step({ _tag: "CampaignRequested" })
     else if (kind === "forgetLeader") node.step({ _tag: "LeaderForgotten" })

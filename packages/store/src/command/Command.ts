@@ -39,7 +39,7 @@ export const FilterSchema = Schema.declare(
   { expected: "a filter without undefined and with finite numbers" }
 )
 
-/** Paths, each `1` (ascending) or `-1`. @category schemas */
+/** Pairs of a path and a direction: `1` (ascending) or `-1`. @category schemas */
 export const SortSchema = Schema.Array(Schema.Tuple([Schema.String, Schema.Literals([1, -1])]))
 
 /** An index definition. `keys` are the dotted paths of the indexed fields. @category schemas */
@@ -53,7 +53,7 @@ export const IndexSchema = Schema.Struct({
 export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
   collection: Schema.String,
   indexes: Schema.optionalKey(Schema.Array(IndexSchema)),
-  /** The path of the date field at which a document expires. */
+  /** The path of the field that holds a document's expiry date. */
   expires: Schema.optionalKey(Schema.String),
   documentsMax: Schema.optionalKey(Schema.Natural),
   bytesMax: Schema.optionalKey(Schema.Natural)
@@ -169,7 +169,7 @@ const queryFields = {
   due: Schema.optionalKey(Schema.String)
 }
 
-/** Continues after the last document of an earlier update, which returned this as `next` (`Result.ts`). */
+/** Selects only the documents after this position, which an earlier update gave as `next` (`Result.ts`). */
 const cursor = Schema.optionalKey(Schema.String)
 
 /** @category models */

@@ -115,7 +115,7 @@ export class DocumentTooLarge extends Schema.TaggedError<DocumentTooLarge>()("Do
   }
 }
 
-/** A name, an id or a combination of fields is invalid. @category errors @since 0.1.0 */
+/** The field at `path`, or a combination of fields, is invalid. @category errors @since 0.1.0 */
 export class InvalidCommand extends Schema.TaggedError<InvalidCommand>()("InvalidCommand", {
   path: Schema.String,
   issue: Schema.String
@@ -134,7 +134,7 @@ export class ConditionFailed extends Schema.TaggedError<ConditionFailed>()("Cond
   }
 }
 
-/** The `path` of the `InvalidCommand` that stands for a `ConditionFailed` in encoded form. */
+/** A `ConditionFailed` is stored and sent as an `InvalidCommand` with this `path`. */
 export const conditionPath = "if"
 
 /**

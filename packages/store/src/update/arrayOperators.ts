@@ -23,14 +23,14 @@ export const push: Operator = (operand) =>
     const { $position, $slice, $sort } = modifiers
     if (!isOptionalInteger($position)) return Issue.make("expected an integer", "$position")
     if (!isOptionalInteger($slice)) return Issue.make("expected an integer", "$slice")
-    const keys = $sort === undefined ? [] : parseSort($sort)
-    if ("issue" in keys) return Issue.inField(keys, "$sort")
+    const sortKeys = $sort === undefined ? [] : parseSort($sort)
+    if ("issue" in sortKeys) return Issue.inField(sortKeys, "$sort")
     return onArrayOrEmpty((elements) => {
       const at = $position ?? elements.length
       const all = elements.slice(0, at).concat(added, elements.slice(at))
-      if (keys.length > 0 && all.length > sortMax)
+      if (sortKeys.length > 0 && all.length > sortMax)
         return Issue.make(`$sort takes arrays of at most ${sortMax} elements`)
-      return Work.andThen(sortBy(keys, all), (sorted) =>
+      return Work.andThen(sortBy(sortKeys, all), (sorted) =>
         succeed($slice !== undefined && $slice < 0 ? sorted.slice($slice) : sorted.slice(0, $slice))
       )
     })
@@ -42,10 +42,13 @@ export const addToSet: Operator = (operand) =>
     const { find: memberIndexOf } = ValueSet.make(added)
     return onArrayOrEmpty((elements) => {
       const present = new Set(elements.map(memberIndexOf))
-      // Equal values have one index. `present.add`, always truthy, excludes later duplicates in `added`.
-      const missing = added.filter(
-        (value) => !present.has(memberIndexOf(value)) && present.add(memberIndexOf(value))
-      )
+      const missing = added.filter((value) => {
+        // Equal values have one index, so only the first of them is added.
+        const index = memberIndexOf(value)
+        const isMissing = !present.has(index)
+        present.add(index)
+        return isMissing
+      })
       return succeed(elements.concat(missing))
     })
   })
@@ -84,7 +87,7 @@ const withoutMatches = Work.fn(function* (matcher: Matcher.Matcher, elements: El
   return succeed(remaining)
 })
 
-/** The elements that the operand of `push` or `addToSet` adds. @category getters */
+/** The elements that `push` or `addToSet` adds. `$each` is not checked to be an array. @category getters */
 export const elementsOf = (operand: Value): Value | undefined =>
   hasModifiers(operand) ? operand["$each"] : [operand]
 

@@ -22,7 +22,7 @@ interface Entry {
 
 interface Shard {
   readonly entries: Map<string, Entry>
-  /** No entry has anything to deliver before this time, so reads skip the shard. */
+  /** No entry has anything to deliver before this time, so scans skip the shard. -Infinity forces a scan. */
   dueAtMs: number
 }
 
@@ -59,14 +59,14 @@ export class Inbox {
     this.#entries.clear()
   }
 
-  /** Claims up to `limit` messages that are due, in log order. If `entities` is set, only theirs. */
+  /** Claims up to `limit` messages that are due, in log order. `entities` limits them to those entities. */
   claim(
     shards: ReadonlyArray<string>,
     nowMs: number,
     limit: number,
     entities?: ReadonlySet<string>
   ): Array<Delivery> {
-    // Each entry has at least one message, so the first `limit` entries are enough to fill the limit.
+    // Each due entry has at least one message, so the first `limit` entries are enough.
     return shards
       .flatMap((shard) => this.#scanForDue(shard, nowMs))
       .filter(({ request }) => entities?.has(request.entity) ?? true)

@@ -21,7 +21,7 @@ import * as Pacer from "./pacer.ts"
 
 type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 
-/** The part of a watch that this file needs: its filter (`watcher`), and its position in the buffer. */
+/** The part of a watch that this file needs. */
 export interface Subscription {
   /** The filter, and the `uid` of the watched collection: the log index at which it was created. */
   readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
@@ -41,7 +41,7 @@ interface Waiter {
 interface WatchGroup {
   readonly uid: LogIndex
   readonly waiting: WatcherIndex<Waiter>
-  /** The first change not yet matched against the waiting watches, if any. */
+  /** The first change not yet matched against the watches. Set only until `wakeMatching` has caught up. */
   unchecked: WatchPosition.WatchPosition | undefined
 }
 
@@ -74,8 +74,8 @@ export const make = Effect.fnUntraced(function* ({
   const groups = new Map<LogIndex, WatchGroup>()
   let stopped: Unavailable | undefined
 
-  const forkMatching = (dirty: ReadonlyArray<WatchGroup>) => {
-    for (const group of dirty) fork(pacer.run(() => wakeMatching(ring, group)))
+  const forkMatching = (groupsToCheck: ReadonlyArray<WatchGroup>) => {
+    for (const group of groupsToCheck) fork(pacer.run(() => wakeMatching(ring, group)))
   }
 
   /**
@@ -95,22 +95,24 @@ export const make = Effect.fnUntraced(function* ({
     push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => {
       ring.push(index, changes)
       if (groups.size === 0) return
-      // Mark all groups before waking any watch, because a woken watch may end the wait of another.
-      const dirty: Array<WatchGroup> = []
+      // Set `unchecked` in all groups first, because a woken watch may end the wait of another.
+      const groupsToCheck: Array<WatchGroup> = []
       for (const { op, uid } of changes) {
         const group = groups.get(uid)
         if (group === undefined || group.unchecked !== undefined) continue
         group.unchecked = { index, op }
-        dirty.push(group)
+        groupsToCheck.push(group)
       }
-      forkMatching(dirty)
+      forkMatching(groupsToCheck)
     },
     reset: (index: LogIndex) => {
-      const dirty = Array.from(groups.values()).filter(({ unchecked }) => unchecked === undefined)
+      const groupsToCheck = Array.from(groups.values()).filter(
+        ({ unchecked }) => unchecked === undefined
+      )
       // After the reset, the old end counts as evicted, which wakes the watches behind the snapshot.
-      for (const group of dirty) group.unchecked = ring.end
+      for (const group of groupsToCheck) group.unchecked = ring.end
       ring.reset(index)
-      forkMatching(dirty)
+      forkMatching(groupsToCheck)
     },
     awaitChange: (watch: Subscription): Effect.Effect<void, Unavailable> =>
       Effect.callback((resume) => {

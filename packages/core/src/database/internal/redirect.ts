@@ -9,7 +9,7 @@ import { redirect, timeLeft } from "../../rpc/RequestContext.ts"
 
 /**
  * Runs a read within the request's remaining time, but at most `waitMax`. Redirects the read if this node is
- * unavailable.
+ * unavailable. A preview counts as a read, and may fail with a `WriteError`.
  */
 export const serveRead = <A, E extends ReadError | WatchError | WriteError>(
   read: (options: { readonly timeout: Duration.Duration }) => Effect.Effect<A, E>
@@ -36,10 +36,10 @@ export const redirectUnavailable = Effect.fnUntraced(function* (
 ) {
   if (reason === "Joining") {
     const member = yield* Effect.serviceOption(LogMember)
-    const unreachableAddresses = member._tag === "Some" ? member.value.unreachableSeeds() : []
+    const unreachableSeeds = member._tag === "Some" ? member.value.unreachableSeeds() : []
     const message =
-      unreachableAddresses.length > 0
-        ? noCloudMessage(unreachableAddresses)
+      unreachableSeeds.length > 0
+        ? noCloudMessage(unreachableSeeds)
         : "its database replica has not caught up with the log"
     return yield* redirect(message, { started })
   }

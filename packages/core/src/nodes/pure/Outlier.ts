@@ -8,7 +8,7 @@
  *    └── a success, in any state      └──────────────────────────────────────── a failure ────────┘
  * ```
  */
-const failuresMax = 5
+const failuresToEject = 5
 const baseEjectionMs = 1_000
 const ejectionMaxMs = 30_000
 const trialTimeoutMs = ejectionMaxMs
@@ -20,6 +20,7 @@ export interface Outlier {
   ejections: number
   /** When the ejection ends, or when a trial without a result times out. */
   ejectedUntilMs: number
+  /** Whether a trial request has started and has no result yet. */
   isHalfOpen: boolean
 }
 
@@ -54,10 +55,9 @@ export const recordSuccess = (outlier: Outlier): void => {
 /** Failures of requests sent before an ejection do not extend it: they belong to the same incident. */
 export const recordFailure = (outlier: Outlier, nowMs: number): void => {
   outlier.consecutiveFailures++
-  if (outlier.consecutiveFailures < failuresMax) return
+  if (outlier.consecutiveFailures < failuresToEject) return
   if (!outlier.isHalfOpen && isEjected(outlier, nowMs)) return
-  outlier.ejectedUntilMs =
-    nowMs + Math.min(ejectionMaxMs, baseEjectionMs * 2 ** Math.min(outlier.ejections, 10))
+  outlier.ejectedUntilMs = nowMs + Math.min(ejectionMaxMs, baseEjectionMs * 2 ** outlier.ejections)
   outlier.ejections++
   outlier.isHalfOpen = false
 }

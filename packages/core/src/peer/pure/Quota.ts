@@ -14,7 +14,7 @@ import { invariant } from "../../invariant.ts"
 export interface Quota {
   /** The total number of views allowed. */
   readonly limit: number
-  /** The views so far. It never exceeds `limit` (PE1), and never decreases (PE5). */
+  /** The number of views so far. It never exceeds `limit` (PE1), and never decreases (PE5). */
   readonly used: number
   readonly isRevoked: boolean
   /** The expiry time by the replicated log's clock, or `null` for no expiry. */

@@ -26,6 +26,7 @@ interface Entry {
   readonly bodyBytes: number
   /** False while the request is queued. */
   isSent: boolean
+  /** Set if the body was sent without waiting for `Proceed`. */
   isEagerUpload?: true
   receivedProceed?: true
   /** Set when the first reply to a streaming call opens its stream. */
@@ -184,7 +185,7 @@ export class PendingRequests {
     }
   }
 
-  /** Fails each request whose `canRetryElsewhere` returns true. It stays pending until it is cancelled. */
+  /** Calls `onLost` of each request whose `canRetryElsewhere` returns true. `onLost` must cancel it. */
   failRetryable(): void {
     for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)
@@ -213,8 +214,10 @@ export class PendingRequests {
     if (head.refusal === undefined) {
       if (isOpening !== (head.outcome === "open")) return failMalformed("a reply out of order")
       if (isOpening) {
-        request.onOpen((entry.stream = this.#options.open(id)))
-        return void request.onReply({ head, body })
+        entry.stream = this.#options.open(id)
+        request.onOpen(entry.stream)
+        request.onReply({ head, body })
+        return
       }
     }
     if (body.length === head.size) {
@@ -302,6 +305,7 @@ const failMalformed = (issue: string) => Effect.fail(new Wire.MalformedFrame({ i
 class IdTable<A> implements Iterable<A> {
   /** An item's slot is its id modulo the length, which is a power of two. */
   #items: Array<A | undefined> = emptySlots(64)
+  /** The id of the item in each slot. */
   #ids: Array<number> = []
   #lastId = 0
   #size = 0

@@ -1,10 +1,10 @@
 /**
  * Checks RA15: a leader's in-flight messages, and the entries that it has accepted but not applied
- * (`uncommittedBytes`), stay within their limits. Only the last message in flight to a follower, or a message
- * with a single entry, may exceed a byte limit.
+ * (`uncommittedBytes`), stay within their limits. The last message in flight to a follower may exceed
+ * `inflightMaxBytes`, and a message with a single entry may exceed `messageMaxBytes`.
  */
 import { entryBytes } from "@distri/raft/Entry"
-import type { App } from "@distri/raft/Message"
+import type { App as AppendMessage } from "@distri/raft/Message"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
 import type { Invariant } from "../Invariant.ts"
@@ -28,7 +28,10 @@ export const boundedQueues: Invariant = {
   }
 }
 
-const checkMessageSize = ({ from, to, entries }: App, limits: RaftConfig): string | undefined => {
+const checkMessageSize = (
+  { from, to, entries }: AppendMessage,
+  limits: RaftConfig
+): string | undefined => {
   if (entries.length < 2) return undefined
   let bytes = 0
   for (const entry of entries) bytes += entryBytes(entry)

@@ -40,7 +40,7 @@ export const appendTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTest<
     for (const log of [leader, other]) {
       const previous = yield* barrier(log)
       const buffer = encodeText("first")
-      // Like a Node.js `Buffer`, whose `slice` does not copy.
+      // The log must copy the bytes, even from a Node.js `Buffer`, whose `slice` does not copy.
       buffer.slice = buffer.subarray as typeof buffer.slice
       let attempts = 0
       yield* withRetry(
