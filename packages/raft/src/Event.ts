@@ -15,8 +15,8 @@ import type { SnapshotMeta } from "./SnapshotMeta.ts"
  * - `ConfChangeProposed`: like `Proposed`, for a change of membership.
  * - `ReadRequested`: asks for a read index. `token` must be unique across restarts of this node, or a late
  *   response could be mistaken for the new one. At each start, count from a random number or the time.
- * - `Persisted`: the batch (`Output.persist`) and all earlier ones are durable. If the batch has a snapshot,
- *   the application has also been restored from that snapshot.
+ * - `Persisted`: the disk write (`Output.persist`) with the number `batch`, and all earlier ones, are
+ *   durable. If the batch has a snapshot, the application has also been restored from that snapshot.
  * - `Applied`: the application has applied all entries up to `index`. Membership changes take effect here.
  * - `SnapshotTaken`: `snapshot` can be sent from now on, and entries before `keepFrom` are compacted.
  * - `SnapshotSent`, `SnapshotFailed`: the outcome of sending the snapshot at `index` to `peer`, another

@@ -19,6 +19,7 @@ export const connect: Contender["connect"] = async (port) => {
     analyze`)
   const decrementStock = () =>
     sql`update products set stock = stock - 1 where id = 'lamp' and stock >= 1`
+  // As in `distri.ts`, the first job is taken even if it is not due yet, so the queue never runs empty.
   const takeJob = () => sql`
           update jobs set due = now() + interval '1 minute'
           where id = (select id from jobs order by due limit 1 for update skip locked) returning *`

@@ -17,7 +17,7 @@ import * as Overview from "./overview/overview.ts"
 export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "supervisor">>
 
 const timeout = "1500 millis"
-/** If a poll is overdue by more than this, the history starts again. */
+/** If a poll is overdue by more than this, as when no page was open, the earlier polls are discarded. */
 const overdueMaxMs = 65_000
 
 const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
@@ -29,23 +29,23 @@ export const makeSampler = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const lock = Semaphore.makeUnsafe(1)
   let state: Overview.State | undefined
-  let nextPollMs = -Infinity
+  let nextPollAtMs = -Infinity
 
   /**
-   * Polls if a poll was due at `requestedMs`, when the request arrived. So the requests that queued behind a
-   * slow poll cause at most one more poll.
+   * Polls if a poll was due at `requestedAtMs`, when the request arrived. So the requests that queued behind
+   * a slow poll cause at most one more poll.
    */
-  const getStatus = Effect.fnUntraced(function* (requestedMs: number) {
-    if (state === undefined || requestedMs >= nextPollMs) {
+  const getStatus = Effect.fnUntraced(function* (requestedAtMs: number) {
+    if (state === undefined || requestedAtMs >= nextPollAtMs) {
       const nowMs = yield* monotonicMs
-      const previous = nowMs - nextPollMs > overdueMaxMs ? undefined : state
-      nextPollMs = nowMs + intervalMs
+      const previous = nowMs - nextPollAtMs > overdueMaxMs ? undefined : state
+      nextPollAtMs = nowMs + intervalMs
       state = Overview.step(previous, yield* poll(client))
     }
     return {
       ...state.overview,
       intervalMs,
-      nextInMs: Math.max(0, nextPollMs - (yield* monotonicMs))
+      nextInMs: Math.max(0, nextPollAtMs - (yield* monotonicMs))
     }
   })
   // Forked, so that a page that closes does not interrupt the poll.

@@ -17,6 +17,8 @@ export const failWithIssue = (issue: string) => Effect.fail(new JetStreamError({
 
 export type Settings = Effect.Success<ReturnType<typeof resolve>>
 
+const defaultPort = 4222
+
 const checkOptions = Schema.decodeUnknownEffect(
   Schema.Struct({
     servers: Schema.Union([Schema.String, Schema.Array(Schema.String)]),
@@ -43,13 +45,15 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
     options.stream,
     ...urls.map(({ pathname }) => pathname.replace(/\/$/, "").slice(1) || undefined)
   ]
-  const [stream = "distri", other] = new Set(streamNames.filter((name) => name !== undefined))
-  if (other !== undefined)
-    return yield* failWithIssue(`two streams are named, ${stream} and ${other}; name one`)
+  const [stream = "distri", secondStream] = new Set(
+    streamNames.filter((name) => name !== undefined)
+  )
+  if (secondStream !== undefined)
+    return yield* failWithIssue(`two streams are named, ${stream} and ${secondStream}; name one`)
   if (!/^[\w-]{1,64}$/.test(stream))
     return yield* failWithIssue("a stream name has 1 to 64 letters, digits, _ and -")
   const { credentials, maxBytes = 1024 ** 3, replicas = 3, syncAlways = false } = options
-  const servers = urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`)
+  const servers = urls.map(({ hostname, port }) => `${hostname}:${port || defaultPort}`)
   const connection: NodeConnectionOptions = {
     ...authOptionsOf(urls.find(({ username }) => username !== "")),
     ...(credentials && { authenticator: credsAuthenticator(Buffer.from(credentials)) }),
@@ -90,8 +94,8 @@ export const serverIssues = ({
       `max_payload is ${max_payload}, too small for the largest write; set "max_payload: 2MB" on every server`
   ].filter((issue) => issue !== false)
 
-/** The stream settings that must not be changed, each with the consequence of changing it. */
-const fixedSettings = {
+/** The stream settings that must have the wanted value, each with the consequence of another value. */
+const requiredSettings = {
   storage: "a restart would lose messages",
   persist_mode: "messages would be acknowledged before they are written",
   retention: "consumers would remove messages",
@@ -119,7 +123,7 @@ const normalize = (value: unknown) =>
 
 /** Returns one message for each setting of an existing stream that differs unsafely from `wanted`. */
 export const streamIssues = (found: Partial<StreamConfig>, wanted: Partial<StreamConfig>) => {
-  const issues = Object.entries(fixedSettings).flatMap(([setting, consequence]) => {
+  const issues = Object.entries(requiredSettings).flatMap(([setting, consequence]) => {
     const [foundValue, wantedValue] = [found, wanted].map((config) =>
       normalize(config[setting as keyof StreamConfig])
     )

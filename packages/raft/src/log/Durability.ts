@@ -25,8 +25,8 @@ export interface BatchInFlight {
 }
 
 /**
- * Tracks how much of the log is on the disk. A confirmation identifies its write by batch number, and a
- * truncation immediately lowers `durableIndex`, and `lastIndex` of every batch in flight.
+ * A confirmation identifies its write by batch number. A truncation immediately lowers both `durableIndex`
+ * and the `lastIndex` of every batch in flight.
  *
  * Confirming by index and term would have an ABA problem. An index can hold leader A's entry, then B's, then
  * A's again. If the first write is confirmed while B's entry is being written, index and term match the log,
@@ -45,9 +45,9 @@ export class Durability {
   readonly inFlight: Array<BatchInFlight> = []
   private readonly injectedBugs: InjectedBugs
 
-  constructor(lastRestored: LogIndex, injectedBugs: InjectedBugs) {
-    this.durableIndex = lastRestored
-    this.submittedIndex = lastRestored
+  constructor(lastIndexOnDisk: LogIndex, injectedBugs: InjectedBugs) {
+    this.durableIndex = lastIndexOnDisk
+    this.submittedIndex = lastIndexOnDisk
     this.injectedBugs = injectedBugs
   }
 
@@ -106,6 +106,6 @@ export class Durability {
   private capDurableAt(lastIndex: LogIndex): void {
     this.durableIndex = Math.min(this.durableIndex, lastIndex)
     if (this.injectedBugs.staleStorageAnswer === true) return
-    for (const write of this.inFlight) write.lastIndex = Math.min(write.lastIndex, lastIndex)
+    for (const batch of this.inFlight) batch.lastIndex = Math.min(batch.lastIndex, lastIndex)
   }
 }

@@ -16,14 +16,17 @@ const attemptsMax = 10
 /** The chance that a request or a reply is lost while faults are injected. */
 const lossRatio = 0.01
 
+const networkDelayMs = (random: Random) => random.between(0.2, 5)
+
 export class Client {
   private readonly cloud: Cloud
   private readonly clientIndex: number
   private readonly random: Random
   private operation: Operation | undefined = undefined
   private lastKind: Operation["kind"] = "read"
+  /** The sequence number of the latest write. Reads have none. */
   private seq = 0
-  /** Increases across operations, so that a reply to an older attempt does not trigger a retry. */
+  /** Never resets, so that the rejection or timeout of an older attempt does not trigger a retry. */
   private attemptId = 0
   private attemptsLeft = 0
   private leaderHint: Process | undefined = undefined
@@ -83,7 +86,8 @@ export class Client {
   }
 
   private sendAttempt(operation: Operation): void {
-    if (this.attemptsLeft-- === 0) return this.scheduleNextOperation()
+    if (this.attemptsLeft === 0) return this.scheduleNextOperation()
+    this.attemptsLeft--
     const { random, cloud } = this
     const attemptId = ++this.attemptId
     const prefersLeader = random.chance(operation.kind === "read" ? 0.4 : 0.9)
@@ -97,7 +101,7 @@ export class Client {
     const paddingBytes = random.below(cloud.profile.paddingMaxBytes + 1)
     const sendReply = (reply: Reply) => this.deliverReply(operation, attemptId, target, reply)
     const isLost = random.chance(lossRatio) && cloud.isFaultPhase
-    const delayMs = random.between(0.2, 5)
+    const delayMs = networkDelayMs(random)
     if (!isLost) {
       this.schedule(delayMs, () =>
         target.run(() => target.requests.add({ operation, paddingBytes, sendReply }))
@@ -114,7 +118,7 @@ export class Client {
   private deliverReply(operation: Operation, attemptId: number, from: Process, reply: Reply): void {
     const { random, cloud } = this
     if (random.chance(lossRatio) && cloud.isFaultPhase) return
-    this.schedule(random.between(0.2, 5), () => {
+    this.schedule(networkDelayMs(random), () => {
       if (this.operation !== operation) return
       if (reply._tag === "Done") {
         cloud.history.recordReply(operation, reply.result, reply.index)

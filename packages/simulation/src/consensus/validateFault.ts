@@ -4,31 +4,31 @@
 import type { Fault } from "./Fault.ts"
 
 /** Returns the requirement that `value` fails ("has to be ..."), or undefined. `names`: the node names. */
-type FieldValidator = (value: unknown, names: ReadonlyArray<string>) => string | undefined
+type FieldCheck = (value: unknown, names: ReadonlyArray<string>) => string | undefined
 
-const checkNonNegative: FieldValidator = (value) =>
+const checkNonNegative: FieldCheck = (value) =>
   typeof value === "number" && Number.isFinite(value) && value >= 0
     ? undefined
     : "has to be a number of 0 or more"
 
-const checkRatio: FieldValidator = (value) =>
-  checkNonNegative(value, []) === undefined && (value as number) <= 1
+const checkRatio: FieldCheck = (value) =>
+  typeof value === "number" && value >= 0 && value <= 1
     ? undefined
     : "has to be a number from 0 to 1"
 
-const checkBoolean: FieldValidator = (value) =>
+const checkBoolean: FieldCheck = (value) =>
   typeof value === "boolean" ? undefined : "has to be true or false"
 
-const checkName: FieldValidator = (value, names) =>
+const checkName: FieldCheck = (value, names) =>
   names.some((nodeName) => nodeName === value) ? undefined : `has to be one of ${names.join(", ")}`
 
-const checkNameList: FieldValidator = (value, names) =>
+const checkNameList: FieldCheck = (value, names) =>
   Array.isArray(value) && value.every((item) => checkName(item, names) === undefined)
     ? undefined
     : `has to be a list of names from ${names.join(", ")}`
 
 const oneOf =
-  (...choices: ReadonlyArray<string>): FieldValidator =>
+  (...choices: ReadonlyArray<string>): FieldCheck =>
   (value) =>
     choices.some((choice) => choice === value)
       ? undefined
@@ -39,7 +39,7 @@ const nodeField = { node: checkName }
 const durationField = { forMs: checkNonNegative }
 
 /** The fields of each kind, besides `kind` and `at`. */
-const fieldsByKind: Readonly<Record<Fault["kind"], Readonly<Record<string, FieldValidator>>>> = {
+const fieldsByKind: Readonly<Record<Fault["kind"], Readonly<Record<string, FieldCheck>>>> = {
   partition: {
     ...durationField,
     shape: oneOf("split", "oneWay", "ring"),
@@ -90,13 +90,11 @@ export const validateFault = (fault: unknown, names: ReadonlyArray<string>): str
   if (typeof kind !== "string" || !Object.hasOwn(fieldsByKind, kind)) {
     return `kind is ${JSON.stringify(kind)}, and has to be one of ${Object.keys(fieldsByKind).join(", ")}`
   }
-  for (const [field, check] of Object.entries({
-    at: checkNonNegative,
-    ...fieldsByKind[kind as Fault["kind"]]
-  })) {
-    const problem = check(record[field], names)
-    if (problem !== undefined) {
-      return `${field} of a ${kind} is ${JSON.stringify(record[field])}, and ${problem}`
+  const checks = { at: checkNonNegative, ...fieldsByKind[kind as Fault["kind"]] }
+  for (const [field, check] of Object.entries(checks)) {
+    const requirement = check(record[field], names)
+    if (requirement !== undefined) {
+      return `${field} of a ${kind} is ${JSON.stringify(record[field])}, and ${requirement}`
     }
   }
   return undefined

@@ -42,15 +42,15 @@ export class HistoryRecorder<Input, Output> {
       history: () => this.history.operations,
       call: (input, operation, isRefused = isNeverRefused) =>
         Effect.suspend(() => {
-          const call = this.history.call(name, input)
+          const recorded = this.history.call(name, input)
           const description = formatValue(input)
           this.journal.add(name, `calls ${description}`)
           return this.trackPending(name, description, operation).pipe(
             Effect.onExit((exit) =>
               Effect.sync(() => {
-                if (Exit.isSuccess(exit)) call.returned(exit.value)
-                else if (failedOnlyWith(exit, isRefused)) call.refused()
-                else call.lost()
+                if (Exit.isSuccess(exit)) recorded.returned(exit.value)
+                else if (failedOnlyWith(exit, isRefused)) recorded.refused()
+                else recorded.lost()
                 this.journal.add(name, `${description} -> ${describeExit(exit)}`)
               })
             )
@@ -64,6 +64,7 @@ export class HistoryRecorder<Input, Output> {
           return this.trackPending(name, "a round", round)
         }).pipe(
           Effect.repeat({ while: () => !this.isStopping && rounds < this.roundsMax }),
+          // `repeat` checks its condition only after the first round.
           Effect.when(Effect.sync(() => !this.isStopping && this.roundsMax > 0)),
           Effect.asVoid
         )

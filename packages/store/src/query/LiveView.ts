@@ -40,7 +40,7 @@ export class LiveView {
     return this.capacity - this.sorted.size
   }
 
-  /** Adds a matching document, or replaces its earlier revision. */
+  /** Adds or replaces a matching document. If that exceeds the capacity, evicts the last document. */
   put({ document, rev }: Found): Work.Work<void> {
     const { project, sort } = this.query
     const documentBytes = jsonBytes(document)
@@ -52,7 +52,7 @@ export class LiveView {
       this.sorted = Tree.set(this.sorted, key, found, this.edit)
       this.byId.set(idOf(document), { key, bytes })
       this.bytes += bytes
-      if (this.freeSlots >= 0) return
+      if (this.sorted.size <= this.capacity) return
       const last = Tree.get(this.sorted, OrderKey.last(this.sorted))!
       this.remove(idOf(last.document))
       this.truncate()

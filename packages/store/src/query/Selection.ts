@@ -33,7 +33,7 @@ export interface Selection {
   readonly after: Position | undefined
 }
 
-/** `language` defaults to the latest. @category constructors */
+/** Parses `input` by the rules of `language`, by default the latest. @category constructors */
 export const parse = (input: Input, language?: number): Selection | OperationRefused => {
   const filter = parseFilter(input.filter, language)
   if (filter._tag !== "Filter") return filter
@@ -60,8 +60,8 @@ export const select = (
   time: LogTime
 ): Work.Work<ReadonlyArray<Stored> | OperationRefused> => {
   const fullFilter = due === undefined ? filter : andDue(filter, due, time)
-  const found = find(collection, fullFilter, time, Math.min(limit, matchesMax + 1), sort, after)
-  return Work.andThen(found, (matches): ReadonlyArray<Stored> | OperationRefused =>
+  const search = find(collection, fullFilter, time, Math.min(limit, matchesMax + 1), sort, after)
+  return Work.andThen(search, (matches): ReadonlyArray<Stored> | OperationRefused =>
     matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
   )
 }
@@ -80,7 +80,7 @@ const andDue = (filter: Expression, path: Path, time: LogTime): Expression => ({
 
 /**
  * The cursor with which the next write continues after `last`. Commands and stored results contain it, so its
- * format must not change.
+ * format must not change, and all nodes must encode the fields of an object in the same order.
  *
  * @category encoding
  */

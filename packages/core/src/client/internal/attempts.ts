@@ -81,7 +81,7 @@ export class Call<A, E> implements Request, Expirable {
   readonly #context: Context.Context<never>
   readonly #decodeReply: DecodeReply<A, E>
   readonly #resume: (effect: Effect.Effect<A, E | CallError>) => void
-  #retry: RetryPolicy.State
+  #retryState: RetryPolicy.State
   /** The encoded request, as it was last sent. */
   #request: EncodedRequest
   /** The connection of the current attempt, until the node replies. */
@@ -118,7 +118,7 @@ export class Call<A, E> implements Request, Expirable {
     this.countsTowardLimits = params.call.countsTowardLimits
     this.onOpen = params.call.onOpen
     this.deadlineMs = params.deadlineMs
-    this.#retry = RetryPolicy.initial(params.repeat, {
+    this.#retryState = RetryPolicy.initial(params.repeat, {
       isDatabase: DatabaseServices.requests.has(params.service)
     })
     this.#request = params.call.request
@@ -147,7 +147,7 @@ export class Call<A, E> implements Request, Expirable {
 
   #selectNode(): void {
     const { selector } = this.#shared
-    const select = selector.select(this.#params.service, this.#retry.exclude)
+    const select = selector.select(this.#params.service, this.#retryState.exclude)
     this.#fork(select, (selection) => this.#attempt(selection))
   }
 
@@ -176,7 +176,7 @@ export class Call<A, E> implements Request, Expirable {
     this.#fork(Effect.result(codec.encode(payload, connection)), (encoded) => {
       if (this.#isDone) return
       if (encoded._tag === "Success") this.#send(connection, encoded.success)
-      else this.#endAttempt(fromRefusal(connection.node, this.#callIdentity(), encoded.failure))
+      else this.#failAttempt(fromRefusal(connection.node, this.#callIdentity(), encoded.failure))
     })
   }
 
@@ -196,7 +196,7 @@ export class Call<A, E> implements Request, Expirable {
 
   /** The connection abandons a silent node only if this function is defined and returns true. */
   get canRetryElsewhere(): (() => boolean) | undefined {
-    return this.#placementTicket !== undefined && RetryPolicy.abandonsSilentNode(this.#retry)
+    return this.#placementTicket !== undefined && RetryPolicy.abandonsSilentNode(this.#retryState)
       ? this.#shared.selector.hasAlternativeNode
       : undefined
   }
@@ -237,20 +237,21 @@ export class Call<A, E> implements Request, Expirable {
     // If the refusal shows that the node needs another encoding, resend to the same node.
     if (this.#params.call.codec?.renegotiate(connection, this.#request, reply) === true)
       this.#attempt({ connection, ticket: this.#placementTicket })
-    else this.#endAttempt(fromRefusal(connection.node, this.#callIdentity(), refusal))
+    else this.#failAttempt(fromRefusal(connection.node, this.#callIdentity(), refusal))
   }
 
   onLost({ started }: RequestLost): void {
     const connection = this.#connection!
+    // If the connection has abandoned a silent node, the request is still pending there.
     connection.cancel(this.#requestId)
-    this.#endAttempt(fromLostConnection(connection.node, this.#callIdentity(), started))
+    this.#failAttempt(fromLostConnection(connection.node, this.#callIdentity(), started))
   }
 
   // The `Expirable` interface, which the deadline timer calls.
 
   expire(): void {
     const isGraceUnused = this.deadlineMs === this.#params.deadlineMs
-    if (this.#connection !== undefined && this.#isSent && isGraceUnused) {
+    if (this.#isAwaitingReply() && isGraceUnused) {
       this.deadlineMs += replyGraceMs
       return this.#shared.deadlines.add(this)
     }
@@ -260,8 +261,8 @@ export class Call<A, E> implements Request, Expirable {
     this.#resume(Effect.fail(error))
   }
 
-  /** Reports the outcome to Placement. An `RpcError` is final: it ends the call without a retry. */
-  #endAttempt(failure: NodeFailure | RpcError): void {
+  /** Reports the failure to Placement. An `RpcError` is final: it ends the call without a retry. */
+  #failAttempt(failure: NodeFailure | RpcError): void {
     const ticket = this.#placementTicket
     this.#connection = undefined
     this.#placementTicket = undefined
@@ -284,13 +285,15 @@ export class Call<A, E> implements Request, Expirable {
     // The caller chose the node, so there is no other node to try.
     if (this.#params.node !== undefined) return this.#end(Effect.fail(error))
     const now = nowMs()
-    const giveUpMs = selector.hasReachedCloud() ? Infinity : this.#params.startMs + unreachableMaxMs
-    const [state, decision] = RetryPolicy.step(this.#retry, node, outcome, {
-      remainingMs: Math.min(this.#params.deadlineMs, giveUpMs) - now,
+    const giveUpAtMs = selector.hasReachedCloud()
+      ? Infinity
+      : this.#params.startMs + unreachableMaxMs
+    const [state, decision] = RetryPolicy.step(this.#retryState, node, outcome, {
+      remainingMs: Math.min(this.#params.deadlineMs, giveUpAtMs) - now,
       random: random(),
       tryWithdraw: () => RetryBudget.tryWithdraw(budget, now)
     })
-    this.#retry = state
+    this.#retryState = state
     const lostNode = outcome._tag === "Failed" && outcome.reason === "NodeLost" ? node : undefined
     this.#firstLostNode ??= lostNode
     switch (decision._tag) {
@@ -348,9 +351,12 @@ export class Call<A, E> implements Request, Expirable {
     return idempotencyKey === undefined ? { service } : { service, idempotencyKey }
   }
 
+  #isAwaitingReply(): boolean {
+    return this.#connection !== undefined && this.#isSent
+  }
+
   #deadlineExceeded(): DeadlineExceeded {
-    const started =
-      this.#unknownOutcome !== undefined || (this.#connection !== undefined && this.#isSent)
+    const started = this.#unknownOutcome !== undefined || this.#isAwaitingReply()
     return new DeadlineExceeded({ ...this.#callIdentity(), started })
   }
 }

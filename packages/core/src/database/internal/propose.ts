@@ -78,11 +78,11 @@ export const make = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
   /** The result of the entry at `index`, which the replica has applied. */
-  const resultOf = (state: State, index: LogIndex, proposal: Proposal, mayHaveRun: boolean) =>
+  const resultOf = (state: State, index: LogIndex, proposal: Proposal, mayBeDuplicate: boolean) =>
     toResult(
       replica.resultAt(index) ?? findStoredResult(state, proposal.command.sender),
       proposal.id,
-      mayHaveRun
+      mayBeDuplicate
     )
 
   const proposeOne = Effect.fnUntraced(function* (
@@ -96,7 +96,7 @@ export const make = Effect.fnUntraced(function* (
       encode({ language: Language.of(operation), sender, operation }, id)
     )
     const proposal = yield* Effect.fromResult(encoded)
-    const { mayHaveRun, indexOrResult } = yield* appender.one(proposal, plan)
+    const { mayBeDuplicate, indexOrResult } = yield* appender.one(proposal, plan)
     if (typeof indexOrResult !== "number")
       return yield* Effect.fromResult(toResult(indexOrResult, id))
     // The command is in the log, so from here on any failure means that the outcome is unknown.
@@ -104,7 +104,7 @@ export const make = Effect.fnUntraced(function* (
       awaitApplied(replica, indexOrResult, plan),
       () => new Ambiguous({ id })
     )
-    return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayHaveRun))
+    return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayBeDuplicate))
   })
 
   return {
@@ -142,7 +142,7 @@ const makeProposeAll = (
     state: State,
     index: LogIndex,
     proposal: Proposal,
-    mayHaveRun: boolean
+    mayBeDuplicate: boolean
   ) => Result.Result<Written, WriteError>
 ) => {
   const resultsOf = (
@@ -152,11 +152,11 @@ const makeProposeAll = (
     const state = replica.current()
     return appended.map((each, at): Result.Result<Written, WriteError> => {
       if (Result.isFailure(each)) return Result.fail(each.failure)
-      const { mayHaveRun, indexOrResult } = each.success
+      const { mayBeDuplicate, indexOrResult } = each.success
       const proposal = proposals[at]!
       if (typeof indexOrResult !== "number") return toResult(indexOrResult, proposal.id)
       return indexOrResult <= state.index
-        ? resultOf(state, indexOrResult, proposal, mayHaveRun)
+        ? resultOf(state, indexOrResult, proposal, mayBeDuplicate)
         : Result.fail(new Ambiguous({ id: proposal.id }))
     })
   }
@@ -164,15 +164,15 @@ const makeProposeAll = (
   const proposeAll = (
     proposals: ReadonlyArray<Proposal>,
     plan: RetryPlan,
-    limitRetries: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
+    withRetryTimeout: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
   ): Effect.Effect<Results> =>
     Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
-      // Fast path: the leader has already applied the entries when the append returns.
-      if (attempts.every(isSettled) && lastIndexOf(attempts) <= replica.current().index)
+      // Fast path, usual on the leader: the entries are already applied when the append returns.
+      if (attempts.every(isSettled) && highestIndex(attempts) <= replica.current().index)
         return Effect.succeed(resultsOf(proposals, attempts))
-      return limitRetries(
+      return withRetryTimeout(
         Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
-          Effect.map(Effect.ignore(awaitApplied(replica, lastIndexOf(appended), plan)), () =>
+          Effect.map(Effect.ignore(awaitApplied(replica, highestIndex(appended), plan)), () =>
             resultsOf(proposals, appended)
           )
         )
@@ -185,8 +185,8 @@ const makeProposeAll = (
   ): Effect.Effect<Results, Unavailable> => {
     const plan = makePlan(timeout, "remote")
     const startMs = nowMs()
-    const withTimeout = (wait: Effect.Effect<Results>) =>
-      Effect.timeoutOrElse(wait, {
+    const withTimeout = (results: Effect.Effect<Results>) =>
+      Effect.timeoutOrElse(results, {
         duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
@@ -202,9 +202,10 @@ const makeProposeAll = (
   }
 }
 
+/** From this timeout on, `giveUpMs` is at least 200 ms earlier, which is two of the log's default ticks. */
 const logTimerSufficesFromMs = 4000
 
-const lastIndexOf = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
+const highestIndex = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
   appended.reduce<number>((last, each) => {
     const indexOrResult = Result.isSuccess(each) ? each.success.indexOrResult : 0
     return typeof indexOrResult === "number" ? Math.max(last, indexOrResult) : last
@@ -252,17 +253,15 @@ const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
 const toRefusal = Schema.decodeSync(Refusal)
 export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
-/**
- * Converts the store's result into the caller's result. `mayHaveRun`: an earlier attempt may be in the log.
- */
+/** Converts the store's result into the caller's. `mayBeDuplicate`: see `Appended`. */
 const toResult = (
   storeResult: StoreResult | undefined,
   id: string,
-  mayHaveRun = false
+  mayBeDuplicate = false
 ): Result.Result<Written, WriteError> => {
   if (storeResult === undefined) return Result.fail(new Ambiguous({ id }))
   // Some refusals, such as `SessionExpired`, concern this attempt only. The earlier one may still have run.
-  if (mayHaveRun && transientRefusals.includes(storeResult._tag))
+  if (mayBeDuplicate && transientRefusals.includes(storeResult._tag))
     return Result.fail(new Ambiguous({ id }))
   return storeResult._tag === "Written" ? Result.succeed(storeResult) : reject(storeResult)
 }
@@ -272,7 +271,7 @@ interface Appended {
   /** The index of its entry, or its stored result if it was applied earlier. */
   readonly indexOrResult: LogIndex | StoreResult
   /** An earlier attempt may be in the log as well. */
-  readonly mayHaveRun: boolean
+  readonly mayBeDuplicate: boolean
 }
 
 /** The result of a first append: final, an error that may be retried, or `undefined` if not attempted. */
@@ -310,11 +309,11 @@ const makeAppender = (
     const state = replica.current()
     // A retry of an applied command gets the stored result.
     const known = findStoredResult(state, command.sender)
-    if (known !== undefined) return Result.succeed({ indexOrResult: known, mayHaveRun: false })
-    const refused = limitError(state, command, limits)
-    return refused === undefined || isExemptFromLimits(command.operation)
+    if (known !== undefined) return Result.succeed({ indexOrResult: known, mayBeDuplicate: false })
+    const error = limitError(state, command, limits)
+    return error === undefined || isExemptFromLimits(command.operation)
       ? undefined
-      : Result.fail(refused)
+      : Result.fail(error)
   }
 
   const one: Appender["one"] = (proposal, plan) => {
@@ -333,7 +332,7 @@ const makeAppender = (
         if (result !== undefined) return result
         const appendResult = appendResults[next++]
         return typeof appendResult === "number"
-          ? Result.succeed({ indexOrResult: appendResult, mayHaveRun: false })
+          ? Result.succeed({ indexOrResult: appendResult, mayBeDuplicate: false })
           : appendResult
       })
     })
@@ -351,24 +350,24 @@ const makeAppender = (
   return { one, tryAll, retryRest }
 }
 
-/** Appends the command, retrying as `plan` allows. `first`: the error of an attempt already made. */
+/** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
 const appendWithRetries = (
   log: ReplicatedLog["Service"],
   { data, id }: Proposal,
   plan: RetryPlan,
-  first?: AppendError
+  firstError?: AppendError
 ): Effect.Effect<Appended, WriteError> => {
   // The option `deadline` takes a duration. The caller stops waiting a little earlier, at `plan.giveUpMs`.
   const appendOnce = log.append(data, { id, deadline: plan.timeoutMs })
   return retryRejected(
     plan,
     appendOnce,
-    first === undefined ? appendOnce : Effect.fail(first)
+    firstError === undefined ? appendOnce : Effect.fail(firstError)
   ).pipe(
-    Effect.map((indexOrResult): Appended => ({ indexOrResult, mayHaveRun: false })),
+    Effect.map((indexOrResult): Appended => ({ indexOrResult, mayBeDuplicate: false })),
     Effect.catchTag("Ambiguous", () =>
       retryUnknown(plan, appendOnce).pipe(
-        Effect.map((indexOrResult): Appended => ({ indexOrResult, mayHaveRun: true })),
+        Effect.map((indexOrResult): Appended => ({ indexOrResult, mayBeDuplicate: true })),
         // Even if the retry was rejected, the earlier attempt may be in the log.
         Effect.mapError(() => new Ambiguous({ id }))
       )

@@ -40,8 +40,8 @@ const childSchema = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefine
     case "Arrays":
       return ast.elements[Number(name)] ?? (ast.rest.length === 1 ? ast.rest[0] : undefined)
     case "Union": {
-      const found = ast.types.flatMap((type) => childSchema(type, name) ?? [])
-      return found.length > 1 ? new SchemaAST.Union(found) : found[0]
+      const children = ast.types.flatMap((type) => childSchema(type, name) ?? [])
+      return children.length > 1 ? new SchemaAST.Union(children) : children[0]
     }
     default:
       return undefined
@@ -77,6 +77,7 @@ const declaredFieldsOfStruct = (ast: SchemaAST.AST, levels: number): DeclaredFie
   if (ast._tag !== "Objects" || ast.indexSignatures.length > 0 || levels === 0) return undefined
   const declared = new Map<string, DeclaredFields | undefined>()
   for (const { name, type } of ast.propertySignatures) {
+    // A dotted path cannot address such a field.
     if (typeof name !== "string" || name.includes(".")) return undefined
     declared.set(name, declaredFieldsOfStruct(withoutUndefined(type), levels - 1))
   }
@@ -92,6 +93,7 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
 
 /** The update that gives every declared field its new value. */
 export interface Difference {
+  /** The new values, by dotted path. */
   readonly set: Fields
   readonly unset: ReadonlyArray<string>
   /** The paths of objects whose fields are set individually. */
@@ -136,12 +138,10 @@ export const difference = (
       setsField = true
       if (nested !== undefined && isObject(value) && !replacedPaths.includes(path)) {
         const unsetLengthBefore = unset.length
-        const found = own(storedFields, name)
-        const storedObject = isObject(found) ? found : noFields
-        if (
-          visit(nested, value, storedObject, `${path}.`) ||
-          hasUndeclaredFields(storedObject, nested)
-        ) {
+        const storedValue = own(storedFields, name)
+        const storedObject = isObject(storedValue) ? storedValue : noFields
+        const setsNestedField = visit(nested, value, storedObject, `${path}.`)
+        if (setsNestedField || hasUndeclaredFields(storedObject, nested)) {
           mergedPaths.push(path)
           continue
         }

@@ -4,8 +4,8 @@
  *
  * If every client picked the least loaded node from the same reports, all would overload that node. Two
  * random candidates spread the requests. A client also counts its own requests in flight, which no report
- * shows yet. If a report is several times older than the service's mean handler time, it is stale. Unless the
- * service is fast, the client then probes both candidates: it asks them for their current load.
+ * shows yet. A report is stale after several times the service's mean handler time, or 5 s at most. Unless
+ * the service is fast, the client then probes both candidates: it asks them for their current load.
  *
  * `score = expected latency x (reported in flight + queued + own in flight + 1) / capacity`
  *
@@ -81,12 +81,12 @@ export const choose = (state: NodeStats.State, request: ChoiceInput): Choice => 
   if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
   const a = drawByCapacity(eligible, random)
   const nodes: Pair = [a, drawByCapacity(eligible, random, a)]
-  const meanMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))
+  const handlerMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))
   const hasFreshLoads = nodes.every(
     (view) => NodeStats.reportedRequests(state, view, service, nowMs) !== undefined
   )
-  if (!hasFreshLoads && meanMs >= probeThresholdMs) {
-    return { _tag: "Probe", nodes, waitMs: Math.min(meanMs / 2, probeWaitMaxMs) }
+  if (!hasFreshLoads && handlerMs >= probeThresholdMs) {
+    return { _tag: "Probe", nodes, waitMs: Math.min(handlerMs / 2, probeWaitMaxMs) }
   }
   return { _tag: "Chosen", node: chooseByScore(state, { service, nowMs, random, nodes }) }
 }
@@ -119,11 +119,11 @@ const usableCandidates = (
   request: ChoiceInput
 ): ReadonlyArray<NodeView> => {
   const { candidates } = request
-  // Count first, so that the common case allocates no array.
-  let usableCount = 0
+  // Usually all candidates are up and usable. Count first, so that this case allocates no array.
+  let upAndUsable = 0
   for (const view of candidates)
-    if (view.status === "up" && skipReason(state, request, view) === undefined) usableCount++
-  if (usableCount === candidates.length) return candidates
+    if (view.status === "up" && skipReason(state, request, view) === undefined) upAndUsable++
+  if (upAndUsable === candidates.length) return candidates
   const notSkipped = candidates.filter((view) => skipReason(state, request, view) === undefined)
   const up = notSkipped.filter((view) => view.status === "up")
   return up.length > 0 ? up : notSkipped

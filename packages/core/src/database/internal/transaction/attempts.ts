@@ -34,11 +34,11 @@ export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
 
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
-  const background = yield* Effect.scope
+  const backgroundScope = yield* Effect.scope
 
   /** Makes the id of a reservation. When the scope closes, a request without keys releases it. */
   const newReservationId = Effect.acquireRelease(random.ulid, (id) =>
-    Effect.forkIn(backend.reserve({ transaction: id, keys: [], leaseMs: 0 }), background)
+    Effect.forkIn(backend.reserve({ transaction: id, keys: [], leaseMs: 0 }), backgroundScope)
   )
 
   const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
@@ -62,8 +62,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     }
     if (lock !== undefined) yield* beforeDeadline(Scope.provide(hold(lock), scope))
     // The first attempt has no reservation, so before it commits, it waits for those of other transactions.
-    // On a client, which lacks `awaitReserved`, only its previews wait.
-    const awaitReserved = Effect.suspend(() =>
+    // A client's backend lacks `awaitReserved`, so there only the previews wait.
+    const awaitOtherReservations = Effect.suspend(() =>
       conflicts === 0 && backend.awaitReserved !== undefined
         ? backend.awaitReserved(escalateKeys(keys))
         : Effect.void
@@ -72,7 +72,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       const isReserved = conflicts > 0
       const preview = makePreview(backend, keys, isReserved, timeLeft)
       const [elapsed, result] = yield* beforeDeadline(
-        Effect.tap(prepare(preview), awaitReserved)
+        Effect.tap(prepare(preview), awaitOtherReservations)
       ).pipe(
         Effect.flatMap((commit) => commit(Duration.max(timeLeft(), commitTimeoutMin))),
         Effect.result,
@@ -105,14 +105,15 @@ const hold = (lock: Semaphore.Semaphore) =>
 
 /** A commit gets at least this long, even if the deadline is closer. */
 const commitTimeoutMin = Duration.seconds(1)
+/** A preview times out this long after the deadline, so that `TransactionTimedOut` comes first. */
+const previewTimeoutMargin = Duration.seconds(1)
 const leaseMinMs = 250
 
-/** Lock escalation: if there are too many keys, returns the keys of their collections instead. */
+/** Lock escalation: replaces more than `keysMax` keys by those of their first `keysMax` collections. */
 const escalateKeys = (keys: ReadonlySet<string>): ReadonlyArray<string> =>
-  Array.from(keys.size <= keysMax ? keys : new Set(Array.from(keys, collectionKeyOf))).slice(
-    0,
-    keysMax
-  )
+  keys.size <= keysMax
+    ? Array.from(keys)
+    : Array.from(new Set(Array.from(keys, collectionKeyOf))).slice(0, keysMax)
 
 /** Makes the `Preview` of one attempt. Each call adds the keys that its request depends on to `keys`. */
 const makePreview = <E>(
@@ -124,12 +125,11 @@ const makePreview = <E>(
   const snapshotLock = Semaphore.makeUnsafe(1)
   let snapshot: SnapshotRef | undefined
 
-  // The request's timeout is past the deadline, so the deadline fires first, as `TransactionTimedOut`.
   const send: Preview<E> = (request) =>
     host
       .preview(
         { ...request, ...(snapshot && { snapshot }), isReserved },
-        Duration.sum(timeLeft(), commitTimeoutMin)
+        Duration.sum(timeLeft(), previewTimeoutMargin)
       )
       .pipe(Effect.tap((reply) => Effect.sync(() => (snapshot = reply.snapshot))))
 

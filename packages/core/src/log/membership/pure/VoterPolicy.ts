@@ -51,9 +51,7 @@ export interface ClusterState {
   readonly limits: Limits
 }
 
-/**
- * @category configuration
- */
+/** @category configuration */
 export interface Limits {
   /** The maximum number of voters: 1, 3 or 5. Default 5. More survive more failures, but slow down writes. */
   readonly votersMax: number
@@ -111,11 +109,11 @@ export const nextChange = (cluster: ClusterState): ConfChangeStep | undefined =>
 /** Whether `id` is a member, or will be asked to become one. */
 export const needsMember = (cluster: ClusterState, id: IncarnationId): boolean => {
   const { learners, voters } = cluster.configuration
-  const all = [...voters, ...learners]
-  if (all.includes(id)) return true
+  const memberIds = [...voters, ...learners]
+  if (memberIds.includes(id)) return true
   if (cluster.leaving.has(id)) return false
   // An older incarnation of the same node is about to be removed, so it does not count.
-  const others = all.filter((member) => nodeOf(member) !== nodeOf(id))
+  const others = memberIds.filter((member) => nodeOf(member) !== nodeOf(id))
   const candidates = [...cluster.candidates, { id, silentMs: 0 }]
   return others.length < targetVoterCount({ ...cluster, candidates })
 }
@@ -133,6 +131,14 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
     observedSilentMs(id) >= limits.silentVoterMs &&
     responsive.some(({ id: other }) => !isMember(other))
 
+  const learnerToRemove =
+    learners.find((id) => leaving.has(id) || hasNewIncarnation(id)) ??
+    // A silent learner could keep another node from being added. It can rejoin later.
+    learners.find((id) => observedSilentMs(id) >= silentLearnerMs) ??
+    // The learner is no longer needed, for example because the voter it was to replace has stayed.
+    (stayingVoters(cluster).length >= targetVoterCount(cluster) ? learners.at(-1) : undefined)
+  if (learnerToRemove !== undefined) return { kind: "Remove", node: learnerToRemove }
+
   // A new leader may underestimate the size of the cloud, so at first it shrinks only to `votersMax`.
   const votersMin =
     sinceElectionMs < sizeKnownAfterMs
@@ -143,13 +149,6 @@ const nextRemoval = (cluster: ClusterState): ConfChangeStep | undefined => {
   const bySilence = voters.toSorted(
     (a, b) => silentMs(b) - silentMs(a) || (a < b ? 1 : a > b ? -1 : 0)
   )
-  const learnerToRemove =
-    learners.find((id) => leaving.has(id) || hasNewIncarnation(id)) ??
-    // Free the slot for a responsive node. The learner can rejoin later.
-    learners.find((id) => observedSilentMs(id) >= silentLearnerMs) ??
-    // The learner is no longer needed, for example because the voter it was to replace has stayed.
-    (stayingVoters(cluster).length >= targetVoterCount(cluster) ? learners.at(-1) : undefined)
-  if (learnerToRemove !== undefined) return { kind: "Remove", node: learnerToRemove }
   const isRemovable = (id: IncarnationId) => id !== self && keepsQuorumWithout(cluster, id)
   const voterToRemove =
     bySilence.find((id) => isRemovable(id) && (leaving.has(id) || hasNewIncarnation(id))) ??
@@ -181,7 +180,7 @@ const stayingVoters = ({ configuration, leaving }: ClusterState) =>
 const nextPromotion = (cluster: ClusterState): ConfChangeStep | undefined => {
   const { configuration, lastIndex, limits, members } = cluster
   if (stayingVoters(cluster).length >= targetVoterCount(cluster)) return undefined
-  const node = configuration.learners.find((id) => {
+  const learner = configuration.learners.find((id) => {
     const member = members.get(id)
     return (
       member !== undefined &&
@@ -191,7 +190,7 @@ const nextPromotion = (cluster: ClusterState): ConfChangeStep | undefined => {
       member.match + limits.promotableEntries >= lastIndex
     )
   })
-  return node === undefined ? undefined : { kind: "AddVoter", node }
+  return learner === undefined ? undefined : { kind: "AddVoter", node: learner }
 }
 
 /**

@@ -57,9 +57,11 @@ export const decodeCompaction = (bytes: Uint8Array): Compaction | undefined => {
   return snapshot === undefined ? undefined : { hardState, snapshot, keepFrom: parts.keepFrom }
 }
 
-/** The size of a `batches` body, in which each batch has a 4-byte length prefix. */
+const prefixBytes = 4
+
+/** The size of a `batches` body, in which each batch has a length prefix. */
 export const batchesBytes = (batches: ReadonlyArray<Uint8Array>): number =>
-  batches.reduce((sum, { length }) => sum + 4 + length, 0)
+  batches.reduce((sum, { length }) => sum + prefixBytes + length, 0)
 
 /** Writes the encoded batches, each with its length prefix, starting at `position`. */
 export const writeBatches = (
@@ -71,8 +73,8 @@ export const writeBatches = (
   let offset = position
   for (const batch of batches) {
     view.setUint32(offset, batch.length, true)
-    buffer.set(batch, offset + 4)
-    offset += 4 + batch.length
+    buffer.set(batch, offset + prefixBytes)
+    offset += prefixBytes + batch.length
   }
 }
 
@@ -80,9 +82,10 @@ export const decodeBatches = (bytes: Uint8Array): ReadonlyArray<StoredBatch> | u
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const batches: Array<StoredBatch> = []
   let position = 0
-  while (position + 4 <= bytes.length) {
-    const end = position + 4 + view.getUint32(position, true)
-    const batch = end <= bytes.length ? decodeBatch(bytes.subarray(position + 4, end)) : undefined
+  while (position + prefixBytes <= bytes.length) {
+    const start = position + prefixBytes
+    const end = start + view.getUint32(position, true)
+    const batch = end <= bytes.length ? decodeBatch(bytes.subarray(start, end)) : undefined
     if (batch === undefined || "problem" in batch) return undefined
     batches.push(batch)
     position = end
@@ -101,8 +104,8 @@ const groupMaxBytes = 1024 * 1024
 
 /**
  * Packs the batches, in order, into record bodies of at most 1 MiB plus length prefixes. A batch is never
- * split (WA1), so a larger batch gets a record of its own. Returns one element per record, whose `write`
- * writes the body of `length` bytes. `lastIndex` is the highest index of an entry in it, or 0 if it has none.
+ * split (WA1), so a larger batch gets a record of its own. Returns one element per record: `write` writes
+ * its body of `length` bytes, and `lastIndex` is its highest entry index, or 0 if it has no entries.
  */
 export const mergeBatches = (batches: ReadonlyArray<Batch>) => {
   const groups: Array<BatchGroup> = []
