@@ -38,10 +38,10 @@ export const read = (file: string): Bytes =>
   )
 
 /** Reads an argument that is literal data, `@FILE` for a file, or `-` for standard input. */
-export const readArgument = (given: string): Bytes =>
-  given === "-" || given.startsWith("@")
-    ? read(given.replace(/^@/, ""))
-    : Stream.make(Buffer.from(given))
+export const readArgument = (argument: string): Bytes =>
+  argument === "-" || argument.startsWith("@")
+    ? read(argument.replace(/^@/, ""))
+    : Stream.make(Buffer.from(argument))
 
 export const readAll = (bytes: Bytes, maxMiB: number) =>
   Stream.mkUint8Array(
@@ -50,7 +50,7 @@ export const readAll = (bytes: Bytes, maxMiB: number) =>
     )
   )
 
-/** Copies `data` to a temporary file, so that it can be read more than once. */
+/** Copies `data` to a temporary file, and returns a stream that can be run repeatedly within the scope. */
 export const spool = Effect.fnUntraced(function* <E, R>(
   data: Stream.Stream<Uint8Array | string, E, R>
 ) {
@@ -63,8 +63,8 @@ export const spool = Effect.fnUntraced(function* <E, R>(
 type Write = (data: Uint8Array | string) => Effect.Effect<void, UserError>
 
 /**
- * Waits until the data is written, so that a slow reader applies backpressure. Removes control characters
- * from text for a terminal (CM7).
+ * Waits until the data is written, so that a slow reader applies backpressure. If stdout is a terminal,
+ * replaces a string's control characters, except line feeds (CM7). Bytes are written as they are.
  */
 export const toStdout: Write = (data) =>
   Effect.flatMap(StandardStreams, ({ stdout }) =>

@@ -43,12 +43,7 @@ export const view = Command.make(
     const write = yield* Option.match(out, { onSome: openFile, onNone: () => openStdout })
     const owner = yield* peer.findPeer(args.owner)
     if (Option.isSome(ask)) yield* requestGrantAndWait(owner, name, ask.value, args.note)
-    // `route`: directly from the owner, relayed by the cloud, or from the local cache.
-    const {
-      bytes,
-      path: route,
-      remaining
-    } = yield* Effect.flatMap(Progress.line, (showProgress) =>
+    const download = yield* Effect.flatMap(Progress.line, (showProgress) =>
       peer.accessResource(owner.id, name, {
         onProgress: ({ path: route, received, total }) =>
           showProgress(`${formatBytes(received)} of ${formatBytes(total)}, ${route}`)
@@ -60,12 +55,14 @@ export const view = Command.make(
         ({ message }) => failCommand(`${message} (--ask N asks ${owner.name} for N views)`)
       )
     )
+    // `route`: directly from the owner, relayed by the cloud, or from the local cache.
+    const { bytes, path: route, remaining } = download
     yield* write(bytes).pipe(
       Effect.catch(({ message }) =>
         failCommand(`a view was used up, but the download could not be written: ${message}`)
       )
     )
-    // `warn` prints the result to stderr, because stdout may carry the file.
+    // The summary goes to stderr (through `warn`), because stdout may carry the file.
     yield* report(
       { name, owner: owner.id, bytes: bytes.length, route, remaining },
       `${name} of ${owner.name}: ${formatBytes(bytes.length)}, ${route}, ${formatViews(remaining)} left`,
@@ -128,13 +125,13 @@ const requestGrantAndWait = Effect.fnUntraced(
       `asked ${owner.name} for ${formatViews(views)}; waiting for the answer. The request stays open if you interrupt this command`
     )
     // `pendingApproval` lists only open and denied requests, so a granted request disappears from it.
-    const state = yield* peer.pendingApprovalChanges.pipe(
+    const answer = yield* peer.pendingApprovalChanges.pipe(
       Stream.mapEffect(() => peer.pendingApproval),
       Stream.map((requests) => requests.find((request) => request.id === id)?.state ?? "answered"),
       Stream.filter((state) => state !== "open"),
       Stream.runHead
     )
-    if (Option.contains(state, "denied"))
+    if (Option.contains(answer, "denied"))
       return yield* failCommand(`${owner.name} has denied the request`)
   },
   Effect.catchTag("AlreadyGranted", () => Effect.void)

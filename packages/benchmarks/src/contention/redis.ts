@@ -36,8 +36,7 @@ export const connect: Contender["connect"] = async (port) => {
     "jobs",
     Array.from({ length: jobCount }, (_, n) => ({ score: 0, value: `job ${n}` }))
   )
-  const scriptSha = await client.scriptLoad(
-    scripts[new URL(import.meta.url).searchParams.get("task")!]!
-  )
+  const task = new URL(import.meta.url).searchParams.get("task")!
+  const scriptSha = await client.scriptLoad(scripts[task]!)
   return loopPromise(() => client.evalSha(scriptSha))
 }

@@ -43,13 +43,13 @@ export const applyOperation = (state: State.State, operation: Operation): State.
 }
 
 /** Returns a state whose collection `people` has `count` documents. */
-export const makeFilledState = (count: number, indexes = ["age", "city"]): State.State => {
+export const makeFilledState = (count: number, indexedPaths = ["age", "city"]): State.State => {
   let state = applyOperation(
     { ...State.empty, language },
     {
       _tag: "CreateCollection",
       collection: "people",
-      indexes: indexes.map((path) => ({ name: path.split(".")[0]!, keys: [path] }))
+      indexes: indexedPaths.map((path) => ({ name: path.split(".")[0]!, keys: [path] }))
     }
   )
   for (const document of makePeople(count))
@@ -89,7 +89,8 @@ const tasks: Tasks = {
   },
   find: () => {
     const state = makeFilledState(documentCount)
-    const cityCount = documentCount / 10
+    const peoplePerCity = 10
+    const cityCount = documentCount / peoplePerCity
     return loopSync(() => readFirstPage(state, { city: `city ${randomBelow(cityCount)}` }))
   },
   get: async () => {

@@ -11,8 +11,8 @@ export const isRemote = (moduleUrl: string) =>
 /** Resolves with the port on which the server listens. */
 export const startRemote = async (contender: "distri" | "moleculer"): Promise<number> => {
   const script = fileURLToPath(contenderUrl(import.meta.url, "../contenderProcess"))
-  const serverUrl = contenderUrl(import.meta.url, `../request/${contender}`).href
-  const child = await Programs.start(process.execPath, [script, serverUrl, "serve"], {
+  const moduleUrl = contenderUrl(import.meta.url, `../request/${contender}`).href
+  const child = await Programs.start(process.execPath, [script, moduleUrl, "serve"], {
     stdio: ["ignore", "ignore", "inherit", "ipc"]
   })
   const [{ error, port }] = await Promise.race([

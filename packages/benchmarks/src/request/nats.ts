@@ -13,6 +13,7 @@ const subject = "people.echo"
 export const serve = async (): Promise<number> => {
   const port = await freePort()
   await startNats(port)
+  // The server may not accept connections yet.
   const connection = await connectNats({ port, waitOnFirstConnect: true, reconnectTimeWait: 50 })
   connection.subscribe(subject, {
     callback: (_, request) => void request.respond(JSON.stringify(request.json()))

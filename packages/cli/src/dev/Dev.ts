@@ -20,7 +20,7 @@ import { makeReloader } from "./Reloader.ts"
 
 const nodesMax = 50
 /** How long a node may drain when `distri dev` exits. */
-const graceMs = 2000
+const drainMs = 2000
 
 export const dev = Command.make(
   "dev",
@@ -38,7 +38,7 @@ export const dev = Command.make(
     if (listen !== undefined)
       yield* Effect.flatMap(Effect.fromResult(Address.parse(listen)), requireLoopback)
     const addresses = yield* chooseAddresses(count)
-    const dataFolder = yield* makeDataFolder(addresses.length)
+    const dataFolder = yield* prepareDataFolder(addresses.length)
     const log = yield* makeLog
     const context = yield* Effect.context<Layer.Success<typeof DistriNode.layer>>()
     const cloud = new LocalCloud({
@@ -50,7 +50,7 @@ export const dev = Command.make(
       log
     })
     yield* Effect.addFinalizer(() =>
-      Effect.forEach(cloud.nodes, (node) => cloud.stop(node, graceMs), { concurrency: "unbounded" })
+      Effect.forEach(cloud.nodes, (node) => cloud.stop(node, drainMs), { concurrency: "unbounded" })
     )
     const reloader = makeReloader(main, cloud, (text) => log("dev", text))
     const url = yield* serveDashboard({ listen, allowCalls: true, interval: "1 second" }).pipe(
@@ -62,7 +62,7 @@ export const dev = Command.make(
       `Dashboard: ${url}\nNodes:     ${addresses.join(",")}\nData:      ${dataFolder}\n`
     )
     if (open ?? (yield* StandardStreams).stdout.isTTY)
-      yield* Effect.forkScoped(openWhenStarted(url, cloud))
+      yield* Effect.forkScoped(openBrowserWhenStarted(url, cloud))
     yield* reloader.run
   }, Effect.scoped)
 ).pipe(
@@ -91,8 +91,9 @@ const requireLoopback = (address: Address.Address) =>
 
 /** One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. */
 const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) {
-  const { isProven: hasKey, listen } = yield* Transport
-  if (hasKey) return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
+  const transport = yield* Transport
+  if (transport.isProven)
+    return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
   const given = yield* Effect.fromResult(Address.list((yield* AddressFlag) ?? "127.0.0.1:7400"))
   const nodeCount = count ?? (given.length > 1 ? given.length : 3)
   if (nodeCount > nodesMax)
@@ -107,7 +108,8 @@ const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) 
   )
   for (const address of addresses) {
     yield* requireLoopback(address)
-    yield* Effect.catchTag(Effect.scoped(listen(address)), "ListenFailed", ({ message, reason }) =>
+    const probePort = Effect.scoped(transport.listen(address))
+    yield* Effect.catchTag(probePort, "ListenFailed", ({ message, reason }) =>
       failCommand(
         reason === "AddressInUse"
           ? `${address} is in use; stop that program, or choose other ports: --address 127.0.0.1:8400`
@@ -119,10 +121,10 @@ const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) 
 })
 
 /**
- * Each node count has its own folder. If fewer nodes restarted on the data of a larger cloud, they might not
- * be a quorum of its voters.
+ * Creates `.distri`, and returns the path of a subfolder for this node count. If fewer nodes restarted on the
+ * data of a larger cloud, they might not be a quorum of its voters.
  */
-const makeDataFolder = (count: number) =>
+const prepareDataFolder = (count: number) =>
   Effect.try({
     try: () => {
       mkdirSync(".distri", { recursive: true })
@@ -171,8 +173,8 @@ const supervisorOf = (cloud: LocalCloud, compileError: () => string | undefined)
       )
   })
 
-/** Opens the dashboard in a browser. A missing browser is not an error, because the URL has been printed. */
-const openWhenStarted = Effect.fnUntraced(function* (url: string, { nodes }: LocalCloud) {
+/** Opens `url` once no node is starting. A missing browser is no error, because the URL has been printed. */
+const openBrowserWhenStarted = Effect.fnUntraced(function* (url: string, { nodes }: LocalCloud) {
   while (nodes.some(({ state }) => state === "starting")) yield* Effect.sleep("200 millis")
   const { platform } = process
   const opener = platform === "darwin" ? "open" : platform === "win32" ? "explorer" : "xdg-open"

@@ -16,7 +16,7 @@ export interface WindowOptions extends ReadOptions {
   readonly limit?: number | undefined
 }
 
-/** @category models */
+/** The result of `aggregate`. @category models */
 export interface Aggregated<G = Fields> {
   /** Each group has its `_id` and the computed fields. If no document matches, there is no group. */
   readonly groups: ReadonlyArray<G>
@@ -36,7 +36,7 @@ export type LiveError = Exclude<
   { readonly _tag: "ResumeExpired" | "ResumeInvalid" | "SlowConsumer" }
 >
 
-/** @category models */
+/** `E` is the error that the route to the database adds: `CallError` in a client. @category models */
 export interface Queries<E = never> {
   /**
    * Groups the matching documents and computes fields for each group, all at one version. A result that is

@@ -37,8 +37,8 @@ export type Caller = <S extends Service.Any>(
 ) => Effect.Effect<Service.Success<S>, Service.Error<S> | CallFailed>
 
 /**
- * Identifies nodes by name. `addresses` and `callAddress` use network addresses instead, because a node's
- * name is unknown until it has replied.
+ * Sends requests and Raft messages to other nodes. A `node` parameter is a node's name. Network addresses are
+ * needed too, because a node's name is unknown until it has replied.
  *
  * @category services
  * @since 0.1.0
@@ -66,10 +66,7 @@ export class RaftTransport extends Context.Service<
     readonly trySend?: (node: string, frame: Uint8Array) => boolean
     /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
-    /**
-     * Reports that a request from the node has just arrived, so the transport may redial the node without
-     * backoff.
-     */
+    /** Lets the transport redial the node at once. Called when a request has shown that the node is up. */
     readonly resetBackoff: (node: string) => void
   }
 >()("@distri/core/log/RaftTransport") {}

@@ -125,11 +125,12 @@ export const make = (
     span
   ) => {
     const codec = codecFor(mode)
-    const payload = codec.decode(body, params ?? noParams)
-    const result = isSuccessExit(payload)
-      ? runHandler(codec, payload.value, request, stream)
-      : Effect.flatMap(payload, (payload) => runHandler(codec, payload, request, stream))
-    // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber.
+    const decoded = codec.decode(body, params ?? noParams)
+    const result = isSuccessExit(decoded)
+      ? runHandler(codec, decoded.value, request, stream)
+      : Effect.flatMap(decoded, (payload) => runHandler(codec, payload, request, stream))
+    // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber if its
+    // response is built synchronously too.
     if (Exit.isExit(result)) {
       const response = toResponse(codec, result)
       if (isSuccessExit(response)) return void onEnd(response.value)
@@ -165,6 +166,7 @@ export const make = (
 const makeInvoke = (service: Service.Any, registration: Rpc.Handler<string>) => {
   const returnsStream = Parts.of(service).output !== undefined
   return (payload: unknown, request: Request): Effect.Effect<unknown, unknown> => {
+    // Effect's RPC handlers expect these options. The ids and the headers are placeholders.
     const options = {
       // A handler on the fast path has no fiber context, so it reads the request from here.
       client: new Rpc.ServerClient(0).annotate(CurrentRequest, request),
@@ -231,45 +233,47 @@ const forkHandler = (
 
 /** Builds the functions that encode a handler's exit and its stream items, synchronously where possible. */
 const makeEncoders = (
-  definition: Service.Any,
+  service: Service.Any,
   node: string,
   random: SecureRandom.SecureRandom["Service"]
 ) => {
-  const service = definition._tag
+  const name = service._tag
   /** Logs the cause on this node. The caller gets only a `reference`, by which to find that log line. */
   const defectResponse = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
     const reference = (yield* random.uuidV4()).slice(0, 8)
-    yield* Effect.logError(`${service} failed (${reference})`, cause)
-    return refusalResponse(new ServiceFailed({ service, node, reference }))
+    yield* Effect.logError(`${name} failed (${reference})`, cause)
+    return refusalResponse(new ServiceFailed({ service: name, node, reference }))
   })
-  /** A handler's `redirect` also arrives here, because it is raised as a defect (`RequestContext.ts`). */
-  const onDefect = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
+  /** Handles an interruption, a defect, a schema violation, or a `redirect`, which is raised as a defect. */
+  const onUnexpected = (cause: Cause.Cause<unknown>): Effect.Effect<Response> => {
     if (Cause.hasInterrupts(cause)) return Effect.interrupt
-    const error = redirectOf(cause, node)
-    return error === undefined ? defectResponse(cause) : Effect.succeed(refusalResponse(error))
+    const redirect = redirectOf(cause, node)
+    return redirect === undefined
+      ? defectResponse(cause)
+      : Effect.succeed(refusalResponse(redirect))
   }
 
-  const toViolationError = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
+  const toSchemaViolation = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
     const detail =
       schema === "error"
         ? // The caller never receives this error, so include it in the log.
           `has to catch or declare "${String(value)}", which`
         : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
     return new Error(
-      `the handler of ${service} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
+      `the handler of ${name} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
     )
   }
 
-  const warnOfLoss = makeLossWarning(service, Parts.of(definition).success)
+  const warnOfLoss = makeLossWarning(name, Parts.of(service).success)
   const warnOfItemLoss = makeLossWarning(
-    service,
-    Schema.Array(Parts.of(definition).output ?? Schema.Never)
+    name,
+    Schema.Array(Parts.of(service).output ?? Schema.Never)
   )
   const withItemChecks = ({ encode, itemsMax }: Encoder<unknown>): Encoder<never> => ({
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
-        Effect.catchEager((cause) => Effect.die(toViolationError("success", items[0])(cause)))
+        Effect.catchEager((cause) => Effect.die(toSchemaViolation("success", items[0])(cause)))
       )
   })
 
@@ -280,25 +284,25 @@ const makeEncoders = (
     if (Exit.isSuccess(exit)) {
       const { value } = exit
       const body = codec.success(value)
-      const lossCheck = warnOfLoss(value)
-      if (isSuccessExit(body) && isSuccessExit(lossCheck))
+      const lossWarning = warnOfLoss(value)
+      if (isSuccessExit(body) && isSuccessExit(lossWarning))
         return Exit.succeed({ outcome: "success", body: body.value })
-      const toError = toViolationError("success", value)
-      const bytes = Effect.mapError(Effect.andThen(lossCheck, body), toError)
+      const toError = toSchemaViolation("success", value)
+      const bytes = Effect.mapError(Effect.andThen(lossWarning, body), toError)
       return Effect.matchCauseEffect(bytes, {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "success", body }),
-        onFailure: onDefect
+        onFailure: onUnexpected
       })
     }
     const typedFailure = exit.cause.reasons.find(Cause.isFailReason)
-    if (typedFailure === undefined) return onDefect(exit.cause)
+    if (typedFailure === undefined) return onUnexpected(exit.cause)
     const { error } = typedFailure
     if (error instanceof RpcFailure) return Exit.succeed(refusalResponse(error.error))
     return Effect.matchCauseEffect(
-      Effect.mapError(codec.failure(error), toViolationError("error", error)),
+      Effect.mapError(codec.failure(error), toSchemaViolation("error", error)),
       {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body, error }),
-        onFailure: onDefect
+        onFailure: onUnexpected
       }
     )
   }
@@ -306,7 +310,7 @@ const makeEncoders = (
 }
 
 /** Logs a warning the first time that JSON encoding drops part of a result. The result is still sent. */
-const makeLossWarning = (service: string, schema: Schema.Top) => {
+const makeLossWarning = (serviceName: string, schema: Schema.Top) => {
   let check: LossCheck | undefined
   return (value: unknown): Effect.Effect<unknown> => {
     check ??= lossCheckOf(schema)
@@ -315,7 +319,9 @@ const makeLossWarning = (service: string, schema: Schema.Top) => {
     return checked.pipe(
       Effect.catch(({ message }) => {
         check = noLossCheck
-        return Effect.logWarning(`part of the result of ${service} is lost in encoding: ${message}`)
+        return Effect.logWarning(
+          `part of the result of ${serviceName} is lost in encoding: ${message}`
+        )
       })
     )
   }

@@ -17,9 +17,7 @@ export class EntryBuffer {
   private baseIndex: LogIndex
   private baseTerm: Term
   private entries: Array<Entry> = []
-  /**
-   * The last result of `range`: the followers, the disk and the application usually need the same entries.
-   */
+  /** The last result of `range`: the followers, the disk and the application often need the same entries. */
   private cachedRange: ReadonlyArray<Entry> = noEntries
 
   constructor(baseIndex: LogIndex, baseTerm: Term) {
@@ -61,9 +59,9 @@ export class EntryBuffer {
   }
 
   /**
-   * Returns the last entry at or before `index` whose term is at most `term`: the last point where two logs
-   * can still match. This skips whole terms (Raft §5.3). If the search reaches an index with an unknown
-   * term, returns that index with term 0.
+   * Finds the last entry at or before `index` whose term is at most `term`: the last point where two logs can
+   * still match. So one rejected append can skip whole terms (Raft §5.3). If the search reaches an index with
+   * an unknown term, returns that index with term 0.
    */
   findConflictByTerm(
     index: LogIndex,
@@ -106,9 +104,9 @@ export class EntryBuffer {
     return this.cachedRange
   }
 
-  /** Appends `entries`, skipping the first `start` of them. */
-  protected push(entries: ReadonlyArray<Entry>, start: number): void {
-    for (let position = start; position < entries.length; position++) {
+  /** Appends `entries`, except the first `skipCount` of them. */
+  protected push(entries: ReadonlyArray<Entry>, skipCount: number): void {
+    for (let position = skipCount; position < entries.length; position++) {
       const entry = entries[position]!
       invariant(
         entry.index === this.lastIndex + 1,

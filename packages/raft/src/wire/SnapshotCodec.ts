@@ -51,11 +51,8 @@ const idMinBytes = 1
 
 const readIds = (reader: Reader): ReadonlyArray<IncarnationId> => {
   const ids: Array<IncarnationId> = []
-  for (
-    let remaining = reader.listLength(idMinBytes);
-    remaining > 0 && reader.error === undefined;
-    remaining--
-  ) {
+  const count = reader.listLength(idMinBytes)
+  while (ids.length < count && reader.error === undefined) {
     const id = reader.string()
     const previous = ids.at(-1)
     if (previous !== undefined && compareIds(previous, id) >= 0) reader.fail("ids are not in order")

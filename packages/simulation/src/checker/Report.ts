@@ -52,7 +52,7 @@ export type Report<State, Input, Output> =
     }
   | { readonly _tag: "Refused"; readonly problem: string }
 
-/** How many operations of `prefix` are shown, counted from the end, where the violation is. */
+/** `describe` shows only this many operations from the end of `prefix`, where the violation is. */
 const shownOperationsMax = 12
 
 const charsKeptAtEachEnd = 120

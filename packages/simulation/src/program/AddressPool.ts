@@ -10,7 +10,7 @@ import type { SimNet } from "../net/SimNet.ts"
 
 const port = 7400
 
-/** The initial IP address of a machine. Clients (c1, c2, ...) have a separate subnet. */
+/** The initial IP address of a machine: 127.0.0.x for node nx, and 127.0.1.x for client cx. */
 export const ipOf = (name: string): string =>
   `127.0.${name.startsWith("n") ? 0 : 1}.${Number(name.slice(1))}`
 
@@ -48,16 +48,17 @@ export class AddressPool {
   move(nodes: ReadonlyMap<string, Host>, offset: number, isKilled: boolean): boolean {
     const { net, indexByNode } = this
     const otherNodes = [...indexByNode.keys()].filter((name) => !nodes.has(name))
-    const usedIndexes = new Set(otherNodes.map((name) => indexByNode.get(name)))
+    const indexesOfOthers = new Set(otherNodes.map((name) => indexByNode.get(name)))
     const moves = Array.from(nodes, ([name, host]) => {
       const from = indexByNode.get(name)!
       return { name, host, from, to: (from + offset) % (2 * indexByNode.size) }
     })
     const vacatedIndexes = new Set(isKilled ? moves.map(({ from }) => from) : [])
     const isFree = (index: number) =>
-      !usedIndexes.has(index) && (vacatedIndexes.has(index) || !net.listeners.has(addressAt(index)))
+      !indexesOfOthers.has(index) &&
+      (vacatedIndexes.has(index) || !net.listeners.has(addressAt(index)))
     if (!moves.every(({ to }) => isFree(to))) return false
-    // Without a host, `assignIp` assigns the address to a powered-off one.
+    // If no host is given, `assignIp` uses a powered-off one.
     for (const index of vacatedIndexes) net.assignIp(ipAt(index))
     for (const { host, name, to } of moves) {
       indexByNode.set(name, to)
@@ -67,7 +68,7 @@ export class AddressPool {
   }
 }
 
-/** A subnet holds 250 addresses. The pool's second subnet is 127.0.2, because clients have 127.0.1. */
+/** The pool takes 250 addresses from 127.0.0, and the rest from 127.0.2, because clients have 127.0.1. */
 const ipAt = (index: number): string =>
   index < 250 ? `127.0.0.${index + 1}` : `127.0.2.${index - 249}`
 

@@ -21,6 +21,7 @@ export class PageBuilder {
   private readonly located: Located
   private readonly limit: number
   private readonly found: Array<Page["found"][number]> = []
+  /** The last document added, before projection. The cursor takes its sort values. */
   private last: Stored | undefined
   private bytes = 0
   private toSkip: number
@@ -70,8 +71,12 @@ type PageOrRefusal = { readonly _tag: "Page"; readonly page: Page } | ReadRefuse
 
 /** Whether the values exceed `positionMaxBytes` as a JSON array, counting its brackets and commas. */
 export const isTooLong = (values: ReadonlyArray<Value>): boolean => {
-  let bytes = 1
-  return values.some((value) => (bytes += jsonBytes(value) + 1) > positionMaxBytes)
+  let bytes = "[".length
+  for (const value of values) {
+    bytes += jsonBytes(value) + ",".length
+    if (bytes > positionMaxBytes) return true
+  }
+  return false
 }
 
 const cursorTooLong: ReadRefused = {

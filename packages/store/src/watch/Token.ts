@@ -14,7 +14,7 @@ export interface Token {
   /** The id of the log. */
   readonly log: string
   readonly collection: string
-  /** The log index at which the collection was created. It differs if the collection is recreated. */
+  /** The collection's unique id: the log index at which it was created. A recreated one has a new id. */
   readonly uid: LogIndex
   /** The position at which the watch resumes. */
   readonly place: WatchPosition
@@ -35,7 +35,7 @@ export const decode = (text: string): Token | undefined => {
     return undefined
   const [uid, index, op] = [parseBase36(uidText), parseBase36(indexText), parseBase36(opText)]
   if (uid === undefined || index === undefined || op === undefined) return undefined
-  // A log entry creates the collection, and a position cannot precede that entry.
+  // A log entry creates the collection, so `uid` is an entry's index, and a position cannot precede it.
   if (uid === beforeFirstEntry || index < uid) return undefined
   return {
     log,

@@ -53,7 +53,7 @@ export interface Snapshots {
   readonly whenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
 }
 
-/** The log is compacted at the latest after `compactAfterBytes` bytes of entries were applied. */
+/** A compaction in memory is due at the latest after `compactAfterBytes` bytes of entries were applied. */
 export const make = Effect.fnUntraced(function* (
   compactAfterBytes: number
 ): Effect.fn.Return<Snapshots, never, ReplicatedLog | Scope.Scope> {
@@ -61,7 +61,8 @@ export const make = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
-  const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, 1 + (yield* Random.next) / 2)
+  const jitter = 1 + (yield* Random.next) / 2
+  const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, jitter)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -69,21 +70,20 @@ export const make = Effect.fnUntraced(function* (
    * next `compactInMemory` clears it.
    */
   let isTailNeeded = false
-  /** The index through which the log was last compacted because it was full. */
+  /** The index through which `makeRoom` last compacted the log. */
   let freedThrough = start
   let bytesSinceCompaction = 0
   let bytesSinceSnapshot = 0
   /** The size of the disk pages that the entries since the last snapshot occupy. */
-  let diskBytes = 0
+  let diskBytesSinceSnapshot = 0
   /**
-   * The applied index at the last compaction or snapshot, or the index of the snapshot that was restored. The
-   * next compaction discards the entries up to it.
+   * The next compaction discards the entries up to this index: the applied index at the last
+   * `compactInMemory`, or the index of the last snapshot written or restored.
    */
-  let checkpoint = start
+  let nextCompactionIndex = start
 
-  const resetCounters = (newCheckpoint = checkpoint): void => {
-    bytesSinceCompaction = bytesSinceSnapshot = diskBytes = 0
-    checkpoint = newCheckpoint
+  const resetCounters = (): void => {
+    bytesSinceCompaction = bytesSinceSnapshot = diskBytesSinceSnapshot = 0
   }
 
   /**
@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function* (
     Effect.gen(function* () {
       writingIndex = state.index
       resetCounters()
-      checkpoint = yield* writeAndCompact(log, state, through)
+      nextCompactionIndex = yield* writeAndCompact(log, state, through)
       isTailNeeded ||= isRequested
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
@@ -106,37 +106,43 @@ export const make = Effect.fnUntraced(function* (
 
   const compactInMemory = (state: State) => {
     if (writingIndex !== undefined) return
-    log.forget?.(checkpoint)
-    checkpoint = state.index
+    log.forget?.(nextCompactionIndex)
+    nextCompactionIndex = state.index
     bytesSinceCompaction = 0
     isTailNeeded = false
   }
 
   /**
-   * Compacts the entries up to `checkpoint`, or else all applied entries. Writes a snapshot instead if that
-   * frees nothing, or if the tail is needed and no snapshot is being written.
+   * Compacts a full log in memory: up to `nextCompactionIndex`, or if that is done already, all applied
+   * entries. Writes a snapshot instead if that would free nothing, or discard a tail that is needed.
    */
   const makeRoom = (state: State) => {
-    const target = checkpoint > freedThrough ? checkpoint : state.index
+    const target = nextCompactionIndex > freedThrough ? nextCompactionIndex : state.index
     const through = Math.min(target, writingIndex ?? Infinity)
-    const canCompact = through > freedThrough && (writingIndex !== undefined || !isTailNeeded)
-    if (log.forget === undefined || !canCompact) return takeSnapshot(state, state.index)
+    const mustKeepTail = isTailNeeded && writingIndex === undefined
+    if (log.forget === undefined || through <= freedThrough || mustKeepTail)
+      return takeSnapshot(state, state.index)
     freedThrough = through as LogIndex
     log.forget(freedThrough)
     return Effect.void
   }
 
   return {
-    restored: resetCounters,
+    restored: (index: LogIndex) => {
+      resetCounters()
+      nextCompactionIndex = index
+    },
     applied: (state: State, bytes: number, pauses = 0) => {
       bytesSinceCompaction += bytes
+      // The first pause does not count: a large entry causes one, however quickly it is applied.
       bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
-      // An unbatched write occupies a whole page, however small it is.
-      diskBytes += Math.max(bytes, pageBytes)
-      if (isOnDisk && isSnapshotDue(state, bytesSinceSnapshot, diskBytes))
-        return takeSnapshot(state, checkpoint)
+      // A batch is assumed to occupy at least one page, as a single small write does.
+      diskBytesSinceSnapshot += Math.max(bytes, pageBytes)
+      if (isOnDisk && isSnapshotDue(state, bytesSinceSnapshot, diskBytesSinceSnapshot))
+        return takeSnapshot(state, nextCompactionIndex)
       if (bytesSinceCompaction < compactionDueBytes(state, compactAfterBytes)) return undefined
-      if (log.forget === undefined) return isOnDisk ? undefined : takeSnapshot(state, checkpoint)
+      if (log.forget === undefined)
+        return isOnDisk ? undefined : takeSnapshot(state, nextCompactionIndex)
       compactInMemory(state)
       return undefined
     },
@@ -145,7 +151,7 @@ export const make = Effect.fnUntraced(function* (
     whenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
       (log.wanted ?? Effect.never).pipe(
         Effect.andThen(state),
-        Effect.flatMap((current) => takeSnapshot(current, checkpoint, true)),
+        Effect.flatMap((current) => takeSnapshot(current, nextCompactionIndex, true)),
         Effect.forever
       )
   }
@@ -157,11 +163,11 @@ const compactionDueBytes = (state: State, compactAfterBytes: number): number =>
 const makeSnapshotTrigger = (compactAfterBytes: number, jitter: number) => {
   // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
   // `compactAfterBytes`, which scales with the available memory (LI29).
-  const loggedMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
-  return (state: State, bytesSinceSnapshot: number, diskBytes: number) =>
+  const logGrowthMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
+  return (state: State, bytesSinceSnapshot: number, diskBytesSinceSnapshot: number) =>
     bytesSinceSnapshot >=
-      jitter * Math.max(twiceSizeClamped(state, 24, loggedMaxMiB), state.bytes / 2) ||
-    diskBytes >= twiceSizeClamped(state, 128, 512)
+      jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
+    diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
 }
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */

@@ -41,7 +41,7 @@ export const allowsBatch = (window: Amount, items: number): boolean =>
 export const includes = (window: Amount, part: Amount): boolean =>
   part.items <= window.items && part.bytes <= window.bytes
 
-/** Whether the reader has decoded a full batch's worth of items. If so, it stops and delivers them. */
+/** Whether the reader has decoded enough to deliver the items before it decodes further batches. */
 export const isFullBatch = ({ bytes, items }: Amount): boolean =>
   items >= batchItemsMax || bytes >= batchBytesTarget
 

@@ -9,6 +9,7 @@ export class Applier {
   private queue: Array<Entry> = []
   private isApplyScheduled = false
   private isSnapshotting = false
+  /** The highest index reported to the Raft core as applied. */
   private reportedIndex: LogIndex = 0
   private readonly process: Process
 
@@ -31,8 +32,8 @@ export class Applier {
   }
 
   /**
-   * Snapshots the state machine, unless a snapshot is in progress. The log retains the last `trailingEntries`
-   * entries that the snapshot covers.
+   * Snapshots the state machine, if that is possible now. The log retains the last `trailingEntries` entries
+   * that the snapshot covers.
    */
   takeSnapshot(trailingEntries: number): void {
     const { process } = this
@@ -40,7 +41,7 @@ export class Applier {
     const log = process.raft!.log
     const index = log.applied
     if (this.isSnapshotting || index <= disk.snapshot.index) return
-    // `log.applied` is the last reported index, which can lag behind the state machine.
+    // The Raft core, whose configuration the snapshot records, can lag behind the state machine.
     if (index !== stateMachine.appliedIndex) return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
@@ -100,7 +101,10 @@ export class Applier {
     this.scheduleApply()
   }
 
-  /** Reports `Applied` to the Raft core. The report may arrive after a later apply or a snapshot install. */
+  /**
+   * Reports `Applied` to the Raft core, and takes a snapshot if one is due. A delayed report may arrive after
+   * a later apply or a snapshot install.
+   */
   private reportApplied(index: LogIndex): void {
     const { process } = this
     if (index < this.reportedIndex) return

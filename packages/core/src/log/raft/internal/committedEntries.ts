@@ -27,7 +27,7 @@ export class CommittedEntries {
   /** The number of entries added since the last `wake`. */
   addedSinceWake = 0
   #retainedBytes = 0
-  #signal = Deferred.makeUnsafe<void>()
+  #nextWake = Deferred.makeUnsafe<void>()
   /** Called on each `wake`, before the fibers that wait on `changed` resume. */
   readonly listeners = new Set<() => void>()
 
@@ -45,7 +45,8 @@ export class CommittedEntries {
    */
   get firstIndex(): LogIndex {
     const { firstIndex, snapshot } = this.#log
-    return firstIndex === 2 && snapshot.index === 1 ? 1 : firstIndex
+    const startsAfterInitialSnapshot = snapshot.index === 1 && firstIndex === 2
+    return startsAfterInitialSnapshot ? 1 : firstIndex
   }
 
   get retainedBytes(): number {
@@ -65,7 +66,7 @@ export class CommittedEntries {
       this.#retainedBytes -= bytesAt(this.#log, index)
   }
 
-  /** Called when a snapshot has replaced all entries up to `index`. */
+  /** Called when the snapshot at `index` has replaced the whole log. */
   reset(index: LogIndex): void {
     this.#retainedBytes = 0
     this.lastIndex = index
@@ -80,13 +81,13 @@ export class CommittedEntries {
     this.hasChanges = false
     this.addedSinceWake = 0
     for (const listener of this.listeners) listener()
-    const signal = this.#signal
-    this.#signal = Deferred.makeUnsafe()
-    Deferred.doneUnsafe(signal, Effect.void)
+    const thisWake = this.#nextWake
+    this.#nextWake = Deferred.makeUnsafe()
+    Deferred.doneUnsafe(thisWake, Effect.void)
   }
 
   /** Waits until the next `wake`. */
-  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#signal))
+  readonly changed: Effect.Effect<void> = Effect.suspend(() => Deferred.await(this.#nextWake))
 
   /** Returns one batch of entries starting at `from`, which must not be below `firstIndex`. */
   read(from: LogIndex): ReadonlyArray<LogEntry> {
@@ -134,7 +135,7 @@ export class ConfigurationHistory {
     this.#history = [[index, configuration]]
   }
 
-  /** Records a configuration that takes effect at `index`. */
+  /** Records a configuration that takes effect at `index`, unless it is the latest one already. */
   add(index: LogIndex, configuration: Configuration): void {
     if (this.#history.at(-1)?.[1] !== configuration)
       this.#history = [...this.#history, [index, configuration]]
