@@ -67,19 +67,18 @@ const units = Object.entries({
   ms: Duration.millis
 })
 
+const parseDuration = (text: string): Option.Option<Duration.Duration> => {
+  const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
+  if (unit === undefined) return Option.none()
+  const toDuration = units.find(([unitName]) => unitName.startsWith(unit))?.[1]
+  return toDuration !== undefined && Number(amount) > 0
+    ? Option.some(toDuration(Number(amount)))
+    : Option.none()
+}
+
 /** A positive duration. The caller adds the description, and makes the flag optional or gives a default. */
 export const durationFlag = (name: string) =>
   Flag.String(name).pipe(
     Flag.withMetavar("TIME"),
-    Flag.filterMap(
-      (text) => {
-        const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
-        const [, toDuration] =
-          units.find(([unitName]) => unit !== undefined && unitName.startsWith(unit)) ?? []
-        return toDuration !== undefined && Number(amount) > 0
-          ? Option.some(toDuration(Number(amount)))
-          : Option.none()
-      },
-      () => "a time such as 30m, 12h or 7d"
-    )
+    Flag.filterMap(parseDuration, () => "a time such as 30m, 12h or 7d")
   )

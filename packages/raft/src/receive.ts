@@ -58,7 +58,8 @@ export const receive = (state: State, message: Message): void => {
       return receiveAsLeader(state, message)
     case "follower":
       return receiveAsFollower(state, message)
-    default:
+    case "preCandidate":
+    case "candidate":
       return receiveAsCandidate(state, message)
   }
 }
@@ -84,8 +85,8 @@ const acceptTerm = (state: State, message: Message): boolean => {
 
 /**
  * Drops a message from an earlier term, but responds to a stale leader or pre-candidate. With `checkQuorum`
- * or `preVote` (see `RaftConfig.ts`), campaigning does not raise the terms of other nodes, so the sender has
- * to learn the current term from this response.
+ * or `preVote` (see `RaftConfig.ts`), this node's vote requests may not raise the sender's term, so the
+ * sender has to learn the current term from this response.
  */
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state

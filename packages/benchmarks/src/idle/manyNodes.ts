@@ -39,11 +39,11 @@ const columns = [
 const print = (cells: ReadonlyArray<string | number>) =>
   process.stdout.write(`${cells.map((cell) => String(cell).padStart(12)).join("")}\n`)
 
-const counts = { connections: 0, frames: 0, bytes: 0 }
+const traffic = { connections: 0, frames: 0, bytes: 0 }
 
 const countFrame = (bytes: number) => {
-  counts.frames++
-  counts.bytes += bytes
+  traffic.frames++
+  traffic.bytes += bytes
 }
 
 const instrumentConnection = (connection: Connection): Connection => ({
@@ -57,9 +57,10 @@ const instrumentConnection = (connection: Connection): Connection => ({
   }
 })
 
+/** Applied only to the end that dials, so that each connection counts once. */
 const countWhileOpen = Effect.acquireRelease(
-  Effect.sync(() => counts.connections++),
-  () => Effect.sync(() => counts.connections--)
+  Effect.sync(() => traffic.connections++),
+  () => Effect.sync(() => traffic.connections--)
 )
 
 const instrumentTransport = ({ dial, listen }: Transport["Service"]) =>
@@ -87,12 +88,12 @@ const measure = Effect.fnUntraced(function* (nodeCount: number) {
   const readySeconds = (performance.now() - startMs) / 1000
   yield* Effect.sleep(settleSeconds * 1000)
 
-  const before = { ...counts, cpu: process.cpuUsage() }
+  const before = { ...traffic, cpu: process.cpuUsage() }
   yield* Effect.sleep(windowSeconds * 1000)
   const { system, user } = process.cpuUsage(before.cpu)
   const cpuMsPerSecond = (system + user) / 1000 / windowSeconds
-  const framesPerSecond = (counts.frames - before.frames) / windowSeconds
-  const kilobytesPerSecond = (counts.bytes - before.bytes) / 1000 / windowSeconds
+  const framesPerSecond = (traffic.frames - before.frames) / windowSeconds
+  const kilobytesPerSecond = (traffic.bytes - before.bytes) / 1000 / windowSeconds
   const rates = [
     framesPerSecond,
     framesPerSecond / nodeCount,
@@ -103,7 +104,7 @@ const measure = Effect.fnUntraced(function* (nodeCount: number) {
   print([
     nodeCount,
     readySeconds.toFixed(1),
-    counts.connections,
+    traffic.connections,
     ...rates.map((rate) => rate.toFixed(1)),
     yield* countReachableNodes(seeds.at(-1)!)
   ])

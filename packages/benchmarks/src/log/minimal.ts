@@ -1,6 +1,6 @@
 /**
  * The baseline of the write benchmarks: a minimal Node.js program with the same processes, messages and
- * syncs as Distri. It has no elections, checksums, validation, sessions or ordered index.
+ * disk syncs as Distri. It has no elections, checksums, validation, sessions or ordered index.
  *
  * The client sends the documents of one event loop tick as a line of JSON. The leader (`minimalNode.ts`)
  * replies to each line with the total number of documents stored.
@@ -20,8 +20,8 @@ export const serve = async () =>
   startNode("leader", await Promise.all([startNode("second", []), startNode("third", [])]))
 
 /** Resolves with the node's port. */
-const startNode = async (name: string, followers: ReadonlyArray<number>): Promise<number> => {
-  const args = followers.map((port) => `--follower=${port}`)
+const startNode = async (name: string, followerPorts: ReadonlyArray<number>): Promise<number> => {
+  const args = followerPorts.map((port) => `--follower=${port}`)
   if (storage === "disk") args.push(`--data=${Programs.makeTempFolder("minimal", storage)}`)
   const node = await Programs.start(process.execPath, [program, ...args], {
     name,

@@ -39,6 +39,7 @@ export class DenyListEntries extends Collection.make(denyListCollection, {
 /** The services below must work under overload, because the client to refuse may be its cause. */
 const bypassesLoadShedding = true
 
+/** `node/`, with which the deny list marks the name of a node. */
 const nodePrefix = nodeName("")
 const isNodeId = Schema.is(NodeId)
 
@@ -76,6 +77,7 @@ export class Refuse extends Service.make("distri/Refuse", {
   error: WriteError,
   callers: requireCloudKey,
   always: bypassesLoadShedding,
+  // `Refuse` and `Allow` write, but they are idempotent, so a retry is safe.
   repeat: "pure"
 }) {}
 
@@ -112,7 +114,7 @@ export class ListRefused extends Service.make("distri/ListRefused", {
  * @since 0.1.0
  */
 export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
-  /** The handlers. `ownName` is the name of this node. */
+  /** The handlers. `ownName` is the name of this node, without `node/`. */
   static readonly layer = (ownName: string) =>
     AccessServices.toLayer(
       Effect.gen(function* () {

@@ -39,6 +39,8 @@ export * from "./pure/EnvelopeError.ts"
 export const contentMaxBytes = 16 * 1024 * 1024
 
 /**
+ * The size of a `ContentKey`.
+ *
  * @category constants
  * @since 0.1.0
  */
@@ -108,11 +110,11 @@ export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aea
     const nonce = yield* random.randomBytes(nonceBytes)
     // Every argument is made here, so a failure of the cipher is a bug or a broken platform.
     const aeadKey = yield* Effect.orDie(aead.generateKey(aes256Gcm))
-    const ciphertext = yield* Effect.orDie(
+    const ciphertextAndTag = yield* Effect.orDie(
       aead.encrypt(aeadKey, content, { nonce, aad: additionalData(sealId) })
     )
     const rawKey = yield* Effect.orDie(keyToBytes(aeadKey))
-    return { key: contentKey(rawKey), sealId, body: concat(nonce, ciphertext) }
+    return { key: contentKey(rawKey), sealId, body: concat(nonce, ciphertextAndTag) }
   })
 
 /**
@@ -193,7 +195,7 @@ export const join = (key: ContentKey, file: Uint8Array): Uint8Array =>
 
 /**
  * Reverses `join`: splits a reply into the 32-byte key and the file. Fails with `HeaderDamaged` if the
- * reply is too short for both. The file is a view of `reply`, not a copy.
+ * reply has 32 bytes or fewer. The file is a view of `reply`, not a copy.
  *
  * @category functions
  * @since 0.1.0

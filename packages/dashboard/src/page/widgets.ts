@@ -32,7 +32,7 @@ const runAndRedraw = async (action: () => unknown) => {
   await Promise.resolve(result).finally(redraw)
 }
 
-/** With `aria-disabled` instead of `disabled`, a button keeps the focus. */
+/** To disable a button, pass `aria-disabled` in `props`: unlike `disabled`, it keeps the focus. */
 export const button = (
   label: string,
   action: () => unknown,
@@ -139,7 +139,7 @@ export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
       role: "img",
       "aria-label": label
     },
-    ...Object.entries(paths).map(([name, d]) => h("path", { class: name, d }))
+    ...Object.entries(paths).map(([className, d]) => h("path", { class: className, d }))
   )
 
 /**
@@ -155,6 +155,7 @@ export const sparkline = (label: string, values: Series, scale: number, marks: S
       paths.gap += values[index - 1] === null ? "h1" : `M${x - 1} 19h1`
       return
     }
+    // In SVG, y grows downwards: 0 is drawn at 19, and `scale` at 2.
     const y = (19 - (17 * value) / scale).toFixed(1)
     paths.line += `${startsSegment ? "M" : "L"}${x} ${y}`
     paths.area += startsSegment ? `M${x} 20V${y}` : `L${x} ${y}`

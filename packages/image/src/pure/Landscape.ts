@@ -2,8 +2,8 @@
  * Paints a soft landscape: sky, sun, hills that fade into haze, and the grain of a camera.
  *
  * This is the default picture in which data is hidden. Generating it avoids shipping and licensing a
- * photograph. The same seed gives the same picture. The function is a generator, because a large picture
- * takes tens of milliseconds.
+ * photograph. The same seed gives the same picture. A large picture takes tens of milliseconds, so
+ * `landscape` is a generator: its caller can let the event loop run between rows.
  */
 import type { Size } from "./CoverSize.ts"
 
@@ -64,6 +64,7 @@ export function* landscape(options: LandscapeOptions): Generator<void, Uint8Arra
     const relativeY = y / height
     for (let x = 0; x < width; x++) {
       const glow = Math.exp(-40 * ((x / width - sunX) ** 2 + (relativeY - 0.3) ** 2))
+      // The nearest hill that covers this pixel, or -1.
       let hill = hillCount - 1
       while (hill >= 0 && relativeY < ridges[hill]![x]!) hill--
       const isSky = hill < 0

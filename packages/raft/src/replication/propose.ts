@@ -16,7 +16,7 @@ import type { State } from "../State.ts"
 import { appendEntries, entryTime } from "./append.ts"
 import { broadcastAppend } from "./send.ts"
 
-/** Returns the reason to reject a proposal of this size, if there is one. */
+/** Returns the reason to refuse a proposal of this size, if there is one. */
 const refusalReason = (state: State, bytes: number): RefusalReason | undefined => {
   // The tracker has no progress for a leader that has been removed from the configuration.
   if (state.role !== "leader" || state.tracker.get(state.id) === undefined) return "NotLeader"
@@ -86,8 +86,8 @@ export const proposeChange = (
 
 /**
  * If the applied configuration is joint and has `autoLeave` set (see `membership/Configuration.ts`), proposes
- * the empty change that leaves it. Does nothing if a proposal would be refused, as during a leadership
- * transfer.
+ * the empty change that leaves it. Does nothing while a change is pending, or if a proposal would be refused,
+ * as during a leadership transfer.
  */
 export const proposeLeaveJoint = (state: State): void => {
   if (!state.configuration.autoLeave || isChangePending(state)) return

@@ -1,6 +1,6 @@
 /**
- * Drives one run through its phases, from starting the nodes to the final checks. The second row shows the
- * option that limits each phase.
+ * Drives one run through its phases, from starting the nodes to the final checks. The second row of the
+ * diagram shows the option that limits each phase.
  *
  * ```
  *   fault phase | liveness phase |   clients stop    |    verify     | digests | checks
@@ -36,6 +36,7 @@ const runWorld = (options: AnyOptions): RunResult => {
   const world = new World(options)
   const { kernel, journal, recorder, nodes, clients, violations } = world
   const faults = faultsOf(options)
+  // Only the final checks get `stalled` and `digests` filled in.
   const view: WorldView<any, any> = {
     get nowMs() {
       return kernel.nowMs
@@ -84,6 +85,7 @@ const runPhases = (
   const { net, journal, recorder, nodes, clients, addressPool } = world
   // Without clients, the nodes run for the full duration.
   const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
+  const areNodesUp = () => nodes.every(({ services }) => services !== undefined)
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
   const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
   checkPeriodically(
@@ -98,10 +100,7 @@ const runPhases = (
   // The clients finish their current round of `SimClient.untilEnd`, and start no other.
   recorder.isStopping = true
   // Also waits for all nodes to be up: the cloud may be slow to readmit one that crashed repeatedly.
-  world.advance(
-    2 * livenessPhaseMs(options),
-    () => areClientsDone() && nodes.every(({ services }) => services !== undefined)
-  )
+  world.advance(2 * livenessPhaseMs(options), () => areClientsDone() && areNodesUp())
 }
 
 /** Starts the machines at random times, so that the start order depends on the seed. */
@@ -131,12 +130,12 @@ const collectFinalState = (
   world: World,
   options: AnyOptions
 ): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerifyBlocked: boolean } => {
-  const stalls = findStalls(world)
+  const stalled = findStalls(world)
   const isVerifyBlocked = !tryVerify(world, options)
   const { digest } = options
   const digests =
     digest === undefined || world.hasFailed ? new Map() : collectDigests(world, digest)
-  return { stalled: stalls, digests, isVerifyBlocked }
+  return { stalled, digests, isVerifyBlocked }
 }
 
 /**
@@ -146,8 +145,8 @@ const tryVerify = (world: World, options: AnyOptions): boolean => {
   const { clients, recorder } = world
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false
-  const { length } = clients
-  const verifier = world.makeClient(`c${length + 1}`, length, options.verify, "Verify")
+  const clientIndex = clients.length
+  const verifier = world.makeClient(`c${clientIndex + 1}`, clientIndex, options.verify, "Verify")
   recorder.isStopping = false
   verifier.boot()
   world.advance(livenessPhaseMs(options), () => verifier.isDone)

@@ -27,7 +27,7 @@ export const checkBefore = (
     return { _tag: "RevisionMismatch", collection, id, expected, actual }
   if (op.if === undefined || before === undefined) return undefined
   const issue = `"${id}" of "${collection}" does not match the condition of the write`
-  // The caller sees an `InvalidCommand` at `conditionPath` as `ConditionFailed`.
+  // The schema of the errors decodes an `InvalidCommand` at `conditionPath` as `ConditionFailed`.
   return requireMatch(op.if, before, { _tag: "InvalidCommand", path: conditionPath, issue })
 }
 

@@ -33,11 +33,11 @@ export class Matches {
   private readonly matcher: Matcher
   private readonly time: LogTime | undefined
   private readonly seen: Set<string> | undefined
-  private budget = 0
+  private candidatesLeft = 0
   /** The candidates from `position` on have not been examined. */
   private batch: ReadonlyArray<Stored> = []
   private position = 0
-  /** Set while the filter is paused in the middle of a document. */
+  /** Set while the filter is paused in the middle of a document. It pauses only if `shouldYield()`. */
   private pending: { readonly stored: Stored; readonly filterResult: Paused<boolean> } | undefined
 
   constructor(candidates: Candidates, { matcher, multi, time }: Options) {
@@ -49,7 +49,7 @@ export class Matches {
 
   /** Sets how many more candidates `next` may examine. */
   setBudget(budget: number): void {
-    this.budget = budget
+    this.candidatesLeft = budget
   }
 
   /** Advances to the next match. Returns false if the candidates or the budget run out, or a pause is due. */
@@ -59,10 +59,10 @@ export class Matches {
       this.pending = undefined
       if (this.tryAccept(pending.stored, pending.filterResult.resume())) return true
     }
-    while (this.budget > 0 && !shouldYield()) {
+    while (this.candidatesLeft > 0 && !shouldYield()) {
       if (this.position === this.batch.length && !this.nextBatch()) return false
       const stored = this.batch[this.position++]!
-      this.budget -= 1
+      this.candidatesLeft -= 1
       this.scanned += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
       const filterResult = test(this.matcher, stored)

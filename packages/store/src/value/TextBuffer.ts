@@ -11,6 +11,7 @@ const retainedUnitsMax = 2 ** 20
 const pieceUnits = 4096
 const quote = 0x22
 
+/** A string of at least this length takes the path of `putPlainLong`, if it fits into `scratch`. */
 const longLengthMin = 64
 const utf8 = new TextEncoder()
 const scratch = new Uint8Array(16 * 1024)
@@ -94,8 +95,8 @@ const putPlainLong = ({ length, units }: TextBuffer, text: string): boolean => {
   let escapes = 0
   for (let at = 0; at < wholeWords; at += 1) {
     const word = scratchWords[at]!
-    // Tests four ASCII bytes at once. A subtraction sets the high bit of a byte that is a control character, a
-    // quote or a backslash.
+    // Tests four ASCII bytes at once. A subtraction sets the high bit of a byte that is a control character,
+    // a quote or a backslash.
     escapes |=
       (word - 0x20202020) | ((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101)
   }

@@ -56,6 +56,7 @@ const make = Effect.gen(function* () {
       learners: [],
       retainedBytes: 0
     })),
+    // The node has no role to wait for. It only tries to reach the leader before it reports ready.
     awaitRole: connectToLeader,
     transferLeadership: resign,
     // Only a node with the embedded engine calls `join`. It gets no reply, because any reply would let it
@@ -84,7 +85,8 @@ const requireSameLog = Effect.fnUntraced(function* (
   const mismatched = yield* Effect.filter(
     Array.from(yield* pool.addresses).slice(0, seedsCheckedMax),
     (address) => {
-      const call = callNode(Effect.mapError(pool.connect(address), (error) => [{ address, error }]))
+      const call = callNode(pool.connect(address))
+      // Only the log id in the reply is needed.
       return call(LogBarrier, { cluster: info.cluster }).pipe(
         Effect.timeout(replyTimeout),
         Effect.match({ onSuccess: (reply) => reply.log !== ownLogId, onFailure: () => false })

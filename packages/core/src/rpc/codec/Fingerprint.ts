@@ -9,9 +9,9 @@
 import * as Hash from "effect/Hash"
 import * as Schema from "effect/Schema"
 import * as Parts from "./Parts.ts"
-import type { Any } from "../Service.ts"
+import type * as Service from "../Service.ts"
 
-const cache = new WeakMap<Any, string>()
+const cache = new WeakMap<Service.Any, string>()
 
 /**
  * The fingerprint of a service: 24 hexadecimal digits.
@@ -19,11 +19,12 @@ const cache = new WeakMap<Any, string>()
  * @category getters
  * @since 0.1.0
  */
-export const of = (service: Any): string => {
+export const of = (service: Service.Any): string => {
   const cached = cache.get(service)
   if (cached !== undefined) return cached
-  const { error, input, output, payload, success } = Parts.of(service)
-  const fingerprint = hashToHex(payload, input) + hashToHex(success, output) + hashToHex(error)
+  const { error, input: inputItem, output: outputItem, payload, success } = Parts.of(service)
+  const fingerprint =
+    hashToHex(payload, inputItem) + hashToHex(success, outputItem) + hashToHex(error)
   cache.set(service, fingerprint)
   return fingerprint
 }

@@ -90,7 +90,7 @@ export const decodeUtf8 = (data: Uint8Array): Effect.Effect<string, string> =>
 const hasUtf16Bom = ([first, second]: Uint8Array) =>
   (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
 
-/** Runs a check of `jsonDiagnostics.ts` to its end, and yields to other fibers between its steps. */
+/** Runs a scan of `jsonDiagnostics.ts` to its end, and yields to other fibers between its steps. */
 const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
   const step = steps.next()
   return step.done === true
@@ -106,7 +106,7 @@ const parseAllowingRounding = (text: string): Effect.Effect<unknown, string> =>
 const findRoundingIssue = (text: string, json: unknown) =>
   runSteps(roundingIssue(text, largeNumbers(json)))
 
-/** Succeeds with `json`, unless parsing `text` rounded one of its integers. */
+/** Succeeds with `json`, unless it holds an integer that was rounded when `text` was parsed. */
 const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, string> =>
   Effect.flatMap(findRoundingIssue(text, json), (issue) =>
     issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
@@ -124,13 +124,13 @@ const makeJsonDecoder = (schema: Schema.Top) => {
   return Effect.fnUntraced(function* (data: Uint8Array) {
     const text = yield* decodeUtf8(data)
     const json = yield* parseAllowingRounding(text)
-    const issue = yield* findRoundingIssue(text, json)
+    const rounding = yield* findRoundingIssue(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
-      issue === undefined ? message : `${message}\n${issue}`
+      rounding === undefined ? message : `${message}\n${rounding}`
     )
     // Encoding the payload again leaves out the dropped fields, so only the remaining ones are checked.
-    if (issue !== undefined)
-      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => issue))
+    if (rounding !== undefined)
+      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
     return payload
   })
 }

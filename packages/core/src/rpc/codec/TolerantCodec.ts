@@ -65,11 +65,12 @@ const toValueAst: (encoded: SchemaAST.AST) => SchemaAST.AST = memoize((ast: Sche
 })
 
 /**
- * Serializes a declaration (an opaque type, such as `URL` or `Option`) as its annotations specify. Nested
- * values keep their types.
+ * Serializes a declaration (an opaque type, such as `URL` or `Option`) as its annotations specify. What it
+ * contains becomes a `Value`, not JSON: a `Date` inside an `Option` stays a `Date`.
  */
 const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   const name = declarationName(ast)
+  // These two are members of `Value`.
   if (name === "Date" || name === "Uint8Array") return ast
   type Serialize = (parameters: ReadonlyArray<Schema.Top>) => SchemaAST.Link | undefined
   const { toCodec, toCodecJson } = (ast.annotations ?? {}) as Record<string, Serialize>
@@ -88,7 +89,10 @@ const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
   return (SchemaAST.isOptional(ast) ? Schema.optionalKey(wrapperSchema) : wrapperSchema).ast
 }
 
-/** Reduces a value that has no schema type to what JSON preserves, so that it is a `Value`. */
+/**
+ * Reduces a value that has no schema type to what JSON preserves, so that it is a `Value`. The object around
+ * it lets `undefined` pass.
+ */
 const throughJson = {
   decode: SchemaGetter.passthrough<unknown>(),
   encode: SchemaGetter.transform(

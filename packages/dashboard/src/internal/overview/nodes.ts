@@ -22,11 +22,11 @@ export interface TrackedNode extends Sample {
   readonly repliedAtMs: number
   /** Polls in a row without a reply. */
   readonly missed: number
-  /** When the node's level was last other than `ok`, or -Infinity. */
+  /** When the node's health level was last other than `ok`, or -Infinity. */
   readonly unhealthyAtMs: number
   /** When the node was last seen refusing requests, or -Infinity. */
   readonly refusedAtMs: number
-  /** The growth of a counter per second, from the previous reply to `reply`, if one process sent both. */
+  /** A counter's growth per second since the previous reply. Undefined without `reply` or after a restart. */
   readonly rate: (counter: (stats: Stats.Stats) => number) => number | undefined
 }
 
@@ -91,14 +91,11 @@ export const track = (
       name: info.node,
       address: info.address,
       level,
-      state: stats
-        ? stateOf(stats)
-        : lastReply
-          ? `no answer, ${duration(atMs - repliedAtMs)}`
-          : "no answer",
+      state: stats ? stateOf(stats) : noAnswerText(lastReply, atMs - repliedAtMs),
       isNotable: stats?.role !== "replica" || atMs - unhealthyAtMs < notableForMs,
       metrics,
       overLimit,
+      // A rate needs both replies, so they exist if `refused` is set.
       refusalReasons: metrics.refused ? refusalReasons(previousReply!, reply!) : [],
       history: {
         requests: append(before?.row.history.requests, metrics.requests),
@@ -127,14 +124,17 @@ const stateOf = ({ leader, role, state }: Stats.Stats) => {
   return leader === undefined ? "has no leader" : role
 }
 
+const noAnswerText = (lastReply: Reply | undefined, silentForMs: number) =>
+  lastReply ? `no answer, ${duration(silentForMs)}` : "no answer"
+
 type Counters = Readonly<Record<string, number>>
 
 const increasedCounters = (before: Counters = {}, now: Counters = {}) =>
   Object.keys(now).filter((name) => now[name]! > (before[name] ?? 0))
 
 const refusalReasons = (before: Reply, now: Reply) => {
-  const limitsHit = increasedCounters(before.overloaded, now.overloaded).join(", ")
+  const overloadCauses = increasedCounters(before.overloaded, now.overloaded).join(", ")
   return increasedCounters(before.stats.refused, now.stats.refused).map((reason) =>
-    reason === "Overloaded" && limitsHit ? `${reason} (${limitsHit})` : reason
+    reason === "Overloaded" && overloadCauses ? `${reason} (${overloadCauses})` : reason
   )
 }

@@ -14,13 +14,13 @@ const headers = {
 }
 
 /** The scripts are TypeScript in this repository, and JavaScript in an installed package. */
-const read = async (file: URL) => {
+const readAsset = async (file: URL) => {
   const text = await readFile(file, "utf8")
   return file.pathname.endsWith(".ts") ? stripTypeScriptTypes(text) : text
 }
 
 const route = (path: string, subtype: string, file: URL) =>
-  Effect.map(Effect.cached(Effect.promise(() => read(file))), (cachedRead): Route => ({
+  Effect.map(Effect.cached(Effect.promise(() => readAsset(file))), (cachedRead): Route => ({
     method: "GET",
     path,
     handle: (exchange) =>
@@ -31,6 +31,7 @@ const route = (path: string, subtype: string, file: URL) =>
   }))
 
 export const assetRoutes = Effect.gen(function* () {
+  // The pattern leaves out declarations and source maps.
   const scripts = (yield* Effect.promise(() => readdir(scriptFolder))).filter((name) =>
     /^\w+\.[jt]s$/.test(name)
   )
@@ -41,7 +42,7 @@ export const assetRoutes = Effect.gen(function* () {
     ),
     // `index.html` loads `main.js`, so `main.ts` is served under that name.
     ...scripts.map((name) =>
-      route(`/${name.replace("main.ts", "main.js")}`, "javascript", new URL(name, scriptFolder))
+      route(`/${name === "main.ts" ? "main.js" : name}`, "javascript", new URL(name, scriptFolder))
     )
   ])
 })

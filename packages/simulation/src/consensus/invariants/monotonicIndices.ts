@@ -1,7 +1,7 @@
 /**
  * Checks RA7 (Raft figure 2): while a process runs, its term, commit index and applied index never decrease,
- * its vote does not change within a term, and applied <= commit <= last. After a restart, the process resumes
- * from the state on disk.
+ * its vote does not change within a term, applied <= commit <= last, and unapplied entries are retained.
+ * After a restart, the process has the term on its disk, and at least the commit index on its disk.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -45,6 +45,7 @@ const captureState = ({ term, vote, log }: RaftView): PreviousState => ({
   applied: log.applied
 })
 
+/** Like `captureState`, but reuses the object, because it runs after every step. */
 const updateState = (previous: PreviousState, { term, vote, log }: RaftView): void => {
   previous.term = term
   previous.vote = vote

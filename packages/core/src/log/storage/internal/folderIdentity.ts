@@ -29,7 +29,10 @@ export type Owner = Pick<Identity, "cluster" | "node">
 
 const fileName = "identity"
 
-/** Returns undefined if the file is missing or damaged. Fails if it has a newer format or another `owner`. */
+/**
+ * Returns undefined if the file is missing or damaged. Fails if it has a newer format, or if `owner` is given
+ * and the file names another.
+ */
 export const readIdentity = Effect.fnUntraced(function* (folder: Folder, owner?: Owner) {
   const bytes = yield* readFile(folder, fileName)
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes)
@@ -81,7 +84,8 @@ export const quarantine = Effect.fnUntraced(function* (
   const oldIdentity = yield* readFile(folder, fileName)
   yield* folder.disk.makeDirectory(target.directory)
   if (oldIdentity !== undefined) yield* replaceFile(target, fileName, oldIdentity)
-  return yield* finishQuarantine(folder, yield* createIdentity(folder, owner, quarantineNumber))
+  const newIdentity = yield* createIdentity(folder, owner, quarantineNumber)
+  return yield* finishQuarantine(folder, newIdentity)
 })
 
 /** Moves the files and clears `quarantineNumber`. Also runs at startup, after a crash in `quarantine`. */
