@@ -19,7 +19,7 @@ export interface Row {
   readonly median: number
   readonly min: number
   readonly max: number
-  /** Distri's advantage as a factor. Absent if Distri failed, or the metric has no direction (`better`). */
+  /** Above 1 if Distri is better. Absent if Distri failed, or the metric has no direction (`better`). */
   readonly ratio?: number
 }
 
@@ -91,10 +91,10 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     )
     return error === undefined ? [contender, ...cells] : [contender, error]
   }
-  const names = benchmark.metrics.flatMap(({ name }, metricIndex) =>
+  const columnTitles = benchmark.metrics.flatMap(({ name }, metricIndex) =>
     metricCells(metricIndex, name, "min-max", "ratio")
   )
-  const header = ["", ...names]
+  const header = ["", ...columnTitles]
   const versions = new Set(results.flatMap(({ version }) => version ?? []))
   const preamble = versions.size === 0 ? [] : [`With ${[...versions].join(", ")}`]
   const tables = benchmark.loads.map((inFlight) => {

@@ -33,9 +33,9 @@ export const connect: Contender["connect"] = async () => {
   const collection = Cloud.entriesOf(client)
   await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
-  const add = Effect.suspend(() => collection.add({ _id: nextKey(), value }))
+  const write = Effect.suspend(() => collection.add({ _id: nextKey(), value }))
   let writeCount = 0
-  const writeLoop = Effect.forever(Effect.tap(add, () => Effect.sync(() => (writeCount += 1))))
+  const writeLoop = Effect.forever(Effect.tap(write, () => Effect.sync(() => (writeCount += 1))))
   const writeRateDuring = async (wait: Promise<unknown>) => {
     const startMs = performance.now()
     const countBefore = writeCount
@@ -43,7 +43,7 @@ export const connect: Contender["connect"] = async () => {
     return ((writeCount - countBefore) / (performance.now() - startMs)) * 1000
   }
   const join = async () => {
-    const lastWrite = await Effect.runPromise(add)
+    const lastWrite = await Effect.runPromise(write)
     const startMs = performance.now()
     const address = Cloud.addressOf(await freePort())
     const data = storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined
@@ -64,7 +64,8 @@ export const connect: Contender["connect"] = async () => {
     const { node, seconds } = await joinPromise
     await Programs.kill(node.process, "SIGTERM")
     const extraMetrics = { writeRatePercent: (rateDuringJoin / rateBefore) * 100 }
-    // Each megabyte counts as an operation, so that the rate is in MB per second.
+    // Each megabyte counts as an operation, so that the rate is in MB per second. The latency is the time of
+    // the one join.
     return {
       operations: megabytes,
       seconds,

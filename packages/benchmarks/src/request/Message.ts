@@ -48,6 +48,6 @@ const messages = {
   }
 } satisfies Readonly<Record<string, Message>>
 
-/** The message named in the URL of a contender's module. Default: `person`. */
+/** The payload that `?message=` selects in `url`, the caller's `import.meta.url`. Default: `person`. */
 export const messageOf = (url: string): Message =>
   new URL(url).searchParams.get("message") === "people" ? messages.people : messages.person

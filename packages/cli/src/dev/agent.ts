@@ -1,6 +1,6 @@
 /**
- * Preloaded (`--import`) into each process that `distri dev` supervises. Reports the files that the program
- * imports, simulates network partitions on request, and exits when the supervisor does.
+ * Preloaded (`--import`) into each process that `distri dev` supervises. Tells the supervisor which files to
+ * watch (the program's imports), simulates network partitions on request, and exits with the supervisor.
  */
 import { subscribe } from "node:diagnostics_channel"
 import { enableCompileCache, registerHooks } from "node:module"

@@ -43,7 +43,8 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
   const delivery = yield* Delivery.make(reads, fence)
   const saveRequest = yield* makeSaveRequest(reads, checkQuota)
   const saveControl = yield* makeSaveControl
-  const { clearReplies, deleteRequests } = yield* makeDeletes
+  const clearReplies = yield* makeClearReplies
+  const deleteRequests = yield* makeDeleteRequests
 
   const base = yield* MessageStorage.makeEncoded({
     ...reads.operations,
@@ -202,13 +203,13 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
     // The request was deleted, so no reply is stored, and the handler's writes must not commit (WF4).
     if (Option.isNone(request)) return yield* Transaction.discard
     const { entityType, shard } = request.value.document
-    const text = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
+    const replyJson = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
     // These operations make the batch fail if this runner no longer owns the shard (WF3).
     const fencingChecks = fence(shard)
     if (fencingChecks === undefined) return yield* new ShardLost({ shard })
     // The final reply sorts after all chunks.
     const sequence = reply._tag === "Chunk" ? reply.sequence : Number.MAX_SAFE_INTEGER
-    const document = { _id: id, request: requestId, sequence, reply: text }
+    const document = { _id: id, request: requestId, sequence, reply: replyJson }
     const add = { _tag: "AddDocument", collection: Replies.collection, document } as const
     if (reply._tag === "Chunk") {
       const advance = updateOf(request.value, {
@@ -229,12 +230,12 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
   }, toPersistenceError)
 })
 
-/** The most documents that one write deletes. */
+/** The database's limit on the documents that one operation matches. */
 const matchesMax = 10_000
 /** A batch has at most 100 operations: one for each request, and one that deletes their replies. */
 const requestsPerBatchMax = 99
 
-const deleteReplies = (ids: ReadonlyArray<string>) =>
+const replyDeletionOf = (ids: ReadonlyArray<string>) =>
   ({
     _tag: "DeleteDocuments",
     collection: Replies.collection,
@@ -260,13 +261,13 @@ const makeClearReplies = Effect.gen(function* () {
     if (expectedReplyId === undefined) unset.push("interrupt")
     const reopen = updateOf(request, { ...guard, set: { isPending: true }, unset })
     const deleteEarlierReplies = commit(updateOf(request, guard), {
-      ...deleteReplies([id]),
+      ...replyDeletionOf([id]),
       filter: { request: id, _id: { $ne: request.document.lastReply ?? "" } },
       limit: matchesMax
     })
-    // If one write cannot delete all replies, the earlier ones go first.
+    // If there are too many replies for one write, deletes some of the earlier ones and tries again.
     const clear: Effect.Effect<unknown, WriteError> = Effect.catchIf(
-      commit(reopen, deleteReplies([id])),
+      commit(reopen, replyDeletionOf([id])),
       (error) => reasonOf(error)._tag === "TooManyMatches",
       () => Effect.andThen(deleteEarlierReplies, clear)
     )
@@ -274,10 +275,10 @@ const makeClearReplies = Effect.gen(function* () {
   }, toPersistenceError)
 })
 
-const makeDeletes = Effect.gen(function* () {
+/** Builds a function that deletes up to `limit` matching requests with their replies, and counts them. */
+const makeDeleteRequests = Effect.gen(function* () {
   const { documents } = yield* Database
   const requests = yield* open(Requests)
-  const clearReplies = yield* makeClearReplies
 
   /** Returns how many were deleted: none, if one of them has changed since it was read. */
   const deletePage = Effect.fnUntraced(
@@ -286,7 +287,7 @@ const makeDeletes = Effect.gen(function* () {
         requests.operations.delete(document._id, { ifRev: rev })
       )
       const replyDeletion = {
-        ...deleteReplies(found.map(({ document }) => document._id)),
+        ...replyDeletionOf(found.map(({ document }) => document._id)),
         limit: matchesMax
       }
       let written = yield* documents.execute({
@@ -302,10 +303,7 @@ const makeDeletes = Effect.gen(function* () {
     )
   )
 
-  const deleteRequests = Effect.fnUntraced(function* (
-    query: Parameters<typeof requests.read>[0],
-    limit: number
-  ) {
+  return Effect.fnUntraced(function* (query: Parameters<typeof requests.read>[0], limit: number) {
     let deleted = 0
     while (deleted < limit) {
       const { found } = yield* requests.read(query, {
@@ -316,5 +314,4 @@ const makeDeletes = Effect.gen(function* () {
     }
     return deleted
   }, toPersistenceError)
-  return { clearReplies, deleteRequests }
 })

@@ -137,7 +137,8 @@ export const reject = (connection: Connection, why: Rejection): Effect.Effect<vo
 }
 
 /**
- * The result of a handshake. `earlyFrames` holds the frames that arrived together with the hello.
+ * The result of a handshake: the other side's hello and `limits`, the agreed `protocol` version, and the
+ * `earlyFrames` that arrived together with the hello.
  *
  * @category models
  */
@@ -150,7 +151,7 @@ export interface Negotiated {
 
 type OwnHelloFields = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
 
-const helloOf = (ours: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...ours })
+const helloOf = (fields: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...fields })
 
 /**
  * The caller's side of the handshake: sends our hello, then reads the node's hello.
@@ -158,8 +159,8 @@ const helloOf = (ours: OwnHelloFields): Hello => ({ distri: 1, protocol, release
  * If the two sides are incompatible, sends the reason to the node and fails with `VersionMismatch`.
  */
 export const exchange = Effect.fnUntraced(
-  function* (connection: Connection, ours: OwnHelloFields) {
-    const hello = helloOf(ours)
+  function* (connection: Connection, fields: OwnHelloFields) {
+    const hello = helloOf(fields)
     yield* send(connection, hello)
     return yield* negotiate(connection, hello)
   },
@@ -174,10 +175,10 @@ export const exchange = Effect.fnUntraced(
 export const accept = Effect.fnUntraced(
   function* (
     connection: Connection,
-    ours: OwnHelloFields,
+    fields: OwnHelloFields,
     rejectionFor: (theirs: Hello) => Rejection | undefined
   ) {
-    const hello = helloOf(ours)
+    const hello = helloOf(fields)
     const negotiated = yield* negotiate(connection, hello)
     const why = rejectionFor(negotiated.remoteHello)
     if (why !== undefined) {
@@ -214,7 +215,7 @@ const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hel
   return negotiated
 })
 
-/** The other side wrote `ours` and `theirs` from its point of view, so they are swapped here. */
+/** Swaps `ours` and `theirs`, because the other side wrote them from its own point of view. */
 const failWithRejection = (
   { remote }: Connection,
   { refused: { ours, theirs, what }, why }: typeof RejectionFrame.Type

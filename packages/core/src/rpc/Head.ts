@@ -62,7 +62,7 @@ export type Target = typeof Target.Type & { encoded?: Uint8Array }
 /**
  * - `size`: the length of the body.
  * - `remainingMs`: the time until the deadline. It is relative because clocks differ between machines.
- * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's Raft log.
+ * - `seen`: the highest database version that the caller has seen. `log`: the id of that version's log.
  * - `traceparent`: the caller's span (`Tracing.ts`). Protocol 1 does not carry it.
  *
  * @category schemas
@@ -145,11 +145,12 @@ export const binaryCodec = <S extends Schema.Codec<unknown, unknown>>(schema: S)
 const getOrThrowMalformed = <A>(decoded: Result.Result<A, { readonly message: string }>): A =>
   Result.isSuccess(decoded) ? decoded.success : Bytes.throwMalformed(decoded.failure.message)
 
-const { idempotencyKey: _key, target: _target, ...fieldsOfBothProtocols } = RequestHead.fields
+// Protocol 1 has the target's fields at the top level, and omits an undefined idempotency key.
+const { idempotencyKey: _key, target: _target, ...otherRequestFields } = RequestHead.fields
 const requestV1 = binaryCodec(
   Schema.Struct({
     ...Target.fields,
-    ...fieldsOfBothProtocols,
+    ...otherRequestFields,
     mode: Schema.Literals(["typed", "bytes"]),
     idempotencyKey: Schema.optionalKey(Name)
   })
@@ -184,9 +185,11 @@ const protocol1: HeadCodec = {
 
 /** A mode is sent as its index here, in the low two bits of the flags, so the order must not change. */
 const modes = ["typed", "bytes", "compact", "tolerant"] as const
+const modeMask = 3
 const fingerprintFlag = 4
 const paramsFlag = 8
 
+/** Overwrites the start of `Bytes.buffer`, so call it before writing any part of the frame. */
 const encodeTarget = ({ fingerprint, mode, params, service }: Target): Uint8Array => {
   const { buffer } = Bytes
   buffer[0] =
@@ -205,7 +208,7 @@ const encodeTarget = ({ fingerprint, mode, params, service }: Target): Uint8Arra
 /** Cached, because the same few targets recur. */
 const targetCache = new Bytes.DecodeCache((): Target => {
   const flags = Bytes.readByte()
-  const mode = modes[flags & 3]!
+  const mode = modes[flags & modeMask]!
   const service = Bytes.readText(nameMaxLength)
   const fingerprint = (flags & fingerprintFlag) === 0 ? undefined : Bytes.readText(nameMaxLength)
   const params =

@@ -53,14 +53,14 @@ const optionNames: ReadonlyArray<keyof GatewayOptions> = [
   "drainTimeout"
 ]
 
-/** Ignoring a misspelled `authorize` would leave the gateway open. */
+/** An unknown name is an error, because ignoring a misspelled `authorize` would leave the gateway open. */
 const rejectUnknownNames = (kind: string, given: object, names: ReadonlyArray<string>) => {
   const unknown = Object.keys(given).find((name) => !names.includes(name))
   if (unknown !== undefined)
     throw new TypeError(`no ${kind} is named ${unknown}; valid names: ${names.join(", ")}`)
 }
 
-/** The option `services` is a list, or an `RpcGroup`, which holds them in `requests`. */
+/** The option `services` is a list of services, or an `RpcGroup`, which holds them in `requests`. */
 const servicesOf = ({ services = [] }: GatewayOptions) => {
   const list = "requests" in services ? Array.from(services.requests.values()) : services
   for (const { _tag: name } of list) {

@@ -108,6 +108,7 @@ export const open = Effect.fnUntraced(function* (
     return yield* failWithIssue(
       `the NATS server ${nats.getServer()} cannot keep the log: ${issues.join("; ")}`
     )
+  // Without `checkAPI`, `jetstreamManager` sends no request, so it needs no retry.
   const options = { timeout: requestTimeoutMs, checkAPI: false }
   const { streams: api } = yield* Effect.promise(() => jetstreamManager(nats, options))
   const connectionState = new ConnectionState()
@@ -115,7 +116,7 @@ export const open = Effect.fnUntraced(function* (
   return { nats, connectionState, api, client: jetstream(nats, options), settings }
 })
 
-/** Retries for `durationMs`. The default outlasts two elections of JetStream, which take up to 9 s each. */
+/** Retries a transient `NatsError`. The default outlasts two JetStream elections of up to 9 s each. */
 export const retry = <A, E, R>(
   self: Effect.Effect<A, E, R>,
   durationMs = 20_000

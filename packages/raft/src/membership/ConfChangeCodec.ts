@@ -23,7 +23,7 @@ export const encodeChange = (change: ConfChange): Uint8Array => {
   return writer.finish()
 }
 
-/** Returns undefined if the bytes are malformed. */
+/** Returns undefined if the bytes are malformed or have another format version. */
 export const decodeChange = (bytes: Uint8Array): ConfChange | undefined => {
   // After an error, the reader returns zeros and empty values, so one check at the end is enough.
   const reader = new Reader(bytes)

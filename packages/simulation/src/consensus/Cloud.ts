@@ -83,7 +83,7 @@ export class Cloud implements World {
     return this.nodes.find((node) => node.name === name)
   }
 
-  /** Registers the node under its current id, and unregisters the id `oldId`. */
+  /** Registers the node under its current id, and unregisters `oldId` if its id has changed. */
   updateId(node: Process, oldId: IncarnationId | undefined): void {
     if (oldId !== undefined) this.byId.delete(oldId)
     this.byId.set(node.id, node)
@@ -104,6 +104,7 @@ export class Cloud implements World {
 
   send(from: Process, message: Message): void {
     this.emit({ _tag: "Sent", node: from, message })
+    // Undefined if the receiver has lost its disk and now has another id.
     const to = this.byId.get(message.to)
     if (message._tag === "Snap") return this.transferSnapshot(from, to, message)
     if (to === undefined) return

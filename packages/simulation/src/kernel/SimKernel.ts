@@ -119,7 +119,7 @@ export class SimKernel {
     return this.timers.has(process)
   }
 
-  /** Runs until nothing is ready. */
+  /** Runs tasks until none is ready or the run is stopped. */
   drain(): void {
     this.enter(() => {
       while (this.head < this.readyQueue.length && this.stopReason === undefined) this.runNext()
@@ -160,9 +160,9 @@ export class SimKernel {
     const readyCount = this.readyQueue.length - this.head
     if (interleaving !== undefined && readyCount > 1) {
       const chosenIndex = this.head + interleaving.below(readyCount)
-      const other = this.readyQueue[this.head]!
+      const headTask = this.readyQueue[this.head]!
       this.readyQueue[this.head] = this.readyQueue[chosenIndex]!
-      this.readyQueue[chosenIndex] = other
+      this.readyQueue[chosenIndex] = headTask
     }
     const { owner, run, timer } = this.readyQueue[this.head++]!
     if (this.head >= compactionThreshold) {
@@ -170,7 +170,9 @@ export class SimKernel {
       this.head = 0
     }
     if (timer?.isCancelled === true) return
-    this.countEvent(owner)
+    this.eventCount++
+    this.hash.mix(owner.id)
+    this.checkBudget(owner)
     this.dispatch(owner, run)
   }
 
@@ -184,9 +186,8 @@ export class SimKernel {
     }
   }
 
-  private countEvent(owner: SimProcess): void {
-    this.eventCount++
-    this.hash.mix(owner.id)
+  /** `owner` is the process of the event that has just been counted. */
+  private checkBudget(owner: SimProcess): void {
     const { budget } = this.options
     if (this.eventCount - this.eventCountAtLastAdvance > budget.instantMax) {
       const name = this.lastFiber === undefined ? "an unknown fiber" : fiberName(this.lastFiber)

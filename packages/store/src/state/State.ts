@@ -20,9 +20,9 @@ export interface Stored {
   readonly bytes: number
   /** Its estimated heap size in bytes (see `Footprint.ts`). */
   readonly footprint: number
-  /** A hash of that JSON (`value/Fingerprint.ts`). */
+  /** A hash of the JSON that `bytes` measures (`value/Fingerprint.ts`). */
   readonly fingerprint: number
-  /** The expiry time, or `Infinity` if the document does not expire. */
+  /** The log time at which the document expires, or `Infinity` if it never does. */
   readonly expiresMs: number
 }
 
@@ -101,10 +101,10 @@ export interface Session {
 
 /** @category models */
 export interface State {
-  /** The last applied entry: the version of the database. */
+  /** The index of the last applied entry: the version of the database. */
   readonly index: LogIndex
   readonly time: LogTime
-  /** The highest language version that commands may use. */
+  /** The highest version of the command language that entries may use. */
   readonly language: number
   readonly collections: Tree.Tree<string, Collection>
   /** Invariant: the number of documents in all collections. */

@@ -48,7 +48,7 @@ export class Scan<K, V> {
     if (root !== undefined) this.descend(root, true)
   }
 
-  /** Moves to the next entry. At the end, returns false and leaves `key` and `value` unchanged. */
+  /** Moves to the next entry. At the end, returns false and does not set `key` and `value`. */
   next(): boolean {
     if (this.at === this.end && !this.nextLeaf()) return false
     const leaf = this.leaf!
@@ -58,7 +58,7 @@ export class Scan<K, V> {
     return true
   }
 
-  /** Takes the next values, up to the end of their leaf. Leaves `key` and `value` unchanged. */
+  /** Takes the next values that share a leaf, or undefined at the end. Does not set `key` and `value`. */
   nextValues(): ReadonlyArray<V> | undefined {
     if (this.at === this.end && !this.nextLeaf()) return undefined
     const { at, end } = this
@@ -90,11 +90,11 @@ export class Scan<K, V> {
     const { compareToRange, reverse } = this
     let node = from
     while (node.children !== undefined) {
-      const edge = reverse ? node.children.length - 1 : 0
+      const firstInScanOrder = reverse ? node.children.length - 1 : 0
       const childIndex =
         seek && compareToRange !== undefined
           ? findBoundary(node.keys, compareToRange, reverse)
-          : edge
+          : firstInScanOrder
       this.path.push(node)
       this.childIndexes[this.path.length - 1] = childIndex
       node = node.children[childIndex]!

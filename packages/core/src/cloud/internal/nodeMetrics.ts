@@ -70,11 +70,11 @@ const registerProcess = (
 ) => {
   const isReady = sample(state, (state) => state === "ready")
   const heapUtilization = sample(load, ({ heapRatio }) => heapRatio)
-  const delay = sample(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
+  const delaySeconds = sample(load, ({ eventLoopP99Ms }) => eventLoopP99Ms / 1000)
   gauge("distri.node.ready", "1 if the node accepts requests.", isReady)
   gauge("distri.node.connections", "Open connections of clients.", clientCount)
   gauge("distri.node.heap.utilization", "Used heap, as a fraction of its limit.", heapUtilization)
-  gauge("distri.node.event_loop.delay", "Recent 99th percentile.", delay, { unit: "s" })
+  gauge("distri.node.event_loop.delay", "Recent 99th percentile.", delaySeconds, { unit: "s" })
 }
 
 const registerLog = Effect.fnUntraced(function* (
@@ -92,8 +92,8 @@ const registerLog = Effect.fnUntraced(function* (
   const tolerance = sample(status, ({ faultTolerance }) => faultTolerance)
   // A follower's commit index covers only the entries that it has, so the leader's report counts too.
   const lag = sample(status, ({ commit, leader }) => {
-    const reported = SubscriptionRef.getUnsafe(nodes).get(leader as NodeId)?.info.version ?? 0
-    return Math.max(0, Math.max(commit, reported) - appliedIndex())
+    const leaderVersion = SubscriptionRef.getUnsafe(nodes).get(leader as NodeId)?.info.version ?? 0
+    return Math.max(0, Math.max(commit, leaderVersion) - appliedIndex())
   })
   gauge("distri.log.has_leader", "1 if the node knows a leader.", hasLeader)
   gauge("distri.log.is_leader", "1 if the node is the leader.", isLeader)
@@ -105,6 +105,7 @@ const registerLog = Effect.fnUntraced(function* (
 })
 
 const registerDatabase = ({ gauge }: Instruments.Instruments, { usage }: Database["Service"]) => {
+  // Only a custom `Database` lacks `usage`.
   if (usage === undefined) return
   gauge("distri.database.documents", "Documents in all collections.", () => usage().documents)
   gauge("distri.database.size", "Documents and index entries.", () => usage().bytes, { unit: "By" })

@@ -3,7 +3,7 @@
  *
  * `leader` and `other` are one log as seen from two nodes.
  */
-import { consume, LogIndex } from "@distri/core/log/ReplicatedLog"
+import { consume, entryMaxBytes, LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { append, barrier, deduplicate, read, textsOf } from "../log.ts"
@@ -25,11 +25,11 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
       const pendingRead = yield* Effect.forkChild(read(other, from, from), {
         startImmediately: true
       })
-      const index = yield* append(leader, "c")
+      const appendedIndex = yield* append(leader, "c")
       const [entry] = yield* Fiber.join(pendingRead)
       assertEqual(entry!.index, from, "the read starts at the requested index")
       // An internal entry of the log, or a copy from a retried append, may come first.
-      assert(from <= index, "the read starts at or before the new entry")
+      assert(from <= appendedIndex, "the read starts at or before the new entry")
     }
   ),
   contractTest("[RL6] a consumer gets each entry once, one batch at a time", function* () {
@@ -60,6 +60,7 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
   }),
   contractTest("[RL7] time never goes back, even when the clock does", function* () {
     const { leader } = yield* open()
+    // If the test cannot control the engine's clock, it checks only the order of the timestamps.
     const setClock = setTime ?? (() => Effect.void)
     yield* setClock(100_000)
     yield* append(leader, "later")
@@ -75,7 +76,9 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
   }),
   contractTest("[RL9] a rejected entry never appears", function* () {
     const { leader, other } = yield* open({ retainedMaxBytes: 8192 })
-    const tooLarge = yield* Effect.flip(other.append(new Uint8Array(1024 * 1024 + 1), { id: "1" }))
+    const tooLarge = yield* Effect.flip(
+      other.append(new Uint8Array(entryMaxBytes + 1), { id: "1" })
+    )
     assertEqual(tooLarge._tag, "TooLarge", "an oversized entry is rejected")
     let acknowledgedCount = 0
     const appendNext = Effect.suspend(() =>

@@ -42,8 +42,8 @@ import type { Outcome, Proposal } from "./proposals.ts"
 
 type Log = ReplicatedLog["Service"]
 
-/** How long an append waits for a quorum. */
-const defaultTimeout = "10 seconds"
+/** How long an append waits for a quorum. Like the option `deadline`, this is a duration. */
+const defaultDeadline = "10 seconds"
 
 interface Options extends ReaderOptions {
   readonly local: Log
@@ -98,11 +98,11 @@ const remoteLeader = (options: Options): Target | undefined => {
 
 const append =
   (options: Options): Log["append"] =>
-  (data, { deadline = defaultTimeout, id }) =>
+  (data, { deadline = defaultDeadline, id }) =>
     Effect.suspend(() => {
       const { isClosed, local } = options
       const raftNode = options.raftNode()
-      // The local log rejects an oversized entry, whether or not there is a leader.
+      // If the log is closed or the entry is too large, the local log rejects the append.
       const isLocal = raftNode?.isLeader === true || isClosed() || data.length > entryMaxBytes
       if (isLocal) return local.append(data, { id, deadline })
       const target = remoteLeader(options)
@@ -140,7 +140,7 @@ const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
       // If this node has meanwhile left that log, the reply no longer applies.
       if (options.raftNode() !== raftNode)
         return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-      // The database may load this snapshot, so this node must no longer count as one without data.
+      // The database may load this snapshot, so this node must no longer count as empty.
       if (Option.isSome(remoteRef)) raftNode.markHasReplicaData()
       return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })
@@ -193,7 +193,7 @@ export const makeLocal = (options: LocalOptions): Log => {
     info,
     identity: withNode(({ log }) => Effect.succeed(log as LogId)),
     identityNow: () => (isClosed() ? undefined : (options.raftNode()?.log as LogId | undefined)),
-    append: (data, { deadline = defaultTimeout, id }) =>
+    append: (data, { deadline = defaultDeadline, id }) =>
       data.length > entryMaxBytes
         ? Effect.fail(new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes }))
         : withNode((raftNode) =>
@@ -258,7 +258,7 @@ const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: n
     }
     const error = raftNode.propose(proposal)
     if (error !== undefined) return resume(Effect.fail(error))
-    // `propose` has only queued the data. Copy it, because the caller of `append` may reuse its buffer.
+    // `raftNode` has only queued the proposal. Copy the data: the caller of `append` may reuse its buffer.
     proposal.data = new Uint8Array(data)
     return Effect.sync(() => {
       proposal.reply = undefined
@@ -337,6 +337,7 @@ const writeSnapshot = Effect.fnUntraced(function* (
   const stored = yield* storage.snapshots
     .write(reference, data)
     .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
+  // Undefined if the log no longer has the entry.
   const term = view.log.term(index)
   const configuration = configurations.at(index)
   // Another snapshot may have been recorded during the write.
