@@ -20,16 +20,17 @@ export const serve = async () => {
   return Number(new URL(url).port)
 }
 
-export const connect: Contender["connect"] = async (port) => {
-  const poll = async () => (await fetch(`http://127.0.0.1:${port}/api/status`)).json()
+export const connect: Contender["connect"] = async (dashboardPort) => {
+  const poll = async () => (await fetch(`http://127.0.0.1:${dashboardPort}/api/status`)).json()
   const { intervalMs, nodes } = (await poll()) as {
     intervalMs: number
     nodes: [{ address: string }]
   }
-  const run = await Request.connect(Number(nodes[0].address.split(":")[1]))
+  const nodePort = Number(nodes[0].address.split(":")[1])
+  const run = await Request.connect(nodePort)
   if (!new URL(import.meta.url).searchParams.has("page")) return run
   return async (load) => {
-    // Slightly slower than the dashboard samples, so that no poll gets a cached status.
+    // Slightly longer than the dashboard's own interval, so that no poll gets a cached status.
     const timer = setInterval(poll, intervalMs + 10)
     const [result] = await Promise.all([run(load), poll()])
     clearInterval(timer)

@@ -12,6 +12,7 @@ import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 
 export const connect: Contender["connect"] = async () => {
+  // The client needs a scope that stays open for the whole benchmark.
   const scopeLayer = Layer.effect(Scope.Scope, Effect.scope)
   const runtime = ManagedRuntime.make(Layer.merge(ImageServices.layer(), scopeLayer))
   const encryptSample = await runtime.runPromise(
@@ -20,7 +21,7 @@ export const connect: Contender["connect"] = async () => {
       return client.Encrypt({ data: yield* samplePicture })
     })
   )
-  const { file: sampleResult } = await Effect.runPromise(encryptSample)
+  const { file: sampleFile } = await Effect.runPromise(encryptSample)
   const runLoad = loopEffect(encryptSample)
-  return async (load) => ({ ...(await runLoad(load)), resultBytes: sampleResult.length })
+  return async (load) => ({ ...(await runLoad(load)), resultBytes: sampleFile.length })
 }

@@ -19,7 +19,7 @@ const proposalBenchmark = (nodes: number): Benchmark => ({
   ])
 })
 
-/** Here the `loads` are not concurrencies, but the values of `quantity` that `growth.ts` measures. */
+/** Measures the throughput as `quantity` grows (`growth.ts`). The `loads` are the values of `quantity`. */
 const growthBenchmark = (
   quantity: "retained" | "silent",
   loadLabel: string,

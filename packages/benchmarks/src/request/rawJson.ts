@@ -37,7 +37,7 @@ export const connect: Contender["connect"] = async (port) => {
 /** Reads messages from `socket`, and returns a function that sends one. */
 const attachFraming = (socket: Socket, onMessage: (message: WireMessage) => void) => {
   let unparsed: Buffer = Buffer.alloc(0)
-  let frames: Array<Buffer> = []
+  let unsent: Array<Buffer> = []
   socket.on("data", (chunk) => {
     unparsed = unparsed.length === 0 ? chunk : Buffer.concat([unparsed, chunk])
     let offset = 0
@@ -56,10 +56,10 @@ const attachFraming = (socket: Socket, onMessage: (message: WireMessage) => void
     buffer.writeUInt32BE(textBytes)
     buffer.write(text, prefixBytes)
     // Only the first frame of a tick schedules the write.
-    if (frames.push(buffer) > 1) return
+    if (unsent.push(buffer) > 1) return
     setImmediate(() => {
-      socket.write(Buffer.concat(frames))
-      frames = []
+      socket.write(Buffer.concat(unsent))
+      unsent = []
     })
   }
 }

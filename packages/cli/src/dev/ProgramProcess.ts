@@ -13,7 +13,7 @@ import { versionOf } from "./fileVersion.ts"
 
 const agentUrl = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
 
-/** Files in `node_modules` are not watched, so these files reveal that packages were installed. */
+/** The agent reports no imports from `node_modules`. Instead, these files show that packages have changed. */
 const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
 const outputLinesMax = 30
 
@@ -21,7 +21,7 @@ export class ProgramProcess {
   readonly #child: ChildProcess
   readonly #versionByFile = new Map(manifests.map((file) => [file, versionOf(file)]))
   readonly #exit = Deferred.makeUnsafe<number | string>()
-  readonly #output: Array<string> = []
+  readonly #lastLines: Array<string> = []
 
   /** The exit status, the signal that ended the process, or the error message if it could not be spawned. */
   readonly exited = Deferred.await(this.#exit)
@@ -37,6 +37,7 @@ export class ProgramProcess {
     })
     this.#child = child
     const end = (status: number | string) => Deferred.doneUnsafe(this.#exit, Effect.succeed(status))
+    // The program can send messages of its own on the same channel.
     child.on("message", (message: { file?: string; version: string } | null) => {
       if (message?.file) this.#versionByFile.set(message.file, message.version)
     })
@@ -49,7 +50,7 @@ export class ProgramProcess {
         onLine?.(line)
         // `output` omits Node.js's internal stack frames, and the version that it prints after a crash.
         if (/^\s+at .*node:internal|^Node\.js v/.test(line)) return
-        if (this.#output.push(line.slice(0, 1000)) > outputLinesMax) this.#output.shift()
+        if (this.#lastLines.push(line.slice(0, 1000)) > outputLinesMax) this.#lastLines.shift()
       })
   }
 
@@ -65,7 +66,7 @@ export class ProgramProcess {
 
   /** The last lines that the process has printed. */
   get output(): string {
-    return stripVTControlCharacters(this.#output.join("\n")).trim()
+    return stripVTControlCharacters(this.#lastLines.join("\n")).trim()
   }
 
   /** A file that has changed since the process loaded it. */
@@ -83,7 +84,7 @@ export class ProgramProcess {
     this.#child.send(ports, () => {})
   }
 
-  /** Lets the node drain, and kills it after `graceMs`. */
+  /** Sends SIGTERM, on which a node drains, and SIGKILL if the process still runs after `graceMs`. */
   stop(graceMs: number): Effect.Effect<unknown> {
     const endWith = (signal: NodeJS.Signals) =>
       Effect.andThen(

@@ -13,32 +13,33 @@ const isOutdated = ({ process }: LocalNode) =>
 /** `main` is the path of the program's entry file. */
 export const makeReloader = (main: string, cloud: LocalCloud, log: (text: string) => void) => {
   /** The process that last checked that the program compiles. It knows which files have changed since. */
-  let compilation: ProgramProcess | undefined
+  let lastCompile: ProgramProcess | undefined
   let compileError: string | undefined
+  /** True from the first restart of a node until all nodes run again. */
   let isRestarting = false
 
   const compile = Effect.gen(function* () {
-    compilation = yield* Effect.acquireRelease(
+    lastCompile = yield* Effect.acquireRelease(
       Effect.sync(() => ProgramProcess.compile(main)),
       (process) => process.stop(0)
     )
     compileError =
-      (yield* compilation.exited) === 0
+      (yield* lastCompile.exited) === 0
         ? undefined
-        : `The program does not compile. No node restarts until it does.\n\n${compilation.output}`
+        : `The program does not compile. No node restarts until it does.\n\n${lastCompile.output}`
     if (compileError !== undefined) log(compileError)
   }).pipe(Effect.scoped)
 
   const step = Effect.gen(function* () {
-    const changed = compilation?.changedFile()
-    if (changed !== undefined) log(`${relative(".", changed)} changed`)
-    if (changed !== undefined || compilation === undefined) return yield* compile
+    const changedFile = lastCompile?.changedFile()
+    if (changedFile !== undefined) log(`${relative(".", changedFile)} changed`)
+    if (changedFile !== undefined || lastCompile === undefined) return yield* compile
     if (compileError !== undefined) return
-    const batch = nextRestarts(cloud.nodes, isOutdated)
+    const toRestart = nextRestarts(cloud.nodes, isOutdated)
     // `isOutdated` reads the disk again, and may have seen a newer change. The next step compiles that first.
-    if (batch.length > 0 && compilation.changedFile() !== undefined) return
-    isRestarting ||= batch.length > 0
-    yield* Effect.forEach(batch, (node) => cloud.restart(node), { concurrency: "unbounded" })
+    if (toRestart.length > 0 && lastCompile.changedFile() !== undefined) return
+    isRestarting ||= toRestart.length > 0
+    yield* Effect.forEach(toRestart, (node) => cloud.restart(node), { concurrency: "unbounded" })
     if (isRestarting && cloud.nodes.every(({ state }) => state === "running")) {
       isRestarting = false
       log(`all nodes run the current ${relative(".", main)}`)

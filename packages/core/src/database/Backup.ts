@@ -125,9 +125,9 @@ export const expireAllSessions = ({
   sessions,
   time
 }: State): ReadonlyArray<Uint8Array> => {
-  let records = 0
-  for (const [, { results }] of Tree.entries(sessions)) records += 1 + results.size
-  return Array.from({ length: Math.ceil(records / forgetMax) }, () =>
+  let sessionsAndResults = 0
+  for (const [, { results }] of Tree.entries(sessions)) sessionsAndResults += 1 + results.size
+  return Array.from({ length: Math.ceil(sessionsAndResults / forgetMax) }, () =>
     CommandCodec.encode({
       language,
       sender: { _tag: "System" },
@@ -162,7 +162,7 @@ export const openFolder = Effect.fnUntraced(function* (directory: string) {
     const { issue, supported: decodedEntries } = decodeAll(
       entries
         .filter(({ index }) => index > snapshotState.index)
-        .map((one) => toLogEntry(one, one.index))
+        .map((entry) => toLogEntry(entry, entry.index))
     )
     if (issue !== undefined)
       return yield* new BackupError({ issue: `${directory}: ${issue}; use a newer release` })
@@ -181,8 +181,8 @@ export interface RestoreOptions extends LoadOptions {
  * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
  * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
  *
- * With `onConflict: "fail"`, nothing is written if any of the collections has a document. The restore is not
- * atomic; to continue an interrupted one, repeat it, with `keep` in place of `fail`.
+ * With `onConflict: "fail"` and without `drop`, nothing is written if any of the collections has a document.
+ * The restore is not atomic; to continue an interrupted one, repeat it, with `keep` in place of `fail`.
  *
  * @category combinators
  * @since 0.1.0
@@ -197,7 +197,7 @@ export const restore = Effect.fnUntraced(function* <E>(
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
-      const created = yield* create(target, name, definition, drop)
+      const created = yield* createCollection(target, name, definition, drop)
       return { collection: name, created, ...(yield* bulkLoad(target, name, documents, options)) }
     })
   )
@@ -220,18 +220,20 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
 })
 
 /** Returns false if the collection exists and stays. Dropping and creating are one atomic write. */
-const create = <E>(
+const createCollection = <E>(
   { execute }: Documents<E>,
   collection: string,
   definition: Definition,
   drop: boolean
 ) => {
   const creation = { _tag: "CreateCollection", collection, ...definition } as const
-  const operations = [{ _tag: "DeleteCollection", collection }, creation] as const
+  const dropAndCreate = [{ _tag: "DeleteCollection", collection }, creation] as const
   return execute(creation).pipe(
     Effect.as(true),
     Effect.catchIf(Schema.is(CollectionExists), () =>
-      drop ? Effect.as(execute({ _tag: "Batch", operations }), true) : Effect.succeed(false)
+      drop
+        ? Effect.as(execute({ _tag: "Batch", operations: dropAndCreate }), true)
+        : Effect.succeed(false)
     )
   )
 }

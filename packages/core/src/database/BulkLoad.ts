@@ -54,31 +54,31 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
       onConflict === "keep"
         ? yield* Effect.forEach(batch, isMissing, { concurrency: "unbounded" })
         : batch.map(() => true)
-    const pending = batch.filter((_, at) => shouldWrite[at])
-    while (pending.length > 0) {
-      const operations = pending.map(toOperation)
+    const toWrite = batch.filter((_, at) => shouldWrite[at])
+    while (toWrite.length > 0) {
+      const operations = toWrite.map(toOperation)
       const result = yield* Effect.result(
         target.execute({ _tag: "Batch", operations }, { timeout })
       )
       if (result._tag === "Success") {
         // `matched` counts the upserts that found a document.
         counts.replaced += result.success.matched
-        counts.added += pending.length - result.success.matched
+        counts.added += toWrite.length - result.success.matched
         break
       }
       const batchStart = processed()
       const error = result.failure
       if (!isBatchRefused(error))
         return yield* new AddAllFailed<E>({ added: batchStart, reason: error })
-      const { position: pendingIndex, reason } = error
-      const position = batchStart + batch.indexOf(pending[pendingIndex]!)
+      const { position: refusedIndex, reason } = error
+      const position = batchStart + batch.indexOf(toWrite[refusedIndex]!)
       const isDuplicateId = reason._tag === "DuplicateKey" && reason.index === "_id"
       if (onConflict !== "keep" || !isDuplicateId)
         return yield* new AddAllFailed<E>({ added: batchStart, position, reason })
-      // The id occurs twice in the batch, or another writer has just added it.
-      pending.splice(pendingIndex, 1)
+      // The id occurs twice in the batch, or another writer has just added it. Retry without it.
+      toWrite.splice(refusedIndex, 1)
     }
-    counts.kept += batch.length - pending.length
+    counts.kept += batch.length - toWrite.length
     if (onProgress !== undefined) yield* onProgress(batch.length)
   })
 

@@ -25,8 +25,8 @@ export class DatabaseFull extends Schema.TaggedError<DatabaseFull>()("DatabaseFu
 }
 
 /**
- * The snapshot of a cursor (the version that all its pages read) is gone: the node that kept it stopped, or
- * the cursor was idle for 60 s, or it was evicted to make room. Restart the read.
+ * The snapshot of a cursor (the version that all its pages read) is gone: the node that kept it stopped or
+ * evicted it, or the cursor was idle for 60 s or open for 10 minutes. Restart the read.
  *
  * @category errors
  * @since 0.1.0

@@ -61,6 +61,7 @@ export interface CloudEvent {
   readonly text: string
 }
 
+/** The cloud as of the poll at `atMs`. */
 export interface Overview {
   readonly atMs: number
   /** The time of the first poll. */
@@ -68,6 +69,7 @@ export interface Overview {
   /** The name of the cloud. */
   readonly cluster: string | undefined
   readonly verdict: Verdict
+  /** One level for each recent poll, oldest first. */
   readonly verdictHistory: ReadonlyArray<Level>
   readonly leader: string | undefined
   readonly term: number | undefined

@@ -44,8 +44,10 @@ const usesTextSearch = (operation: Operation): boolean => {
       return isTextIndex(operation.index)
     case "CreateCollection":
       return operation.indexes?.some(isTextIndex) === true
+    case "Batch":
+      return operation.operations.some(usesTextSearch)
     default:
-      return operation._tag === "Batch" && operation.operations.some(usesTextSearch)
+      return false
   }
 }
 
@@ -56,6 +58,7 @@ const isTextIndex = ({ keys }: typeof IndexSchema.Type) =>
 export const newFieldOf = (operation: Operation): string | undefined => {
   const fields = version1[operation._tag]
   if (fields === undefined) return operation._tag
+  // The cast of `name` only lets the compiler index the union.
   for (const name in operation)
     if (name !== "_tag" && !fields.includes(name) && operation[name as "_tag"] !== undefined)
       return name

@@ -1,9 +1,8 @@
 /**
  * Reads one page of a query incrementally, so that other work can run in between.
  *
- * A cursor holds the sort values of a page's last document, not an offset. An unchanged document
- * is therefore returned exactly once, regardless of writes between pages and of the index that each page
- * uses.
+ * A cursor holds the sort values of a page's last document, not an offset. An unchanged document is therefore
+ * returned exactly once, regardless of writes between pages and of the index that each page uses.
  *
  * If the chosen index does not provide the sort order, the matches are sorted in memory. With more than
  * `sortMax` matches, the reader falls back to an index in sort order. Without one, it refuses the query
@@ -27,7 +26,7 @@ export interface More {
   readonly _tag: "More"
 }
 
-/** @category models */
+/** A query in progress, whose result is an `A`. @category models */
 export interface Reader<A> {
   readonly _tag: "Reader"
   /**
@@ -90,8 +89,7 @@ class PageReader implements Reader<PageRead> {
   private matches: Matches
   /** Set if the matches must be sorted in memory. */
   private top: TopK | undefined
-  /** How many matches have been read for sorting in memory. */
-  private matchCount = 0
+  private matchesToSort = 0
   /** Set if the last `next` paused in the middle of a computation, which the following call resumes. */
   private paused: Work.Paused<Progress> | undefined
 
@@ -126,8 +124,8 @@ class PageReader implements Reader<PageRead> {
   private readAndSort(top: TopK): Work.Work<Progress> {
     const { builder, matches } = this
     while (matches.next()) {
-      this.matchCount += 1
-      if (this.matchCount > Limits.sortMax) return this.fallBack()
+      this.matchesToSort += 1
+      if (this.matchesToSort > Limits.sortMax) return this.fallBack()
       const added = top.add(matches.value)
       if (Work.isPaused(added)) return Work.andThen(added, () => more)
     }

@@ -64,7 +64,7 @@ export const make = (runCall: RunCall): Calls => {
   } as Calls
 }
 
-/** `unknownOutcome` is set if an earlier attempt of the call may have run. */
+/** If an earlier attempt may have run, its error (`unknownOutcome`) can replace the error of this reply. */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   const decoded = codecs.decode(reply)
   return unknownOutcome === undefined

@@ -49,14 +49,13 @@ export interface Reads
 }
 
 /**
- * `home` is this node's address. All pages of a snapshot cursor come from one version of the state, which
- * this node retains ("pins") for the cursor. Only this node can serve them, so the cursor includes `home`
- * (see `snapshotCursors.ts`).
+ * All pages of a snapshot cursor come from one version of the state, which this node retains ("pins") for the
+ * cursor. Only this node can serve them, so the cursor has `ownAddress` as its `home` (`snapshotCursors.ts`).
  */
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
   cursors: SnapshotCursors.SnapshotCursors,
-  home: string
+  ownAddress: string
 ): Effect.fn.Return<Reads, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
   const { cluster } = (yield* ReplicatedLog).info
   const random = yield* SecureRandom.SecureRandom
@@ -66,9 +65,8 @@ export const make = Effect.fnUntraced(function* (
   const consistency = yield* ReadConsistency.make(replica)
   const { logId, stateFor } = consistency
 
-  /** Returns the state that is pinned for a snapshot cursor. */
   const getPinnedState = Effect.fnUntraced(function* (pin: SnapshotCursors.Pin) {
-    if (pin.home !== home) return yield* new CursorElsewhere({ home: pin.home })
+    if (pin.home !== ownAddress) return yield* new CursorElsewhere({ home: pin.home })
     const state = cursors.get(pin.id, yield* Clock.currentTimeMillis)
     return state ?? (yield* new CursorExpired())
   })
@@ -87,19 +85,19 @@ export const make = Effect.fnUntraced(function* (
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
     const { found, next } = page
     const log = mode === "snapshot" ? logId() : undefined
-    const position = { version: state.index, ...(log !== undefined && { log }) }
+    const versionAndLog = { version: state.index, ...(log !== undefined && { log }) }
     if (next === undefined) {
       if (cursor?.pin !== undefined) cursors.close(cursor.pin.id)
-      return { found, ...position }
+      return { found, ...versionAndLog }
     }
     let pin = cursor?.pin
     if (pin === undefined && mode === "snapshot") {
-      pin = { home, id: yield* random.ulid }
+      pin = { home: ownAddress, id: yield* random.ulid }
       if (!cursors.open(pin.id, state, yield* Clock.currentTimeMillis))
         return yield* new Overloaded({ retryAfterMs: 1000, reason: "memory" })
     }
     const nextCursor = { resume: next, ...(pin !== undefined && { pin }) }
-    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...position }
+    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...versionAndLog }
   })
 
   return {
@@ -200,4 +198,5 @@ const isReadResult = <A extends ReadResult>(result: A | ReadRefused): result is 
   result._tag === "Page" || result._tag === "Counted" || result._tag === "Explanation"
 
 const toRefusal = Schema.decodeSync(ReadRefusal)
+/** Fails with the error class that corresponds to the store's plain refusal. */
 export const reject = (refused: ReadRefused) => Effect.fail(toRefusal(refused))

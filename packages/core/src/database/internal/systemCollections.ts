@@ -4,7 +4,7 @@ import type { Operation } from "@distri/store/command/Command"
 import { CollectionNotFound, type Refused } from "@distri/store/command/Refusal"
 import type { Database } from "../Database.ts"
 
-/** Part of stored collection names. The double hyphen makes a clash with a user's collection unlikely. */
+/** Part of stored names: never change it. The double hyphen makes a clash with a user's name unlikely. */
 export const systemPrefix = "distri--"
 
 export const isSystemCollection = (collection: string): boolean =>

@@ -17,7 +17,7 @@ export interface Entry {
   release?: Effect.Effect<void>
   /** The result of the dial in progress, which concurrent callers share. */
   pendingDial: Deferred.Deferred<ClientConnection, OpenError> | undefined
-  /** Failures since the last `resetBackoff`. Each doubles the backoff, which ends at `nextDialMs`. */
+  /** Consecutive failures. Each doubles the backoff, which ends at `nextDialMs`. */
   failures: number
   nextDialMs: number
   lastError: OpenError | undefined
@@ -72,8 +72,8 @@ export class AddressBook {
   }
 
   /**
-   * The addresses at which to look for `node`, the advertised one first. If `node` has advertised none and
-   * its name is an address, as it is by default, adds that address to the book and returns it first.
+   * The addresses at which to look for `node`, the advertised one first. If `node` has advertised none, its
+   * name stands in for that address and is added to the book; if the name is no address, the list is empty.
    */
   entriesOf(node: string, nowMs: number): ReadonlyArray<Entry> {
     const advertised = this.#advertised.get(node) ?? (isAddress(node) ? node : undefined)
@@ -144,6 +144,7 @@ export class AddressBook {
     entry.failures++
   }
 
+  /** A permanent entry keeps its `Infinity`. */
   #touch(entry: Entry, nowMs: number): void {
     entry.lastUsedMs = Math.max(entry.lastUsedMs, nowMs)
   }

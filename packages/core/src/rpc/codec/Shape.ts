@@ -50,7 +50,8 @@ export type Type = typeof Type.Type
 
 /**
  * `result` is the service's success value, or an item of its output stream. `input` is an item of its input
- * stream. `flow` states which of these streams exist, in words such as "no stream" or "a stream in".
+ * stream, or an empty union if it has none. `flow` states which of these streams exist, in words such as
+ * "no stream" or "a stream in".
  *
  * @category schemas
  */
@@ -178,7 +179,9 @@ const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {
   const text = check.annotations?.expected ?? "checked"
   const { id = text, payload: settingsByName } = representationOf(check)
   const settings = Object.entries(settingsByName ?? {})
-  const bounds = settings.filter(([key, arg]) => /min|max/i.test(key) && typeof arg === "number")
-  const others = settings.filter((setting) => !bounds.includes(setting))
-  return [{ id: [id, ...others].join(), text, bounds: Object.fromEntries(bounds) }]
+  const bounds = settings.filter(
+    ([key, value]) => /min|max/i.test(key) && typeof value === "number"
+  )
+  const otherSettings = settings.filter((setting) => !bounds.includes(setting))
+  return [{ id: [id, ...otherSettings].join(), text, bounds: Object.fromEntries(bounds) }]
 }

@@ -1,7 +1,7 @@
 /**
  * Checks RA11 (Raft figure 2): a node persists its term, vote and log before it sends a message that depends
- * on them. Such a message promises durability. Requesting or granting a pre-vote is exempt, but rejecting one
- * is not.
+ * on them. Such a message promises durability. Requesting or granting a pre-vote is exempt, because those
+ * messages carry a future term. A rejection carries the node's own term, so it is checked.
  *
  * A vote request states the candidate's term and last entry. If a crash could lose them, a delayed vote might
  * elect the restarted node in the same term with a shorter log.
@@ -18,24 +18,23 @@ export const promisesAfterPersist: Invariant = {
   on: ["Sent"],
   make: () => (_, event) => {
     if (event._tag !== "Sent") return undefined
-    const problem = checkPersisted(event.message, event.node)
+    const problem = describeUnpersisted(event.message, event.node)
     return problem === undefined
       ? undefined
       : `${event.node.name} sent ${event.message._tag} of term ${event.message.term} to ${event.message.to}, but ${problem}`
   }
 }
 
-const checkPersisted = (message: Message, { disk, raft }: SimNode): string | undefined => {
+const describeUnpersisted = (message: Message, { disk, raft }: SimNode): string | undefined => {
   const { hardState, lastIndex } = disk
   switch (message._tag) {
-    case "AppResp":
+    case "AppResp": {
       if (hardState.term < message.term) return `its disk has term ${hardState.term}`
-      // Only a rejection has a `hint`.
-      return message.hint === undefined &&
-        hardState.term === message.term &&
-        lastIndex < message.index
+      const isRejection = message.hint !== undefined
+      return !isRejection && hardState.term === message.term && lastIndex < message.index
         ? `its disk ends at ${lastIndex}, before ${message.index}`
         : undefined
+    }
     case "VoteResp":
       if (hardState.term < message.term) return `its disk has term ${hardState.term}`
       return message.granted && hardState.term === message.term && hardState.vote !== message.to

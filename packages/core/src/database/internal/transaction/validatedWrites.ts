@@ -28,8 +28,9 @@ import { type Backend, keysOf } from "./protocol.ts"
 import { findPendingUpgrades, validate } from "./validators.ts"
 
 /**
- * The number of striped locks. A write takes the lock of its first key, so writes to one document do not
- * conflict with each other. The number also bounds the writes in flight.
+ * The number of striped locks. A write takes the lock of the first document that it updates (of the
+ * collection, if the update names no id), so that such writes run in turn instead of conflicting. The number
+ * also bounds the writes in flight.
  */
 const lockCount = 128
 
@@ -46,7 +47,7 @@ const isRefusal = Schema.is(Refusal)
  * Makes the function that executes such a write. Each attempt previews the write, validates the outcome, and
  * commits with the preview's hash. Special cases:
  *
- * - A document has an earlier schema: the attempt migrates it, and fails with a conflict to be retried.
+ * - A document has an earlier schema: the attempt upgrades it, and fails with a conflict to be retried.
  * - The cloud's language has no previews: the write is committed without validation.
  * - The outcome is invalid, but the write has an idempotency key: an earlier call with that key may have
  *   succeeded, and then its stored result is returned.
@@ -68,18 +69,18 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
         { idempotencyKey, timeout }
       )
 
-    const migrations = yield* findPendingUpgrades(write, (read) =>
+    const upgrades = yield* findPendingUpgrades(write, (read) =>
       Effect.map(preview({ read }), ({ found }) => found)
     )
-    yield* Effect.forEach(migrations, (each) => tryReplace(backend.execute, each), {
+    yield* Effect.forEach(upgrades, (each) => tryReplace(backend.execute, each), {
       concurrency: 100
     })
-    if (migrations.length > 0) return yield* refuse(conflict)
+    if (upgrades.length > 0) return yield* refuse(conflict)
 
     const outcome = yield* Effect.result(preview({ write }))
     if (outcome._tag === "Failure") {
       if (isLanguageTooOld(outcome.failure)) return makeCommit()
-      // The preview's refusal is not final: this may be a retry, or a document may have expired meanwhile.
+      // The preview's refusal is not final: the write may be a retry, or a document may have expired.
       return isRefusal(outcome.failure)
         ? makeCommit(noMatchHash)
         : yield* Effect.fail(outcome.failure)
@@ -97,8 +98,9 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     Effect.flatMap(withIds(random, write), (writeWithIds) => {
       const refusal = Validate.check(writeWithIds)
       if (refusal !== undefined) return refuse(refusal)
-      // Only updates have validators, so there is a key. The generated ids are not part of it.
-      const stripe = Math.abs(Hash.string(keysOf({ write })[0]!)) % lockCount
+      // Only updates have validators, and `keysOf` has a key for each update.
+      const lockKey = keysOf({ write })[0]!
+      const stripe = Math.abs(Hash.string(lockKey)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
       return Effect.mapError(
         runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), timeout, lock),

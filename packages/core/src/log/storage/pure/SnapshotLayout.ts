@@ -13,6 +13,7 @@ import {
   writeMarker
 } from "./FormatMarker.ts"
 
+/** The data of a full chunk, without its checksum. Only the last chunk may be shorter. */
 export const chunkBytes = 256 * 1024
 export const checksumBytes = 4
 const strideBytes = chunkBytes + checksumBytes
@@ -25,7 +26,8 @@ const digestBytes = 32
  * checksum.
  */
 export const footerBytes = markerBytes + lengthBytes + digestBytes + checksumBytes
-const footerDigestAt = markerBytes + lengthBytes
+const footerLengthAt = markerBytes
+const footerDigestAt = footerLengthAt + lengthBytes
 const footerChecksumAt = footerBytes - checksumBytes
 
 export interface Footer {
@@ -35,20 +37,19 @@ export interface Footer {
   readonly digest: string
 }
 
-/** The size of the file for a snapshot that is `bytes` long. */
-export const fileBytes = (bytes: number): number =>
-  bytes + checksumBytes * Math.ceil(bytes / chunkBytes) + footerBytes
+export const fileBytes = (snapshotBytes: number): number =>
+  snapshotBytes + checksumBytes * Math.ceil(snapshotBytes / chunkBytes) + footerBytes
 
 /**
- * Locates the chunk that contains byte `offset` of a snapshot that is `bytes` long. `position` and `length`
- * are the chunk's range in the file, including its checksum.
+ * Locates the chunk that contains byte `offset` of the snapshot. `position` and `length` are the chunk's
+ * range in the file, including its checksum.
  */
 export const chunkAt = (
   offset: number,
-  bytes: number
+  snapshotBytes: number
 ): { readonly index: number; readonly position: number; readonly length: number } => {
   const index = Math.floor(offset / chunkBytes)
-  const length = Math.min(chunkBytes, bytes - index * chunkBytes) + checksumBytes
+  const length = Math.min(chunkBytes, snapshotBytes - index * chunkBytes) + checksumBytes
   return { index, position: index * strideBytes, length }
 }
 
@@ -71,8 +72,8 @@ export const encodeFooter = ({ bytes, digest }: Footer): Uint8Array => {
   const footer = new Uint8Array(footerBytes)
   writeMarker(footer, magicNumbers.snapshot)
   const view = new DataView(footer.buffer)
-  view.setUint32(markerBytes, bytes % 2 ** 32, true)
-  view.setUint32(markerBytes + 4, Math.floor(bytes / 2 ** 32), true)
+  view.setUint32(footerLengthAt, bytes % 2 ** 32, true)
+  view.setUint32(footerLengthAt + 4, Math.floor(bytes / 2 ** 32), true)
   for (let at = 0; at < digestBytes; at++)
     footer[footerDigestAt + at] = Number.parseInt(digest.slice(2 * at, 2 * at + 2), 16)
   view.setUint32(footerChecksumAt, Crc32c.of(footer.subarray(0, footerChecksumAt)), true)
@@ -86,7 +87,8 @@ export const decodeFooter = (footer: Uint8Array, fileSize: number): Footer | und
   const view = new DataView(footer.buffer, footer.byteOffset)
   const checksum = Crc32c.of(footer.subarray(0, footerChecksumAt))
   if (view.getUint32(footerChecksumAt, true) !== checksum) return undefined
-  const bytes = view.getUint32(markerBytes, true) + view.getUint32(markerBytes + 4, true) * 2 ** 32
+  const bytes =
+    view.getUint32(footerLengthAt, true) + view.getUint32(footerLengthAt + 4, true) * 2 ** 32
   if (fileBytes(bytes) !== fileSize) return undefined
   return { bytes, digest: hex(footer.subarray(footerDigestAt, footerChecksumAt)) }
 }
