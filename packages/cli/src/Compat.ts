@@ -41,7 +41,7 @@ export const compat = Command.make(
       lines.push(newClients.compatible ? "Deploy in any order." : "Deploy the nodes first.")
     yield* report({ services, oldClients, newClients }, lines.join("\n"))
     if (oldClients.compatible) {
-      // Exit explicitly: a timer or a socket of the imported modules would keep the process alive.
+      // Exits once stdout is flushed: a timer or socket of the imported modules would keep the process alive.
       return void process.stdout.write("", () => process.exit(0))
     }
     return yield* failCommand(
@@ -80,11 +80,9 @@ const childrenOf = (value: unknown): Iterable<unknown> => {
   if (Predicate.hasProperty(value, "requests") && value.requests instanceof Map)
     return value.requests.values()
   const prototype: unknown = Object.getPrototypeOf(Object(value))
-  return [null, Object.prototype, Array.prototype].some(
-    (plainPrototype) => plainPrototype === prototype
-  )
-    ? Object.values(Object(value))
-    : []
+  const isPlain =
+    prototype === null || prototype === Object.prototype || prototype === Array.prototype
+  return isPlain ? Object.values(Object(value)) : []
 }
 
 const paddedSeverityLabels = {

@@ -25,9 +25,11 @@ const increment = {
   upsert: true
 } as const
 
+const longestKey = (n: number) => `${n}`.padStart(128, "k")
+
 export const keys: Scenario = (client) => {
   const write = (n: number, options: WriteOptions = longTimeout) =>
-    client.documents.execute(increment, { ...options, idempotencyKey: `${n}`.padStart(128, "k") })
+    client.documents.execute(increment, { ...options, idempotencyKey: longestKey(n) })
   return {
     "1,000,000 idempotency keys": Effect.andThen(
       makeOperations(client).create(),
@@ -60,6 +62,7 @@ export const results: Scenario = (client) => {
   const writeInEachSession = (seq: number, ack: number) =>
     Effect.andThen(
       send(() => sessionIds.map((id) => encodeIncrement(id, seq, ack))),
+      // For its statistics, each node computes the digest of its database.
       client.collectStats
     )
   return {

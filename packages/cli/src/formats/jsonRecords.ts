@@ -18,13 +18,15 @@ export interface LocatedDocument {
 }
 
 export const toLines = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
-  Stream.mapArray(documents, (page) => [
-    page.map((document) => `${stringify(document)}\n`).join("")
+  Stream.mapArray(documents, (batch) => [
+    batch.map((document) => `${stringify(document)}\n`).join("")
   ])
 
 export const toArray = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
   Stream.intersperseAffixes(
-    Stream.mapArray(documents, (page) => [page.map((document) => stringify(document)).join(",\n")]),
+    Stream.mapArray(documents, (batch) => [
+      batch.map((document) => stringify(document)).join(",\n")
+    ]),
     { start: "[\n", middle: ",\n", end: "\n]\n" }
   )
 
@@ -48,12 +50,14 @@ const parsePart = ({ line, ...part }: Part) =>
     ? failCommand(`line ${line}: ${part.issue}`)
     : Effect.mapBoth(parse(part.text), {
         onSuccess: (document): LocatedDocument => ({ document, line }),
-        // The parser counts lines from the start of the part. Convert its number to a line of the file.
-        onFailure: (issue) =>
-          new UserError({
-            issue: `line ${line}: ${issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) => String(line + Number(lineInPart) - 1))}`
-          })
+        onFailure: (issue) => new UserError({ issue: `line ${line}: ${withFileLine(issue, line)}` })
       })
+
+/** The parser counts lines from the start of the part. Converts the line in `issue` to one of the file. */
+const withFileLine = (issue: string, firstLine: number) =>
+  issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) =>
+    String(firstLine + Number(lineInPart) - 1)
+  )
 
 /** Well above the limit of a stored document, to allow for indentation and escapes. */
 const textMaxLength = 8 * 1024 * 1024
@@ -71,7 +75,7 @@ class Splitter {
 
   push(chunk: string): Array<Part> {
     const parts: Array<Part> = []
-    let start = 0
+    let documentStart = 0
     for (let at = 0; at < chunk.length; at += 1) {
       const character = chunk[at]!
       if (character === "\n") this.#line += 1
@@ -80,12 +84,12 @@ class Splitter {
         if (this.#depth === 0)
           parts.push({
             line: this.#current.line,
-            text: this.#current.text + chunk.slice(start, at + 1)
+            text: this.#current.text + chunk.slice(documentStart, at + 1)
           })
       } else if (character === "{") {
         this.#depth = 1
         this.#current = { line: this.#line, text: "" }
-        start = at
+        documentStart = at
       } else if (character === (this.#isInArray ? "]" : "[")) this.#isInArray = !this.#isInArray
       else if (!/[\s,]/.test(character)) {
         const [found] = chunk.slice(at, at + 40).split(/[\r\n]/)
@@ -93,7 +97,7 @@ class Splitter {
       }
     }
     if (this.#depth === 0) return parts
-    this.#current.text += chunk.slice(start)
+    this.#current.text += chunk.slice(documentStart)
     if (this.#current.text.length > textMaxLength)
       parts.push({
         line: this.#current.line,

@@ -41,7 +41,7 @@ const earliestFirst = [
 const deleteBatchSize = 1000
 const pollWaitMaxMs = 5000
 
-const toQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
+const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.mapError(
     effect,
     (cause) => new PersistedQueue.PersistedQueueError({ message: cause.message, cause })
@@ -73,6 +73,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
         { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
       ]
       const endedJob = { _id, state: { $ne: "pending" } }
+      // With `untilExecuted`, an ended job with this id does not count as a duplicate.
       if (deduplicate === "untilExecuted")
         operations.unshift({ _tag: "DeleteDocuments", collection, filter: endedJob })
       // If the queue already has a job with this id, the offer has no effect.
@@ -81,10 +82,10 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
         (error) => reasonOf(error)._tag === "DuplicateKey",
         () => Effect.void
       )
-    }, toQueueError),
+    }, mapToQueueError),
     take: yield* makeTake(leaseMs),
     cleanup: ({ failedTimeToLive, timeToLive }) =>
-      toQueueError(
+      mapToQueueError(
         Effect.andThen(
           deleteOlder("completed", timeToLive),
           deleteOlder("failed", failedTimeToLive)
@@ -137,6 +138,7 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
       )
     )
 
+  /** Leases the earliest due job. When the caller's scope closes, its exit is stored as the job's outcome. */
   const claimNext = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
     const { found } = yield* documents.execute({
       _tag: "UpdateDocuments",
@@ -180,7 +182,7 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     yield* renew.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
     const { element, id } = JSON.parse(job.item) as { element: unknown; id: string }
     return { id, element, attempts: job.attempts }
-  }, toQueueError)
+  }, mapToQueueError)
 })
 
 /** Waits without writing, until this node's replica has a job that seems due. */

@@ -40,8 +40,8 @@ export type Consistency = typeof Consistency.Type
  */
 export interface WriteOptions {
   /**
-   * Writes with the same key take effect once, and all return the first result. They must be identical,
-   * including schema defaults that vary, such as a timestamp. Default: a new key.
+   * Writes with the same key take effect once, and all return the first result. The writes must be
+   * identical, even in a value that a schema's default generates, such as a timestamp. Default: a new key.
    */
   readonly idempotencyKey?: string | undefined
   /** Default 10 s. If the outcome is still unknown by then, the write fails with `Ambiguous`. */
@@ -163,7 +163,7 @@ export interface WatchSpec {
 
 /**
  * `E` is the errors that an implementation adds, such as a client's `CallError`. Nodes and clients have all
- * members. The optional ones let an implementation that was written for an earlier release compile.
+ * members. Some are optional only so that an implementation written for an earlier release still compiles.
  *
  * @category models
  * @since 0.1.0

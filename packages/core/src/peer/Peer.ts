@@ -249,7 +249,7 @@ const make = Effect.fnUntraced(function* (
   )
   const callMethods = Connections.makeCallMethods({
     ...connections,
-    get: (other) => provideDeps(connections.get(other))
+    get: (peerId) => provideDeps(connections.get(peerId))
   })
   const peer: Peer["Service"] = Peer.of({
     id,
@@ -333,7 +333,6 @@ const findPeer = Effect.fnUntraced(function* (nameOrId: string) {
   // A peer's id is the hash of the key that signed its card.
   const id = signerOf(card)
   const { name } = yield* Card.verify(card, id, cloud)
-  return id === normalized || name === normalized
-    ? { id, name }
-    : yield* new BadSignature({ kind: "card" })
+  const isRequestedPeer = id === normalized || name === normalized
+  return isRequestedPeer ? { id, name } : yield* new BadSignature({ kind: "card" })
 })

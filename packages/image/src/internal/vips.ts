@@ -38,8 +38,8 @@ export const untrustedInput = {
 } as const satisfies SharpOptions
 
 /**
- * Runs a pipeline, which has a timeout only if `open` created it. An exception other than a timeout is taken
- * for a corrupt image, and fails with `onDamaged()`. Without that callback, it is a defect.
+ * Runs a pipeline, which has a timeout only if `open` created it. If `onDamaged` is given, any exception
+ * other than a timeout counts as a damaged image, and fails with `onDamaged()`. Otherwise it is a defect.
  */
 export const run = <A, E = never>(
   pipeline: () => Promise<A>,
@@ -60,6 +60,7 @@ export const run = <A, E = never>(
 export const open = (input: Uint8Array, options: SharpOptions): Sharp =>
   sharp(input, options).timeout({ seconds: timeoutSeconds })
 
+/** A second run of `harden` would block all formats for a moment, while other threads may be decoding. */
 let isHardened = false
 
 /**

@@ -1,6 +1,5 @@
 /** Appends a leader's new entries to its own log. */
-import type { Entry } from "../Entry.ts"
-import { entryBytes } from "../Entry.ts"
+import { type Entry, entryBytes } from "../Entry.ts"
 import type { LogTime } from "../LogIndex.ts"
 import type { State } from "../State.ts"
 

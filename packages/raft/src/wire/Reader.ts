@@ -1,6 +1,6 @@
 /**
  * Decodes what a `Writer` wrote, and never throws. At the first error the reader sets `error`, skips to
- * the end, and returns zeros and empty values from then on. Check `error` after reading.
+ * the end, and returns zeros and empty values from then on. After reading, call `finish` or check `error`.
  *
  * The reader accepts only the canonical encoding of each value, so decoding and encoding again gives the
  * same bytes.

@@ -6,8 +6,6 @@
  * - string: length in bytes, then UTF-8. A lone surrogate is encoded like any other three-byte code point, so
  *   that every string round-trips (WTF-8).
  * - byteArray: length, then the bytes.
- *
- * If `initialCapacity` is too small, the buffer grows, which only costs time.
  */
 import { invariant } from "../invariant.ts"
 import { Slab } from "./Slab.ts"
@@ -22,6 +20,7 @@ export class Writer {
   private bytes: Uint8Array<ArrayBuffer>
   private length = 0
 
+  /** If `initialCapacity` is too small, the buffer grows, which only costs time. */
   constructor(initialCapacity: number) {
     this.bytes = slab.allocate(initialCapacity)
   }

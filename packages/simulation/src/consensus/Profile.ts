@@ -14,11 +14,11 @@ export interface Profile {
   readonly tickJitterMs: number
   /** The fixed part of a message's network delay. */
   readonly delayMinMs: number
-  /** The jitter: the maximum of the random part that is added to `delayMinMs`. */
+  /** The maximum of the random part (jitter) that is added to `delayMinMs`, not of the whole delay. */
   readonly delayMaxMs: number
   readonly lossRatio: number
   readonly duplicateRatio: number
-  /** The fraction of messages whose jitter is `stragglerMs` instead. They may arrive several terms late. */
+  /** The fraction of messages whose jitter is up to `stragglerMs`. They may arrive several terms late. */
   readonly stragglerRatio: number
   readonly stragglerMs: number
   /** The range of the time that a disk sync takes. */
@@ -26,11 +26,9 @@ export interface Profile {
   readonly syncMaxMs: number
   /** The maximum delay before the state machine applies the next group of committed entries. */
   readonly applyMaxMs: number
-  /** The maximum delay between applying entries and reporting `Applied` to the Raft core. */
+  /** The maximum delay between applying entries and reporting `Applied` to Raft. */
   readonly applyReportMaxMs: number
-  /**
-   * How long events may accumulate before the core's output is taken. With 0, it is taken after each event.
-   */
+  /** How long events may accumulate before Raft's output is taken. With 0, it is taken after each event. */
   readonly batchWindowMaxMs: number
   /** Reports `Persisted` once per sync instead of once per write (`Batch`) that the sync covers. */
   readonly mergesBatches: boolean
@@ -53,11 +51,12 @@ export interface Profile {
   /** Commands are padded by up to this much, to vary the entry size. */
   readonly paddingMaxBytes: number
   readonly clientTimeoutMs: number
-  /** Clocks of nodes differ by up to this much, in either direction. */
+  /** Each node's clock is ahead of or behind the simulated time by up to this much. */
   readonly clockSkewMs: number
   readonly config: NodeConfig
 }
 
+/** A change to the order of the draws changes the profile of every seed. */
 export const drawProfile = (seed: number): Profile => {
   const random = new Random(seed, "profile")
   const isNetworkReliable = random.chance(0.15)

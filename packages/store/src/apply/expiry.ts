@@ -97,7 +97,7 @@ export const dueMs = ({ collections }: State): number => {
   return earliest
 }
 
-/** Scans the collection's expiry index, if it has one, up to `time`. Dates sort after all other types. */
+/** Scans the documents that have expired by `time`. Undefined if the collection has no expiry index. */
 const scanExpired = (
   { indexes }: Collection,
   time: number
@@ -106,6 +106,7 @@ const scanExpired = (
   if (index === undefined) return undefined
   const compareToRange = (key: IndexKey) => {
     const date = KeyText.shallowValueAt(key, 0)
+    // Other values never expire. They all sort before dates, and so before the range.
     if (!isDate(date)) return -1
     return date.getTime() > time ? 1 : 0
   }

@@ -1,7 +1,7 @@
 /** Builds the refusal of an invalid query, and validates the options that all kinds of query share. */
 import type { InvalidQuery } from "../command/Refusal.ts"
 
-/** @category models */
+/** An `InvalidQuery` as plain data, not as an instance of the error class. @category models */
 export type QueryRefused = typeof InvalidQuery.Encoded
 
 /** @category constructors */

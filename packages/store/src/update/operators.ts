@@ -50,6 +50,7 @@ export const withStorable = <A>(operand: Value, make: (value: Value) => A): A | 
   return measured._tag === "Issue" ? measured : make(normalizeValue(operand))
 }
 
+/** With `sign` 1, the greater value wins; with -1, the smaller. */
 const minOrMax =
   (sign: 1 | -1): Operator =>
   (operand) =>
@@ -78,7 +79,9 @@ export const mul: Operator = (factor) => {
   return (current = 0) => {
     if (typeof current !== "number") return Issue.make("mul needs a number, and this is not one")
     const product = current * factor
-    return Number.isSafeInteger(current) && Math.abs(product) > Number.MAX_SAFE_INTEGER
+    const isIntegerOverflow =
+      Number.isSafeInteger(current) && Math.abs(product) > Number.MAX_SAFE_INTEGER
+    return isIntegerOverflow
       ? Issue.make("the product is beyond 2^53, where integers are not exact")
       : succeed(normalizeValue(product))
   }
@@ -102,7 +105,7 @@ export const copyFrom = (source: string): Compute | Issue.Issue => {
   const path = parsePath(source)
   if (path._tag === "Issue") return Issue.make(path.issue)
   return (current, _, document) => {
-    const found = path.segments.reduce(resolveSegment, document)
-    return succeed(found === undefined ? current : found)
+    const sourceValue = path.segments.reduce(resolveSegment, document)
+    return succeed(sourceValue === undefined ? current : sourceValue)
   }
 }

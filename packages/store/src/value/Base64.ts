@@ -7,10 +7,9 @@ const padding = 0x3d // "="
 const ascii = new TextDecoder()
 
 const notADigit = 64
-/** The digit value of each ASCII character. */
-const digits = new Uint8Array(128).fill(notADigit)
+const digitByCharCode = new Uint8Array(128).fill(notADigit)
 alphabet.forEach((charCode, digit) => {
-  digits[charCode] = digit
+  digitByCharCode[charCode] = digit
 })
 
 /** @category encoding */
@@ -35,11 +34,12 @@ export const decode = (text: string): Uint8Array | undefined => {
   const end = text.length - paddingLength
   let bitBuffer = 0
   for (let at = 0, to = 0; at < end; at += 1) {
-    const digit = digits[text.charCodeAt(at)] ?? notADigit
+    const digit = digitByCharCode[text.charCodeAt(at)] ?? notADigit
     if (digit === notADigit) return undefined
     bitBuffer = ((bitBuffer << 6) | digit) & 0xffffff
     if (at % 4 === 0) continue
     // The second, third and fourth digit of a group each complete a byte, and leave 4, 2 and 0 bits over.
+    // `out` keeps only the lowest 8 bits of the value.
     out[to] = bitBuffer >>> (6 - 2 * (at % 4))
     to += 1
   }

@@ -29,6 +29,7 @@ export const make = <S extends DocumentSchema, E>(
   ) =>
     Effect.flatMap(operation, (encoded) => documents.execute(encoded, { idempotencyKey, timeout }))
 
+  // A result has `found` only if the write had the option `returning`.
   const withDecodedDocuments = (written: Written) =>
     written.found === undefined
       ? Effect.succeed<unknown>(written)
@@ -37,7 +38,7 @@ export const make = <S extends DocumentSchema, E>(
           found,
           document: found[0]?.document
         }))
-  // TypeScript cannot resolve the result type, which depends on the option `returning`.
+  // TypeScript cannot resolve the result type, which depends on that option.
   const decodeResult = <E2>(result: Effect.Effect<Written, E2>) =>
     Effect.flatMap(result, withDecodedDocuments) as never
   const write = (...args: Parameters<typeof execute>) => decodeResult(execute(...args))

@@ -54,7 +54,7 @@ const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array
 export type SealedShare = typeof SealedShare.Type
 
 export const collections = {
-  /** `edition` is the version of the peer's catalog: it counts the changes to its published resources. */
+  /** `edition` counts the changes to the peer's published resources. */
   peers: Collection.make(`${systemPrefix}peers`, {
     document: Schema.Struct({ _id: PeerId, name: PeerName, card: Signed, edition: Schema.Natural }),
     indexes: [indexOn("name", { unique: true })]
@@ -92,7 +92,7 @@ export const collections = {
         isRevoked: Schema.Boolean,
         expiresMs: ExpiresMs
       }),
-      /** The grant's revision: it counts the owner's changes. */
+      /** How many times the owner has changed the grant. */
       changes: Schema.Natural,
       until: ExpiryTime
     }),
@@ -140,6 +140,7 @@ export const collections = {
 type CollectionsByName = typeof collections
 export type Stored<Name extends keyof CollectionsByName> = Collection.Type<CollectionsByName[Name]>
 
+/** An operation for `commit`. It is an effect, because encoding its document can fail. */
 export type Operation = Effect.Effect<SingleOperation, InvalidDocument>
 
 export class Directory extends Context.Service<
@@ -164,7 +165,7 @@ export class Directory extends Context.Service<
       const { documents, time = Clock.currentTimeMillis } = yield* Database
       const { local } = yield* LogMember
       const creationFiber = yield* Collections.ensure(Object.values(collections))
-      // If a document does not decode, the read fails. A grant, a name or a key must not look absent.
+      // A document that does not decode fails the read, because a grant, name or key must not look absent.
       const clients = Record.map(collections, (collection: Collection.Any) =>
         Collection.over(documents, collection, { onUndecodable: "fail" })
       )
@@ -175,8 +176,8 @@ export class Directory extends Context.Service<
         ...(clients as unknown as Pick<Directory["Service"], keyof CollectionsByName>),
         cloud: local.info.cluster,
         awaitCollections: Fiber.join(creationFiber),
-        commit: (...all) =>
-          Effect.flatMap(Effect.all(all), (operations) =>
+        commit: (...unencoded) =>
+          Effect.flatMap(Effect.all(unencoded), (operations) =>
             documents.execute({ _tag: "Batch", operations })
           ),
         appliedTimeMs: time,
@@ -192,11 +193,11 @@ export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
 
 /** Reads `clock` at most once a second, and adds the time that has passed since. */
 const extrapolateClock = <E>(clock: Effect.Effect<number, E>) => {
-  let last = { clockMs: 0, monotonicMs: -Infinity }
+  let last = { clockMs: 0, readAtMs: -Infinity }
   return Effect.gen(function* () {
-    if ((yield* monotonicMs) - last.monotonicMs > 1000)
-      last = { clockMs: yield* clock, monotonicMs: yield* monotonicMs }
-    return last.clockMs + (yield* monotonicMs) - last.monotonicMs
+    if ((yield* monotonicMs) - last.readAtMs > 1000)
+      last = { clockMs: yield* clock, readAtMs: yield* monotonicMs }
+    return last.clockMs + (yield* monotonicMs) - last.readAtMs
   })
 }
 
@@ -206,7 +207,7 @@ export const dayMs = 24 * 60 * 60_000
 export const expiresIn = (ms: number) =>
   Directory.use(({ logTimeMs }) => Effect.map(logTimeMs, (now) => DateTime.makeUnsafe(now + ms)))
 
-/** Unwraps the result of a `get` to the document found, or undefined. */
+/** Turns the `Option` that a `get` returns into its value, or undefined. */
 export const orUndefined = <A, E>(get: Effect.Effect<Option.Option<A>, E>) =>
   Effect.map(get, Option.getOrUndefined)
 
@@ -258,7 +259,7 @@ const backOffOrFail = (error: ReadOrWriteError): Effect.Effect<void, DatabaseErr
           orElse: () => backOffOrFail(new Unavailable({ reason: "Joining" }))
         })
       )
-    // A redirect ends the handler. If there is none, as when too little time is left, the call fails.
+    // A redirect ends the handler. Without one, as when too little time is left, the call fails with `error`.
     case "Unavailable":
       return Effect.andThen(redirectUnavailable(error), error)
     case "Ambiguous":

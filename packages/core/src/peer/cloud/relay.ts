@@ -24,8 +24,8 @@ interface RelaySession {
   /** The peer that asked for the connection. The session counts towards its `relaysOfPeerMax`. */
   readonly caller: PeerId
   /** The peer that connected first. Its fiber forwards both directions. */
-  readonly first: PeerId
-  readonly second: Deferred.Deferred<Connection>
+  readonly firstPeer: PeerId
+  readonly secondConnection: Deferred.Deferred<Connection>
   readonly ended: Deferred.Deferred<void>
 }
 
@@ -38,7 +38,7 @@ export const layer = Layer.effect(
 
     const waitAndForward = Effect.fnUntraced(function* (
       request: ConnectRequest,
-      first: PeerId,
+      firstPeer: PeerId,
       connection: Connection
     ) {
       const callerSessions = Array.from(sessions.values()).filter(
@@ -47,9 +47,9 @@ export const layer = Layer.effect(
       if (callerSessions.length >= limits.relaysOfPeerMax)
         return yield* Effect.fail(relayLimitReason)
       if (sessions.size >= limits.relaysMax) return yield* Effect.fail("it is full (relaysMax)")
-      const second = Deferred.makeUnsafe<Connection>()
+      const secondConnection = Deferred.makeUnsafe<Connection>()
       const ended = Deferred.makeUnsafe<void>()
-      sessions.set(request.session, { caller: request.from, first, second, ended })
+      sessions.set(request.session, { caller: request.from, firstPeer, secondConnection, ended })
       yield* Effect.addFinalizer(() => {
         sessions.delete(request.session)
         return Deferred.succeed(ended, undefined)
@@ -57,7 +57,7 @@ export const layer = Layer.effect(
       // A peer sends nothing before it gets `pairedFrame`, so `receive` ends only if the peer disconnects.
       const leftOrTimedOut = Effect.ignore(Effect.timeout(connection.receive, pairTimeout))
       const other = yield* Effect.raceFirst(
-        Deferred.await(second),
+        Deferred.await(secondConnection),
         Effect.andThen(leftOrTimedOut, Effect.fail("the other peer did not come"))
       )
       yield* forward(connection, other, limits)
@@ -74,9 +74,10 @@ export const layer = Layer.effect(
         const session = sessions.get(sessionId)
         if (session === undefined) return yield* waitAndForward(request, peer, connection)
         // A peer may connect to itself, and is then both the first and the second.
-        const isSecondPeer = session.first !== peer || request.from === request.to
-        if (!isSecondPeer || !(yield* Deferred.succeed(session.second, connection)))
-          return yield* Effect.fail("this peer is in the call already")
+        const isSecondPeer = session.firstPeer !== peer || request.from === request.to
+        const hasJoined =
+          isSecondPeer && (yield* Deferred.succeed(session.secondConnection, connection))
+        if (!hasJoined) return yield* Effect.fail("this peer is in the call already")
         yield* Deferred.await(session.ended)
       },
       // On a failure, the peer gets the reason as its only frame.
@@ -86,22 +87,25 @@ export const layer = Layer.effect(
   })
 )
 
-/** Forwards frames both ways until either connection ends, both are idle, or `relayBytesMax` is reached. */
+/**
+ * Sends `pairedFrame` to both peers. Then forwards frames both ways, at a limited rate, until either
+ * connection ends, both are idle, or `relayBytesMax` is reached.
+ */
 export const forward = Effect.fnUntraced(function* (
   one: Connection,
   other: Connection,
   limits: PeerLimits
 ) {
-  let bytes = 0
+  let forwardedBytes = 0
   /** The time by which the frames so far would have been sent at the allowed rate. */
   let sendAtMs = yield* monotonicMs
 
   const pump = Effect.fnUntraced(function* (from: Connection, to: Connection) {
     yield* to.send(utf8(pairedFrame))
-    while (bytes < limits.relayBytesMax) {
+    while (forwardedBytes < limits.relayBytesMax) {
       for (const frame of yield* from.receive) {
         const nowMs = yield* monotonicMs
-        bytes += frame.length
+        forwardedBytes += frame.length
         sendAtMs =
           Math.max(sendAtMs, nowMs) +
           (1000 * Math.max(frame.length, frameCostBytes)) / limits.relayBytesPerSecond

@@ -70,11 +70,12 @@ const cache = new WeakMap<Service.Any, ServiceCodec>()
 export const of = (service: Service.Any): ServiceCodec => {
   const cached = cache.get(service)
   if (cached !== undefined) return cached
+  // An untyped caller may pass anything, such as the name of a service.
   if (!Schema.isSchema(service?.payloadSchema))
     throw new TypeError(
       `call takes a service, as in class Shout extends Service.make("Shout", { ... }) {}; to call a service by name, send the request with sendData`
     )
-  const { always, repeat, waits } = Service.optionsOf(service)
+  const { always: isAlwaysServed, repeat, waits: isLongPoll } = Service.optionsOf(service)
   const { streamKind } = Parts.of(service)
   /**
    * The connections to nodes whose schemas differ. Each maps to a difference with which no call can succeed,
@@ -87,7 +88,7 @@ export const of = (service: Service.Any): ServiceCodec => {
   const codec: ServiceCodec = {
     repeat,
     streamKind,
-    countsTowardLimits: !always && !waits && streamKind === undefined,
+    countsTowardLimits: !isAlwaysServed && !isLongPoll && streamKind === undefined,
     acceptsCompact: (connection) => modeFor(connection) === "compact",
     encode: (payload, connection) => {
       const incompatibility = connection && mismatched.get(connection)
@@ -116,15 +117,15 @@ const shapeBytesMax = 128 * 1024
 const findIncompatibility = (service: Service.Any, encodedShape: Uint8Array) =>
   (encodedShape.length > shapeBytesMax ? Option.none() : Shape.decode(encodedShape)).pipe(
     Option.flatMap((nodeShape) => Option.liftThrowable(compare)(Shape.of(service), nodeShape)),
-    Option.flatMapNullishOr((diffs) => diffs.find(({ severity }) => severity === "all"))
+    Option.flatMapNullishOr((differences) => differences.find(({ severity }) => severity === "all"))
   )
 
 /** A reply can fail to decode even if the schema hashes are equal, because they omit refinements. */
 const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
   const { path, readerType } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
   const writerType = error._tag === "ValueMismatch" ? error.writerType : "another value"
-  // `true`: the handler has run.
-  return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, true)
+  const hasHandlerStarted = true
+  return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, hasHandlerStarted)
 }
 
 const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {
@@ -160,11 +161,11 @@ const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {
     input: input && { ...input, encode: withLossCheck(input.encode, Schema.Array(parts.input!)) },
     output: output && { decode: (batch) => orVersionMismatch("result", output.decode(batch)) }
   }
-  const encode = withLossCheck(payload.encode, parts.payload)
+  const encodePayload = withLossCheck(payload.encode, parts.payload)
   return (value: unknown): Effect.Effect<EncodedRequest, CodecError> => {
-    const body = encode(value)
-    return isSuccessExit(body)
-      ? Exit.succeed({ target, body: body.value, codecs })
-      : Effect.map(body, (body) => ({ target, body, codecs }))
+    const encoded = encodePayload(value)
+    return isSuccessExit(encoded)
+      ? Exit.succeed({ target, body: encoded.value, codecs })
+      : Effect.map(encoded, (body) => ({ target, body, codecs }))
   }
 }

@@ -25,15 +25,15 @@ export const healthChecks = Effect.gen(function* () {
   return {
     ready: Option.isSome(node) ? checkNodeReady(node.value) : checkSomeNodeReady(client),
     // Probes share a result, so their rate does not set the rate of log entries. The check is
-    // uninterruptible, because the cache abandons a write once all its probes are interrupted.
+    // uninterruptible: if all its probes were interrupted, the cache would start a new write for the next.
     writes: Effect.uninterruptible(
       yield* Effect.cachedWithTTL(checkWritesCommit(documents), "500 millis")
     )
   }
 })
 
-const checkNodeReady = ({ state }: CloudNode["Service"]): Check =>
-  Effect.flatMap(state, (state) =>
+const checkNodeReady = (node: CloudNode["Service"]): Check =>
+  Effect.flatMap(node.state, (state) =>
     state === "ready" ? Effect.void : Effect.fail(`the node is ${state}`)
   )
 

@@ -23,12 +23,12 @@ export const leaderAppendOnly: Invariant = {
     return (_, event) => {
       if (event._tag !== "Stepped" && event._tag !== "Started") return undefined
       const { nodeIndex, raft, name } = event.node
-      const previous = logEndByNode[nodeIndex]
       if (event._tag === "Started" || raft?.role !== "leader") {
-        if (previous !== undefined) logEndByNode[nodeIndex] = undefined
+        logEndByNode[nodeIndex] = undefined
         return undefined
       }
       const { log, term } = raft
+      const previous = logEndByNode[nodeIndex]
       if (previous === undefined || previous.term !== term) {
         logEndByNode[nodeIndex] = {
           term,
@@ -43,10 +43,7 @@ export const leaderAppendOnly: Invariant = {
       const isCompacted = previous.lastIndex < log.firstIndex
       if (previous.lastEntry !== undefined && !isCompacted) {
         const current = log.entry(previous.lastIndex)
-        if (
-          current !== previous.lastEntry &&
-          (current === undefined || !sameEntry(current, previous.lastEntry))
-        ) {
+        if (current === undefined || !sameEntry(current, previous.lastEntry)) {
           return `${name} leads term ${term} and replaced entry ${previous.lastIndex}`
         }
       }

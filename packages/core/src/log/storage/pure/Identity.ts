@@ -67,5 +67,6 @@ export const decodeIdentity = (
     incarnation: reader.string(),
     quarantineNumber: reader.varint()
   })
-  return "problem" in decoded ? undefined : decoded
+  const isMalformed = "problem" in decoded
+  return isMalformed ? undefined : decoded
 }
