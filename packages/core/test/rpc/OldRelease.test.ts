@@ -1,6 +1,9 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as Fingerprint from "../../src/rpc/codec/Fingerprint.ts"
+import * as Service from "../../src/rpc/Service.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { Base, Echo, Length, startClient, startNode } from "../cloud/cloud.ts"
@@ -42,6 +45,12 @@ simulated(
       )
       assert.deepStrictEqual(yield* client.call(Length, { text: "four" }), { length: 4 })
       assert.deepInclude(yield* Effect.flip(client.call(Length, { text: "" })), { why: "empty" })
+      const Changed = Service.make("Length", { payload: Schema.Boolean })
+      assert.deepInclude(yield* Effect.flip(client.call(Changed, true)), {
+        _tag: "VersionMismatch",
+        ours: Fingerprint.of(Changed),
+        theirs: Fingerprint.of(Length)
+      })
       const large = new Uint8Array(1_000_000).fill(7)
       assert.deepStrictEqual(yield* client.call(Echo, large), large)
       const heads = Wire.headCodecOf(1)

@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
@@ -6,6 +7,7 @@ import * as TestClock from "effect/testing/TestClock"
 import * as NodeReport from "../../src/cloud/NodeReport.ts"
 import * as ServerConnection from "../../src/rpc/ServerConnection.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
+import type { Respond } from "../../src/rpc/Server.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import type { Connection } from "../../src/transport/Transport.ts"
@@ -21,16 +23,18 @@ const upload: Wire.RequestHead = {
 }
 
 /** Serves a fake client or node that the test controls, and records the reports received. */
-const serve = Effect.fnUntraced(function* (node?: NodeId) {
+const serve = Effect.fnUntraced(function* (node?: NodeId, overrides?: Partial<Connection>) {
   const started: Array<Uint8Array> = []
   const reports: Array<readonly [from: NodeId, about: NodeId]> = []
   const alive: Array<NodeId> = []
+  const responders: Array<Respond> = []
   const said = yield* Queue.unbounded<Uint8Array>()
   const connection: Connection = {
     remote: "a client",
     send: () => Effect.void,
     receive: Effect.map(Queue.take(said), (frame) => [frame]),
-    close: Effect.void
+    close: Effect.void,
+    ...overrides
   }
   const say = (frame: Uint8Array) => Queue.offer(said, frame)
   const context = {
@@ -40,7 +44,9 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
       connectionLimits: { requests: 256, bytes: 1000 },
       load: () => Effect.succeed({ inFlight: 0, queued: 0, meanMs: 0, version: 0, log: "" }),
       mayCall: () => true,
-      admit: () => ({ id: 1 }),
+      admit: (_caller: unknown, _head: unknown, respond: Respond) => ({
+        id: responders.push(respond)
+      }),
       start: (_: number, body: Uint8Array) => void started.push(body),
       recordProgress: () => {},
       cancel: () => {}
@@ -59,7 +65,7 @@ const serve = Effect.fnUntraced(function* (node?: NodeId) {
   const hello = { distri: 1, protocol: Handshake.protocol, release: "test", node }
   yield* say(new TextEncoder().encode(JSON.stringify(hello)))
   yield* TestClock.adjust("1 millis")
-  return { alive, reports, say, session, started }
+  return { alive, reports, responders, say, session, started }
 })
 
 describe("ServerConnection", () => {
@@ -85,6 +91,34 @@ describe("ServerConnection", () => {
       yield* TestClock.adjust("2 seconds")
       assert.include((yield* Fiber.join(session)).message, "silent for 60 s")
     })
+  )
+
+  it.effect.each([
+    { chunks: 5, secondsPerChunk: 20, closedAfterSeconds: undefined },
+    { chunks: 5, secondsPerChunk: 40, closedAfterSeconds: 30 },
+    { chunks: 50, secondsPerChunk: 20, closedAfterSeconds: 600 }
+  ])(
+    "a reply of $chunks chunks, read at $secondsPerChunk s each, is cut off after $closedAfterSeconds s",
+    ({ chunks, secondsPerChunk, closedAfterSeconds }) =>
+      Effect.gen(function* () {
+        let closedAtMs: number | undefined
+        const { responders, say } = yield* serve(undefined, {
+          send: (_head, body) =>
+            body?.length ? Effect.sleep(secondsPerChunk * 1000) : Effect.void,
+          close: Effect.map(Clock.currentTimeMillis, (nowMs) => void (closedAtMs ??= nowMs))
+        })
+        yield* say(Wire.encodeRequest(Wire.headCodecOf(2), 1, upload))
+        yield* TestClock.adjust("1 millis")
+        const startMs = yield* Clock.currentTimeMillis
+        const reply = responders[0]!(
+          { outcome: "success", body: new Uint8Array(chunks * Wire.chunkBytes) },
+          { inFlight: 0, queued: 0, meanMs: 0, version: 0, log: "" }
+        )!
+        const sent = yield* Effect.forkChild(Effect.exit(reply))
+        yield* TestClock.adjust("1 hour")
+        yield* Fiber.join(sent)
+        assert.strictEqual(closedAtMs && (closedAtMs - startMs) / 1000, closedAfterSeconds)
+      })
   )
 
   it.effect.each([0, 1, 4463, 4465, 70_000])(

@@ -314,7 +314,7 @@ export type Admit = (
   | { readonly refusal: RpcError; readonly body?: Uint8Array }
 
 /** The longest timeout of a call that does not stream: 10 minutes. */
-const timeoutMaxMs = 600_000
+export const timeoutMaxMs = 600_000
 
 /** `ServiceNotFound` lists at most this many services, so that the error fits in a reply's head (64 KiB). */
 const offeredMax = 50
@@ -394,12 +394,13 @@ export const makeAdmit = (options: {
   return { admit, mayCall }
 }
 
+/** The caller reads this error, so `ours` is the caller's side. */
 const mismatchError = (
-  { fingerprint: ours, streamKind, name }: Endpoint,
+  { fingerprint: theirs, streamKind, name }: Endpoint,
   { fingerprint, mode }: Target
 ) =>
   mode === "typed" || mode === "compact"
-    ? new VersionMismatch({ what: `the schema of ${name}`, ours, theirs: fingerprint ?? "none" })
+    ? new VersionMismatch({ what: `the schema of ${name}`, ours: fingerprint ?? "none", theirs })
     : schemaMismatch(name, {
         path: "the kind",
         caller: describeStreamKind(fingerprint),

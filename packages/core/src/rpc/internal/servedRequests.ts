@@ -2,6 +2,7 @@
  * Dispatches the frames of one inbound connection to `Server`, and sends the replies. `Wire.ts` describes the
  * kinds of frames.
  */
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { NodeId, UpdateInfo } from "../UpdateInfo.ts"
@@ -11,6 +12,7 @@ import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
 import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
 import * as Wire from "../Wire.ts"
+import { timeoutMaxMs } from "./requestTable.ts"
 
 /** The `id` of a request that `Server` has not admitted. */
 const noId = 0
@@ -216,17 +218,20 @@ export class ServedRequests {
     return offer(Wire.headBuffer, headBytes, body)
   }
 
-  /** Sends a reply, and closes the connection if that takes longer than `replyTimeout`. */
+  /**
+   * Sends a reply. Closes the connection if one frame takes longer than `replyTimeout`, or the whole reply
+   * longer than any caller waits.
+   */
   #replyWithTimeout(
     wireId: number,
     response: Response,
     load: Wire.LoadHead,
     id = noId
   ): Effect.Effect<void, ConnectionLost> {
-    return Effect.timeoutOrElse(this.#sendReply(wireId, response, load, id), {
-      duration: replyTimeout,
-      orElse: () => this.#connection.close
-    })
+    return this.#sendReply(wireId, response, load, id).pipe(
+      Effect.timeout(timeoutMaxMs),
+      Effect.catchTag("TimeoutError", () => this.#connection.close)
+    )
   }
 
   #sendReply(
@@ -234,9 +239,12 @@ export class ServedRequests {
     response: Response,
     load: Wire.LoadHead,
     id: number
-  ): Effect.Effect<void, ConnectionLost> {
-    const send: Connection["send"] = (...parts) =>
-      Effect.map(this.#connection.send(...parts), () => this.#server.recordProgress(id))
+  ): Effect.Effect<void, ConnectionLost | Cause.TimeoutError> {
+    const send = (head: Uint8Array, part: Uint8Array) =>
+      this.#connection.send(head, part).pipe(
+        Effect.timeout(replyTimeout),
+        Effect.map(() => this.#server.recordProgress(id))
+      )
     const { body = new Uint8Array(), ...headFields } = response
     const head = Wire.encodeReply(this.#headCodec, wireId, {
       ...headFields,
