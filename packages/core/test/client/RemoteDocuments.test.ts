@@ -1,5 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as TestClock from "effect/testing/TestClock"
 import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
 import { CursorElsewhere } from "../../src/database/DatabaseError.ts"
@@ -42,6 +44,26 @@ it.effect("[DB19] retries a snapshot read if only the connection to its node was
     }) as RemoteDocuments.Call
     const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
     assert.strictEqual((yield* read({ collection: "a" }, { cursor: "c" })).version, page.version)
+  })
+)
+
+it.effect("[DB19] all attempts of a snapshot read share its timeout", () =>
+  Effect.gen(function* () {
+    const timeouts: Array<unknown> = []
+    const call = ((_service, _payload, { node, timeout } = {}) => {
+      const error =
+        node === undefined
+          ? new CursorElsewhere({ home: address(7401) })
+          : new UnknownOutcome({ service, node })
+      const record = Effect.sync(() => timeouts.push(timeout))
+      return Effect.andThen(record, Effect.delay(Effect.fail(error), 300))
+    }) as RemoteDocuments.Call
+    const { read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
+    const page = read({ collection: "a" }, { cursor: "c", timeout: 1000 })
+    const fiber = yield* Effect.forkChild(Effect.flip(page))
+    yield* TestClock.adjust(1000)
+    yield* Fiber.join(fiber)
+    assert.deepStrictEqual(timeouts, [1000, 700, 400])
   })
 )
 

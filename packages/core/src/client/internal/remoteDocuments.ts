@@ -15,6 +15,7 @@ import {
 } from "../../database/DatabaseServices.ts"
 import { Aggregate, Explain, Find } from "../../database/QueryServices.ts"
 import { pickDefined } from "../../database/internal/pickDefined.ts"
+import { millisOf } from "../../millisOf.ts"
 import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
@@ -50,7 +51,10 @@ export const make = Effect.fnUntraced(function* (
   // Reads prefer the services that every release offers. Only `skip` and text search need the newer `Find`,
   // `Aggregate` and `Explain` (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
-    read: (query, { consistency, cursor, limit, maxLag, mode, skip = 0, timeout } = {}) => {
+    read: (
+      query,
+      { consistency, cursor, limit, maxLag, mode, skip = 0, timeout = defaultTimeout } = {}
+    ) => {
       const refused = checkSkipAndLimit(skip)
       if (refused !== undefined) return Effect.fail(new InvalidQuery(refused))
       const pageOptions = {
@@ -62,17 +66,18 @@ export const make = Effect.fnUntraced(function* (
         skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: definedQuery, ...pageOptions }, options)
           : call(Find, { ...definedQuery, ...pageOptions, skip }, options)
-      const read = readPage(callOptions(timeout)).pipe(
-        Effect.catchTag("CursorElsewhere", ({ home }) =>
+      const read = Effect.suspend(() => {
+        const startMs = nowMs()
+        const readAt = (node: Address.Address) =>
+          readPage({ node, timeout: Math.max(0, millisOf(timeout) - (nowMs() - startMs)) })
+        return Effect.catchTag(readPage({ timeout }), "CursorElsewhere", ({ home }) =>
           // `home` is the address of the node that holds the cursor's snapshot. It comes from the cursor,
           // which is untrusted input, so dial only known nodes.
           Effect.flatMap(isKnownAddress(home), (isKnown) =>
-            isKnown
-              ? readAtHome(home, readPage, callOptions(timeout))
-              : Effect.fail(new CursorExpired())
+            isKnown ? readAtHome(home, readAt) : Effect.fail(new CursorExpired())
           )
         )
-      )
+      })
       return withValidFilter(query.filter, read)
     },
     get: ReadBatcher.make(call, nowMs),
@@ -126,13 +131,12 @@ export const withValidFilter = <A, E>(
  */
 const readAtHome = <A>(
   home: string,
-  read: (options: CallOptions) => Effect.Effect<A, ReadError | CallError>,
-  options: CallOptions
+  readAt: (node: Address.Address) => Effect.Effect<A, ReadError | CallError>
 ): Effect.Effect<A, ReadError | CallError> => {
   const address = Address.parse(home)
   return address._tag === "Failure"
     ? Effect.fail(new CursorExpired())
-    : read({ ...options, node: address.success }).pipe(
+    : Effect.suspend(() => readAt(address.success)).pipe(
         // Perhaps only the connection was lost, and a read can be repeated safely.
         Effect.retry({
           times: 1,
@@ -150,6 +154,8 @@ export const snapshotNodeGoneErrors = [
   "UnknownOutcome"
 ] as const
 
-export const callOptions = (timeout: ReadOptions["timeout"] = "10 seconds"): CallOptions => ({
+const defaultTimeout = "10 seconds"
+
+export const callOptions = (timeout: ReadOptions["timeout"] = defaultTimeout): CallOptions => ({
   timeout
 })
