@@ -61,26 +61,31 @@ export const make = (limits: Limits): Admission => {
       })
     )
 
-  const reserveFor = (reservation: Reservation, extraBytes: number) =>
-    Effect.suspend((): Effect.Effect<void, Overloaded | JobTooLarge> => {
-      const needBytes = reservation.bytes + extraBytes
-      if (needBytes > limits.memoryMaxBytes) {
-        return Effect.fail(new JobTooLarge({ needBytes, maxBytes: limits.memoryMaxBytes }))
-      }
-      if (reservedBytes + extraBytes > limits.memoryMaxBytes) return failOverloaded("memory")
-      reservedBytes += extraBytes
-      reservation.bytes += extraBytes
-      return Effect.void
-    })
+  /** Reserves the bytes, or returns the failure. */
+  const tryReserve = (reservation: Reservation, extraBytes: number) => {
+    const needBytes = reservation.bytes + extraBytes
+    if (needBytes > limits.memoryMaxBytes)
+      return Effect.fail(new JobTooLarge({ needBytes, maxBytes: limits.memoryMaxBytes }))
+    if (reservedBytes + extraBytes > limits.memoryMaxBytes) return failOverloaded("memory")
+    reservedBytes += extraBytes
+    reservation.bytes += extraBytes
+    return undefined
+  }
 
+  const reserveFor =
+    (reservation: Reservation): Reserve =>
+    (extraBytes) =>
+      Effect.suspend((): ReturnType<Reserve> => tryReserve(reservation, extraBytes) ?? Effect.void)
+
+  // Checks and counts in one step, because a fiber can be preempted between two steps.
   const admit = (inputBytes: number) =>
     Effect.suspend((): Effect.Effect<Reservation, Overloaded | JobTooLarge> => {
       if (jobCount >= jobsMax) return failOverloaded("queue")
       const reservation: Reservation = { bytes: 0 }
-      return Effect.map(reserveFor(reservation, inputBytes), () => {
-        jobCount++
-        return reservation
-      })
+      const failure = tryReserve(reservation, inputBytes)
+      if (failure !== undefined) return failure
+      jobCount++
+      return Effect.succeed(reservation)
     })
 
   const release = (reservation: Reservation) =>
@@ -103,10 +108,7 @@ export const make = (limits: Limits): Admission => {
     run: (inputBytes, job) =>
       Effect.acquireUseRelease(
         admit(inputBytes),
-        (reservation) =>
-          permits.withPermit(
-            recordDuration(job((extraBytes) => reserveFor(reservation, extraBytes)))
-          ),
+        (reservation) => permits.withPermit(recordDuration(job(reserveFor(reservation)))),
         release
       )
   }

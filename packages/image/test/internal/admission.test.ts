@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Scheduler from "effect/Scheduler"
 import * as Admission from "../../src/internal/admission.ts"
 import { tagOf } from "../support.ts"
 
@@ -35,6 +36,22 @@ describe("admission", () => {
       yield* Fiber.awaitAll(fibers)
       assert.strictEqual(most, 2)
       assert.deepStrictEqual(admission.usage(), { jobs: 0, bytes: 0 })
+    })
+  )
+
+  it.effect("[IM8] the limit on jobs holds wherever a fiber is preempted", () =>
+    Effect.gen(function* () {
+      for (let operations = 3; operations < 20; operations++) {
+        const admission = Admission.make(limits)
+        const job = Effect.provideService(
+          admission.run(10, () => Effect.never),
+          Scheduler.MaxOpsBeforeYield,
+          operations
+        )
+        yield* Effect.replicateEffect(Effect.forkChild(job), 8)
+        yield* Effect.replicateEffect(Effect.yieldNow, 50)
+        assert.deepStrictEqual(admission.usage(), { jobs: 5, bytes: 50 })
+      }
     })
   )
 
