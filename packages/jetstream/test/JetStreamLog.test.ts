@@ -6,12 +6,13 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
+import * as TestClock from "effect/testing/TestClock"
 import { JetStreamBackup } from "../src/index.ts"
 import { attemptWhileConnected } from "../src/internal/connection.ts"
 import { entriesAfter } from "../src/internal/reader.ts"
 import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
-import { coalesce } from "../src/internal/writer.ts"
+import { coalesce, make as makeWriter } from "../src/internal/writer.ts"
 import { connect, startRestorable, streamApi } from "./NatsCluster.ts"
 import { openEngine, until, withServer } from "./support.ts"
 
@@ -33,6 +34,26 @@ it("[JS2] a reader drops repeats, stops at a gap, and raises times that go back"
     entry(4, 30)
   ])
 })
+
+it.effect("[RL9] the timeout of an append includes its wait behind other appends", () =>
+  Effect.gen(function* () {
+    let published = 0
+    const streams = {
+      client: { publish: () => new Promise(() => (published += 1)) },
+      connectionState: { isConnected: true, changed: Effect.never }
+    }
+    const writer = yield* makeWriter(streams as never, { ensureRunning: Effect.void } as never)
+    const start = (deadline: number) =>
+      Effect.forkChild(Effect.flip(writer.append(Uint8Array.of(1), { id: "a", deadline })))
+    const [sent] = yield* Effect.replicateEffect(start(2000), 256)
+    const queued = yield* start(1000)
+    yield* TestClock.adjust(1000)
+    assert.deepNestedInclude(queued.pollUnsafe(), { "value._tag": "Overloaded" })
+    yield* TestClock.adjust(1000)
+    assert.deepNestedInclude(sent!.pollUnsafe(), { "value._tag": "Ambiguous" })
+    assert.strictEqual(published, 256)
+  })
+)
 
 withServer("[JS2] a reader continues from the time in the snapshot", function* (options) {
   const { log } = yield* openEngine(options)

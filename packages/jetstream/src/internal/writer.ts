@@ -85,7 +85,17 @@ export const make = Effect.fnUntraced(function* (
   const append: ReplicatedLog["Service"]["append"] = (data, options) => {
     const { deadline: timeout = requestTimeoutMs, id } = options
     const timeoutMs = Math.max(1, Math.min(Duration.toMillis(timeout), requestTimeoutMs))
-    return publish("command", data, id, timeoutMs).pipe(appendSlots.withPermits(1))
+    return Effect.suspend(() => {
+      let hasSlot = false
+      const send = Effect.suspend(() => {
+        hasSlot = true
+        return publish("command", data, id, timeoutMs)
+      })
+      return Effect.timeoutOrElse(appendSlots.withPermit(send), {
+        duration: timeout,
+        orElse: () => Effect.fail(hasSlot ? new Ambiguous({ id }) : overloaded())
+      })
+    })
   }
 
   const appendEmptyEntry = Effect.mapError(
