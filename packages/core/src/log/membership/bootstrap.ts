@@ -113,11 +113,11 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     const current = raftNode()
     // The log that this node has joined, if it has not received any data of it yet.
     const emptyLog = current?.isEmpty === true ? LogId.make(current.log) : undefined
-    const joinableLog = current === undefined ? logToJoin(replies, abandonedLogs) : emptyLog
+    const joinableLog = current === undefined ? logToJoin(replies, abandonedLogs) : undefined
     const isSuperseded =
-      current?.isEmpty === false && majorityHasOtherLog(current, lastMembers, replies)
+      current?.isEmpty === false && hasLostQuorumToOtherLog(current, lastMembers, replies)
     // Once this node has a log, it ignores replies about other logs, unless the cloud was recreated.
-    const followedLog = isSuperseded ? undefined : (joinableLog ?? current?.log)
+    const followedLog = isSuperseded ? undefined : (current?.log ?? joinableLog)
     discovery = toDiscovery(
       followedLog === undefined ? replies : replies.filter(({ log }) => log === followedLog),
       unreachable
@@ -126,7 +126,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
     outage = isRefused ? { startMs: outage?.startMs ?? nowMs(), endMs: nowMs() } : undefined
     if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
-      if (yield* abandon) abandonedLogs.add(emptyLog!)
+      if (!(yield* abandon)) return undefined
+      abandonedLogs.add(emptyLog!)
       return yield* Effect.logWarning(abandonedWarning)
     }
     if (current !== undefined) {
@@ -142,10 +143,13 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
     // Compare the names that the nodes report, because one node can have several addresses.
     const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
-    const noneHasLog = replies.every(({ log }) => log === undefined)
-    if (isBootstrapNode && noneHasLog && unreachable.length === 0)
-      return yield* createCloud(options, random, replies)
-    yield* warn(isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable))
+    if (unreachable.length > 0)
+      return yield* warn(
+        isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable)
+      )
+    const withLog = replies.find(({ log }) => log !== undefined)
+    if (withLog !== undefined) return yield* warn(unjoinableWarning(withLog))
+    yield* isBootstrapNode ? createCloud(options, random, replies) : warn(noCloudWarning)
   })
 
   const run = Effect.gen(function* () {
@@ -235,7 +239,13 @@ const bootstrapWarning = (unreachable: ReadonlyArray<string>) =>
   `this node bootstraps the cloud once all known nodes have answered; ${unreachable.join(", ")} did not`
 
 const joiningWarning = (unreachable: ReadonlyArray<string>) =>
-  `this node looks for a cloud to join; ${unreachable.length === 0 ? "no known node has a cloud yet, and the node whose name sorts first will found it" : `${unreachable.join(", ")} did not reply`}`
+  `this node looks for a cloud to join; ${unreachable.join(", ")} did not reply`
+
+const unjoinableWarning = ({ id }: JoinResponse) =>
+  `this node looks for a cloud to join; ${nodeOf(id)} knows of a cloud that this node cannot join yet`
+
+const noCloudWarning =
+  "this node looks for a cloud to join; no known node has a cloud yet, and the node whose name sorts first will found it"
 
 /** Says why this node must not join `joinableLog` or found a cloud with the nodes that replied. */
 const mismatchWarning = (
@@ -326,7 +336,7 @@ export class AbandonedLogDetector {
  * tells a recreated cloud from an unrelated one: a non-voter with a different log proves nothing.
  * `lastMembers` stands in for the voters on a replica, which has no configuration of its own.
  */
-export const majorityHasOtherLog = (
+export const hasLostQuorumToOtherLog = (
   { log, view }: Pick<RaftNode, "log" | "view">,
   lastMembers: ReadonlyArray<string>,
   replies: ReadonlyArray<JoinResponse>

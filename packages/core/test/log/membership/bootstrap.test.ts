@@ -4,6 +4,7 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import * as TestClock from "effect/testing/TestClock"
 import type { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import * as Bootstrap from "../../../src/log/membership/bootstrap.ts"
@@ -25,20 +26,22 @@ it.effect("[LM20] an abandoned log is never rejoined", () =>
 
 it.effect("[LM20] data that arrives at the last moment prevents abandoning the log", () =>
   Effect.gen(function* () {
-    const { comes, hears, logs } = yield* joining()
+    const { comes, hears, logs, warnings } = yield* joining()
     yield* hears("old", true)
     comes()
     yield* hears("old", false)
     yield* hears("new", true)
     assert.deepStrictEqual(logs, ["old"])
+    assert.notInclude(warnings.join(), "bootstrapped again")
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
 it.effect("[LM2] a log without data on any node is not joined, and no new log is founded", () =>
   Effect.gen(function* () {
-    const { hears, logs } = yield* joining()
-    yield* hears("old", false)
+    const { hears, logs, warnings } = yield* joining()
+    yield* hears("old", false, "1 minute")
     assert.deepStrictEqual(logs, [])
+    assert.include(warnings[0], "b knows of a cloud")
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
@@ -127,8 +130,11 @@ const joining = Effect.fnUntraced(function* () {
     isLeaving: () => false,
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   })
-  yield* Effect.forkScoped(run)
+  const warnings: Array<string> = []
+  const logger = Logger.make(({ message }) => void warnings.push(String(message)))
+  yield* Effect.forkScoped(Effect.provide(run, Logger.layer([logger])))
   return {
+    warnings,
     asked: () => question!,
     discovery: discovery,
     /** Gives the node log data, with these voters. */

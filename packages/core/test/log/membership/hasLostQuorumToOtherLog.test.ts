@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { RaftView } from "@distri/raft/RaftView"
-import { majorityHasOtherLog } from "../../../src/log/membership/bootstrap.ts"
+import { hasLostQuorumToOtherLog } from "../../../src/log/membership/bootstrap.ts"
 import { LogId } from "../../../src/log/ReplicatedLog.ts"
 import type { JoinResponse } from "../../../src/log/LogServices.ts"
 
@@ -24,7 +24,7 @@ const haveLeft = (
   heard: Parameters<typeof answers>[0],
   members: ReadonlyArray<string> = []
 ): boolean => {
-  return majorityHasOtherLog(raftNodeOf(...voters), members, answers(heard))
+  return hasLostQuorumToOtherLog(raftNodeOf(...voters), members, answers(heard))
 }
 
 const three = ["a/1", "b/1", "c/1"]
