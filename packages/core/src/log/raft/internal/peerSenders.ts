@@ -32,7 +32,7 @@ const messageOverheadBytes = 100
 /** The pause before an unreachable node is tried again. */
 const retryDelay = "50 millis"
 
-/** More entries are likely if this many come at once, or if they come this soon after the last commit. */
+/** More entries are likely if this many come at once, or if they come this soon after the previous append. */
 const burstEntriesMin = 8
 const burstGapMs = 5
 /** The longest delay of a commit index or of entries. */
@@ -88,7 +88,10 @@ export class PeerSenders {
     return this.#options.transport.isConnected?.(nodeOf(peer)) === false
   }
 
-  /** Queues an empty frame. It detects an unreachable `peer`, and makes a live one send its commit index. */
+  /**
+   * On a follower, queues an empty frame for its leader, `peer`. The send fails if the leader is unreachable,
+   * and otherwise makes the leader call `cancelDelay`.
+   */
   ping(peer: IncarnationId): void {
     const outbox = this.#outboxOf(peer)
     outbox.pingTarget = peer
