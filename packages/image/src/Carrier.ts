@@ -108,24 +108,24 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
     reserve: Admission.Reserve
   ): Effect.fn.Return<Uint8Array, ImageError> {
     const { body } = sealed
-    const policy = coverOptions.size ?? "crop"
+    const sizePolicy = coverOptions.size ?? "crop"
     const cover = yield* resolveCover(coverOptions.bytes)
-    const size = CoverSize.outputSize(cover, CoverSize.samplesFor(body.length, bits), policy)
+    const size = CoverSize.outputSize(cover, CoverSize.samplesFor(body.length, bits), sizePolicy)
     // Without `compression`, the PNG is compressed only if it would exceed the limit.
-    const isUncompressed = storedPngBytes(size) <= fileMaxBytes && compression !== "small"
+    const needsCompression = compression === "small" || storedPngBytes(size) > fileMaxBytes
     if (
       CoverSize.countPixels(size) > CoverSize.pixelsMax ||
-      (!isUncompressed && compression === "store")
+      (needsCompression && compression === "store")
     ) {
       return yield* tooLargeError(body, size, fileMaxBytes, bits)
     }
     // An estimate of the job's peak memory, in bytes.
     yield* reserve(cover.decodeBytes + 4 * CoverSize.countPixels(size) + 5 * body.length)
-    const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, policy))
+    const samples = ensureAligned(yield* Cover.cropOrResize(yield* cover.pixels, size, sizePolicy))
     const header = EnvelopeHeader.write(bits, sealed.sealId, body.length)
     yield* Sliced.run(LowBits.embed(samples, 0, header, headerBitsPerSample))
     yield* Sliced.run(LowBits.embed(samples, CoverSize.headerSamples, body, bits))
-    if (isUncompressed) return yield* Sliced.run(writeStoredPng(samples, size))
+    if (!needsCompression) return yield* Sliced.run(writeStoredPng(samples, size))
     const unusedSamples = samples.subarray(CoverSize.samplesFor(body.length, bits))
     // Compresses with or without PNG row filters, until a file is small enough. The filters halve the size of
     // a photograph, but do not help with encrypted bits, so they come first only if most samples are unused.
@@ -169,15 +169,15 @@ const fromPixels = (pixels: Cover.Pixels): ResolvedCover => ({
 const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Array | undefined) {
   const digest = yield* Digest.Digest
   const cache = CoverCache.make(coverCacheMaxBytes)
-  const configuredOrDefault = fromPixels(
+  const defaultCover = fromPixels(
     configuredFile === undefined
-      ? yield* defaultCover
+      ? yield* generateLandscape
       : yield* Effect.andThen(Cover.inspect(configuredFile), Cover.decode(configuredFile))
   )
   return Effect.fnUntraced(function* (
     file: Uint8Array | undefined
   ): Effect.fn.Return<ResolvedCover, CoverError> {
-    if (file === undefined) return configuredOrDefault
+    if (file === undefined) return defaultCover
     const info = yield* Cover.inspect(file)
     const hash = yield* digest.digestHex(Digest.sha256, file)
     const cached = cache.get(hash)
@@ -189,7 +189,7 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
   })
 })
 
-const defaultCover: Effect.Effect<Cover.Pixels> = Effect.suspend(() => {
+const generateLandscape: Effect.Effect<Cover.Pixels> = Effect.suspend(() => {
   const size = { width: 960, height: 640 }
   return Effect.map(Sliced.run(landscape({ ...size, seed: 20, grain: 3 })), (samples) => ({
     ...size,

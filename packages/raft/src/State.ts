@@ -40,6 +40,7 @@ export class State implements RaftView {
   vote: IncarnationId | undefined
   leader: IncarnationId | undefined = undefined
   readonly log: Log
+  /** The configuration, and the replication progress of each member. */
   tracker: Tracker
 
   electionElapsed = 0

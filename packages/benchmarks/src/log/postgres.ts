@@ -6,6 +6,7 @@ import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
 
 export { version } from "../postgres.ts"
 
+/** The query string of this module's URL selects the storage: disk or memory. */
 export const serve = () => servePostgres(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {

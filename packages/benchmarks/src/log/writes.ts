@@ -40,13 +40,13 @@ const withCountCheck = async (
   loop: (load: Load) => Promise<Run>,
   { count, leader }: Queries
 ): Promise<(load: Load) => Promise<Run>> => {
-  let acknowledged = await count()
+  let expectedCount = await count()
   return async (load) => {
     const run = await loop(load)
-    acknowledged += run.operations
+    expectedCount += run.operations
     const storedCount = await count()
-    if (storedCount !== acknowledged)
-      throw new Error(`${acknowledged} writes were acknowledged, but ${storedCount} are stored`)
+    if (storedCount !== expectedCount)
+      throw new Error(`${expectedCount} writes were acknowledged, but ${storedCount} are stored`)
     return { ...run, leader: await leader?.() }
   }
 }

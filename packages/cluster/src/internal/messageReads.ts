@@ -24,6 +24,8 @@ export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
 const replyOf = ({ document }: { readonly document: { readonly reply: string } }): Reply.Encoded =>
   JSON.parse(document.reply)
 
+const idsPerReadMax = 1000
+
 export type MessageReads = Effect.Success<typeof make>
 
 export const make = Effect.gen(function* () {
@@ -35,7 +37,7 @@ export const make = Effect.gen(function* () {
     const all: Array<Found | null> = []
     while (all.length < ids.length) {
       // The database may return only the first documents, so continue after those that were read.
-      const pageIds = ids.slice(all.length, all.length + 1000).map(String)
+      const pageIds = ids.slice(all.length, all.length + idsPerReadMax).map(String)
       all.push(...(yield* database.getAll(Requests.collection, pageIds, fromLocalReplica)))
     }
     return all.filter((found) => found !== null).map(({ document }) => document as Request)
@@ -79,8 +81,10 @@ export const make = Effect.gen(function* () {
       ),
     // Needs no barrier: Effect Cluster polls this until there is a reply, so a stale read is harmless.
     repliesFor: Effect.fnUntraced(function* (ids) {
-      const all = (yield* getRequests(ids)).filter(({ lastReply }) => lastReply !== undefined)
-      return (yield* Effect.forEach(all, (each) => repliesAfter(each, each.ack?.sequence))).flat()
+      const answered = (yield* getRequests(ids)).filter(({ lastReply }) => lastReply !== undefined)
+      return (yield* Effect.forEach(answered, (each) =>
+        repliesAfter(each, each.ack?.sequence)
+      )).flat()
     }, PersistenceError.refail),
     repliesForUnfiltered: Effect.fnUntraced(function* (ids) {
       yield* database.barrier

@@ -49,16 +49,19 @@ export const applyChange = (
   change: ConfChange
 ): Configuration | ConfChangeError => {
   if (change.changes.some((step) => step.node === "")) return "NoName"
-  const next = transition(configuration, change)
+  const next = nextConfiguration(configuration, change)
   return typeof next === "object" && sameConfiguration(configuration, next) ? "Unchanged" : next
 }
 
-const transition = (configuration: Configuration, change: ConfChange) => {
-  if (change.changes.length === 0) return leaveJoint(configuration)
-  const autoLeave = change.transition !== "JointExplicit"
-  if (change.transition !== "Auto") return enterJoint(configuration, autoLeave, change.changes)
-  const next = applySimple(configuration, change.changes)
-  return next === "SeveralVoters" ? enterJoint(configuration, autoLeave, change.changes) : next
+const nextConfiguration = (
+  configuration: Configuration,
+  { changes: steps, transition }: ConfChange
+) => {
+  if (steps.length === 0) return leaveJoint(configuration)
+  const autoLeave = transition !== "JointExplicit"
+  if (transition !== "Auto") return enterJoint(configuration, autoLeave, steps)
+  const next = applySimple(configuration, steps)
+  return next === "SeveralVoters" ? enterJoint(configuration, autoLeave, steps) : next
 }
 
 /**

@@ -1,7 +1,6 @@
 /**
- * The disk of a simulated Raft node: a write-ahead log of atomic batches. A crash keeps all synced batches, a
- * prefix of the unsynced ones whose length `CrashOutcome` determines (SIM4), and possibly part of the next
- * batch. Each batch records its length, so recovery detects and drops a torn (partly written) batch.
+ * The disk of a simulated Raft node: a write-ahead log of atomic batches. A crash keeps all synced batches,
+ * and a prefix of the unsynced ones whose length `CrashOutcome` determines (SIM4).
  *
  * The `DiskView` interface exposes only synced data.
  */
@@ -21,13 +20,6 @@ interface CrashOutcome {
   readonly keepRatio: number
   /** Whether the batch after those is partly written. */
   readonly isTorn: boolean
-}
-
-/** A batch as found after a crash. It is complete if it has all declared entries and an end marker. */
-interface SurvivingBatch {
-  readonly batch: Batch
-  readonly declaredEntryCount: number
-  readonly hasEndMarker: boolean
 }
 
 const snapshotsMax = 20
@@ -113,18 +105,13 @@ export class Disk implements DiskView {
   crash({ keepRatio, isTorn }: CrashOutcome): void {
     // Of n batches, 0 to n can survive. Each of these n + 1 counts gets an equal range of `keepRatio`.
     const survivorCount = Math.floor(keepRatio * (this.unsyncedBatches.length + 1))
-    const survivors: Array<SurvivingBatch> = []
-    for (const [position, batch] of this.unsyncedBatches.entries()) {
-      const declaredEntryCount = batch.entries.length
-      if (position < survivorCount)
-        survivors.push({ batch, declaredEntryCount, hasEndMarker: true })
-      else if (position === survivorCount && isTorn) {
-        const entries = batch.entries.slice(0, declaredEntryCount >> 1)
-        survivors.push({ batch: { ...batch, entries }, declaredEntryCount, hasEndMarker: false })
-      }
-    }
+    const survivors = this.unsyncedBatches.slice(0, survivorCount)
+    const torn = isTorn ? this.unsyncedBatches[survivorCount] : undefined
     this.unsyncedBatches = []
-    this.recover(survivors)
+    for (const batch of survivors) this.persist(batch)
+    // A correct recovery drops the torn batch. The injected bug keeps it, with the first half of its entries.
+    if (torn !== undefined && this.injectedBugs.acceptTornBatch === true)
+      this.persist({ ...torn, entries: torn.entries.slice(0, torn.entries.length >> 1) })
   }
 
   /** The state that a node restores when it starts from this disk. */
@@ -135,15 +122,6 @@ export class Disk implements DiskView {
         injectedBugs.forgetVoteOnRestart === true ? { ...hardState, vote: undefined } : hardState,
       snapshot,
       entries: [...entries]
-    }
-  }
-
-  /** Recovers the unsynced batches that survived a crash, up to the first incomplete one. */
-  private recover(survivors: ReadonlyArray<SurvivingBatch>): void {
-    for (const { batch, declaredEntryCount, hasEndMarker } of survivors) {
-      const isComplete = hasEndMarker && batch.entries.length === declaredEntryCount
-      if (!isComplete && this.injectedBugs.acceptTornBatch !== true) return
-      this.persist(batch)
     }
   }
 

@@ -44,13 +44,13 @@ export class Link {
     if (this.partitionCount++ === 0) this.cutSinceMs = nowMs
   }
 
-  /** Ends one cut. If no other cut remains, the blocked senders retransmit after a backoff. */
+  /** Ends one cut. If no other cut remains, the blocked senders retransmit. */
   restore(nowMs: number): void {
     if (--this.partitionCount > 0) return
     const senders = [...this.blockedSenders]
     this.blockedSenders.clear()
     const backoffMs = Math.min(nowMs - this.cutSinceMs, backoffMaxMs)
-    // Only the retransmitted packets get the backoff as extra delay.
+    // The senders retransmit at once. To model their backoff, only those packets get it as extra delay.
     this.extraMs += backoffMs
     for (const { resend } of senders) resend()
     this.extraMs -= backoffMs

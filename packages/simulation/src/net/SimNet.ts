@@ -16,7 +16,7 @@ export interface Listener extends Endpoint {
 }
 
 export class SimNet {
-  /** A pseudo-process that owns the timers of packets in flight. */
+  /** A pseudo-process that owns the timers that must survive a crash, such as those of packets and faults. */
   readonly process: SimProcess
   readonly listeners = new Map<Address.Address, Listener>()
   private readonly seed: number

@@ -19,7 +19,7 @@ const periodFields = { ...startField, forMs: Milliseconds }
  *
  * - `split`: `nodes` on one side, all others on the other.
  * - `oneWay`: what `nodes` send to others does not arrive; what others send to them does.
- * - `ring`: each of `nodes` reaches only the one before and the one after it in that list.
+ * - `ring`: `nodes` form a ring in list order: among them, only neighbours reach each other.
  *
  * @category schemas
  * @since 0.1.0

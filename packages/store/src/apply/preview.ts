@@ -11,7 +11,7 @@ import { Found } from "../command/Result.ts"
 import { checkInSteps } from "../command/validate.ts"
 import type { State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import { next } from "../value/LogIndex.ts"
+import { next as nextIndex } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import { applyOperation } from "./apply.ts"
 import { hashOfWrites, runRead } from "./conflicts.ts"
@@ -47,7 +47,7 @@ export const preview = Work.fn(function* (
   write: UserOperation,
   read?: Read
 ): Work.Steps<Preview | Refused> {
-  const entry = { index: next(state.index), time: state.time }
+  const entry = { index: nextIndex(state.index), time: state.time }
   const draft = { ...Draft.make(state, entry, Tree.makeEdit()), nowMs }
   const refused = yield* Work.wait(checkInSteps(write))
   const writeResult = refused ?? (yield* Work.wait(applyOperation(draft, write)))
@@ -62,12 +62,13 @@ export const preview = Work.fn(function* (
   const readResult = yield* Work.wait(runRead(draft, read))
   if (readResult._tag !== "ReadResult") return readResult
   const { hash, matches } = readResult
-  return matches.reduce((sum, { bytes }) => sum + bytes, 0) > selectionMaxBytes
+  const foundBytes = matches.reduce((sum, { bytes }) => sum + bytes, 0)
+  return foundBytes > selectionMaxBytes
     ? { _tag: "LimitReached", what: "bytes in one read of a transaction", max: selectionMaxBytes }
     : { _tag: "Preview", found: matches.map(toFound), written: [], hash }
 })
 
-/** One item per document, as its last change leaves it. */
+/** One item per document, as its last change leaves it. Omits deleted documents. */
 const writtenBy = ({ changes }: Draft.Draft): Preview["written"] => {
   const written = new Map<string, Preview["written"][number]>()
   for (const change of changes) {

@@ -7,8 +7,8 @@
  * number, and one-shot results by log index. Equal states therefore produce equal records.
  *
  * Only the definition of an index is stored; its entries are rebuilt from the documents. A document's
- * record is `["d", rev, document]`. For speed, it is read without a schema. `state/State.ts` explains the
- * fields.
+ * record, `["d", rev, document]`, has no schema, so that it is read faster. `state/State.ts` explains the
+ * fields of the records.
  */
 import * as Schema from "effect/Schema"
 import { Refusal } from "../command/Refusal.ts"
@@ -25,7 +25,7 @@ import type { Fields, Value } from "../value/Value.ts"
 /** The version of the snapshot format. */
 export const format = 1
 
-/** Where a snapshot is from. @category models */
+/** The fields of the header that do not come from the state. @category models */
 export interface Header {
   /** Identifies the cloud. */
   readonly cluster: string
@@ -74,7 +74,7 @@ export const CollectionRecord = Schema.Tuple([
   )
 ])
 
-const Result = Schema.Union([WrittenV2, Schema.toEncoded(Refusal)])
+const CommandResult = Schema.Union([WrittenV2, Schema.toEncoded(Refusal)])
 
 /** A session: id, owner, lowest unacknowledged sequence number, and time of last use. @category schemas */
 export const SessionRecord = Schema.Tuple([
@@ -91,7 +91,7 @@ export const ResultRecord = Schema.Tuple([
   Schema.Natural,
   LogIndex,
   LogTime,
-  Result
+  CommandResult
 ])
 
 /**
@@ -105,7 +105,7 @@ export const KeyRecord = Schema.Tuple([
   LogIndex,
   LogTime,
   Schema.Natural,
-  Result
+  CommandResult
 ])
 
 /**

@@ -15,7 +15,7 @@ import type { Collection, State } from "./State.ts"
 const pointerBytes = 8
 const bytesPerDocument = 128
 const bytesPerIndexEntry = 72
-const bytesPerKeyOrSession = 400
+const bytesPerIdempotencyKeyOrSession = 400
 
 /**
  * The heap size of a document, including its `Stored` record and its tree slot. Pass `isAscii` if all its
@@ -35,13 +35,13 @@ export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection)
 
 /** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
 export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>
-  bytesPerKeyOrSession * (keys.size + sessions.size) + keysFootprint + resultBytes
+  bytesPerIdempotencyKeyOrSession * (keys.size + sessions.size) + keysFootprint + resultBytes
 
 /** The heap size of the documents and the cursor that one write returned. @category getters */
 export const ofReturned = (result: Result): number => {
   if (result._tag !== "Written") return 0
-  const documents = result.found?.reduce((sum, { document }) => sum + ofDocument(document), 0)
-  return (documents ?? 0) + (result.next?.length ?? 0)
+  const documentsBytes = result.found?.reduce((sum, { document }) => sum + ofDocument(document), 0)
+  return (documentsBytes ?? 0) + (result.next?.length ?? 0)
 }
 
 const ofValue = (value: Value, isAscii: boolean): number => {
@@ -67,8 +67,8 @@ const ofArray = (items: ReadonlyArray<Value>, isAscii: boolean) => {
 }
 
 /**
- * Field names are usually free, because V8 shares them between objects of one shape. They count only if the
- * object is used as a dictionary: it has many keys, or ids and dates as keys.
+ * Field names are usually free, because V8 shares them between objects of one shape. A name counts only if
+ * it seems to be the key of a dictionary: the object has many fields, or the name looks like an id or a date.
  */
 const ofFields = (fields: Fields, isAscii: boolean) => {
   const names = Object.keys(fields)
@@ -76,7 +76,8 @@ const ofFields = (fields: Fields, isAscii: boolean) => {
   let lastIntegerKey = 0
   for (const name of names) {
     sum += ofValue(fields[name]!, isAscii)
-    if (names.length < 128 && !looksLikeIdOrDate(name)) continue
+    const isDictionaryKey = names.length >= 128 || looksLikeIdOrDate(name)
+    if (!isDictionaryKey) continue
     sum += 80 + ofString(name, isAscii)
     // Integer keys enumerate in order. While the gaps are small, V8 stores them in an array with holes.
     const gap = Number(name) - lastIntegerKey

@@ -81,8 +81,8 @@ interface Reader {
   issue: Issue.Issue | undefined
 }
 
-const refuse = (reader: Reader, issue: string): null => {
-  reader.issue = Issue.make(issue)
+const refuse = (reader: Reader, message: string): null => {
+  reader.issue = Issue.make(message)
   return null
 }
 
@@ -111,7 +111,7 @@ const read = (reader: Reader, json: unknown, depth: number): Value => {
 const notJson = "a value that is not JSON"
 
 const readArray = (reader: Reader, items: Array<Value>, depth: number): Value => {
-  let out: Array<Value> | undefined
+  let changed: Array<Value> | undefined
   for (let at = 0; at < items.length; at += 1) {
     const item = items[at]!
     const value = read(reader, item, depth + 1)
@@ -119,13 +119,15 @@ const readArray = (reader: Reader, items: Array<Value>, depth: number): Value =>
       reader.issue = Issue.inItem(reader.issue, at)
       return null
     }
-    if (!Object.is(value, item)) (out ??= reader.options.inPlace ? items : [...items])[at] = value
+    if (Object.is(value, item)) continue
+    changed ??= reader.options.inPlace ? items : [...items]
+    changed[at] = value
   }
-  return out ?? items
+  return changed ?? items
 }
 
 const readFields = (reader: Reader, fields: Record<string, Value>, depth: number): Value => {
-  let out: Record<string, Value> | undefined
+  let changed: Record<string, Value> | undefined
   // V8 optimizes `for...in` with `hasOwnProperty`: it allocates no array of names, and looks none of them up.
   for (const name in fields) {
     if (!Object.prototype.hasOwnProperty.call(fields, name)) continue
@@ -133,10 +135,11 @@ const readFields = (reader: Reader, fields: Record<string, Value>, depth: number
     const member = fields[name]!
     const value = readMember(reader, name, member, depth)
     if (reader.issue !== undefined) return null
-    if (!Object.is(value, member))
-      (out ??= reader.options.inPlace ? fields : { ...fields })[name] = value
+    if (Object.is(value, member)) continue
+    changed ??= reader.options.inPlace ? fields : { ...fields }
+    changed[name] = value
   }
-  return out ?? fields
+  return changed ?? fields
 }
 
 const readMember = (reader: Reader, name: string, member: unknown, depth: number): Value => {

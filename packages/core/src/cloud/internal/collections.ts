@@ -10,6 +10,7 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
   return yield* Effect.forEach(
     collections,
     (collection) =>
+      // `over` throws for an invalid declaration; `suspend` turns that into a defect, which is logged below.
       Effect.suspend(() => Collection.over(documents, collection).create).pipe(
         Effect.retry({
           while: ({ _tag }) =>

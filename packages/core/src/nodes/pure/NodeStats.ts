@@ -114,7 +114,7 @@ export const recordStart = (
   return { nodeLoad, stats, latencies }
 }
 
-/** The fast path for a reply with a load report: does the work of `recordEnd` and `recordLoad`. */
+/** The fast path for `Answered` with a load report: does the work of `recordEnd` and `recordLoad`. */
 export const recordReply = (
   { latencies, nodeLoad, stats }: RequestRecords,
   node: NodeId,
@@ -196,14 +196,15 @@ export const reportedRequests = (
   const nodeLoad = state.loads.get(info.node)
   const isReplyNewer = nodeLoad !== undefined && nodeLoad.reportedAtMs >= heardAtMs
   const ageMs = nowMs - (isReplyNewer ? nodeLoad.reportedAtMs : heardAtMs)
-  const mean = meanMs(state, view, service)
-  if (ageMs > staleAfterMs || (mean > 0 && ageMs > staleAfterFactor * mean)) return undefined
+  const handlerMs = meanMs(state, view, service)
+  const isStale = ageMs > staleAfterMs || (handlerMs > 0 && ageMs > staleAfterFactor * handlerMs)
+  if (isStale) return undefined
   return isReplyNewer ? nodeLoad.reportedRequests : info.load.inFlight + info.load.queued
 }
 
 /** Mean handler time of the service at the node, from its latest report; 0 if unknown. */
 export const meanMs = (state: State, { heardAtMs, info }: NodeView, service: string): number => {
-  const stats = state.services.get(service)?.nodes.get(info.node)
+  const stats = statsOf(state, info.node, service)
   return stats !== undefined && stats.meanAtMs >= heardAtMs
     ? stats.meanMs
     : (findService(info.services, service)?.meanMs ?? 0)

@@ -20,7 +20,7 @@ import { pickDefined } from "../pickDefined.ts"
 
 type Validator = DocumentCodec<unknown>
 
-/** A spread of the operation copies a symbol key, but the encoding of the command ignores it. */
+/** A symbol, so that the validator survives a spread of the operation but is not encoded with the command. */
 const validatorKey = Symbol("validator")
 
 export const withValidator = (update: Update, validator: Validator): Update =>
@@ -37,7 +37,7 @@ export const hasValidator = (operation: UserOperation): boolean =>
 const operationsOf = (operation: UserOperation) =>
   operation._tag === "Batch" ? operation.operations : [operation]
 
-/** Validates the documents that `operation` would write. */
+/** Validates each document that `operation` would write, if it has a validator for that collection. */
 export const validate = (operation: UserOperation, { written }: Preview) => {
   const validators = operationsOf(operation).map(validatorOf)
   return Effect.forEach(
