@@ -8,13 +8,13 @@ import * as Effect from "effect/Effect"
 import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
-const name = Argument.String("NAME").pipe(
+const nameArgument = Argument.String("NAME").pipe(
   Argument.withDescription("The client's name, as handlers see it and as distri refuse takes it")
 )
 
 export const client = Command.make(
   "client",
-  { name },
+  { name: nameArgument },
   Effect.fnUntraced(function* ({ name }) {
     const clientKey = yield* KeyFile.makeClient(name, yield* readCloudKey)
     yield* report({ name, key: clientKey }, clientKey.trimEnd())

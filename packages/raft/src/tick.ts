@@ -19,6 +19,7 @@ const tickFollower = (state: State): void => {
   }
 }
 
+/** On a leader, `electionElapsed` times the quorum check and a leadership transfer, not an election. */
 const tickLeader = (state: State): void => {
   state.heartbeatElapsed++
   state.electionElapsed++
@@ -48,7 +49,7 @@ const abortTransfer = (state: State): void => {
  * dissertation, §6.2). Each check clears `recentActive`, so the next one counts only later activity.
  */
 const checkQuorum = (state: State): void => {
-  if (!state.tracker.isQuorumActive()) becomeFollower(state, state.term, undefined)
+  if (!state.tracker.isQuorumActive()) becomeFollower(state, state.term, /* leader */ undefined)
   for (const progress of state.tracker.progress) {
     if (progress.id !== state.id) progress.recentActive = false
   }

@@ -27,6 +27,7 @@ const storage = storageOf(import.meta.url)
 const syncsAlways = new URL(import.meta.url).searchParams.get("sync") === "always"
 const stream = "benchmark"
 
+/** Starts three servers, and resolves with the client port of the stream's leader. */
 export const serve: NonNullable<Contender["serve"]> = async () => {
   const ports = await freePorts(6)
   const clientPorts = ports.slice(0, 3)
@@ -68,7 +69,7 @@ export const connect: Contender["connect"] = async (port) => {
   })
 }
 
-/** Waits until the servers form a cluster; resolves with the name of the stream's leader. */
+/** Retries until the servers have formed a cluster. Resolves with the name of the stream's leader. */
 const createStream = async (port: number): Promise<string> => {
   for (;;) {
     try {

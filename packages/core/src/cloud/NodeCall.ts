@@ -47,7 +47,7 @@ export const callNode =
 const toConnectFailure = (error: ConnectError) =>
   new CallFailed({
     started: false,
-    // "Connection refused": nothing listens at the address. Unrelated to the `refusal` in a reply.
+    // "Connection refused", unrelated to a reply's `refusal`. False for the list from `connectToNode`.
     refused: "_tag" in error && error._tag === "DialFailed" && error.isRefused === true
   })
 

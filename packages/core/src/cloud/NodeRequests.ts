@@ -48,7 +48,10 @@ export class NodeRequests extends Context.Service<
           serve: (topic, handler) =>
             Effect.acquireRelease(
               Effect.sync(() => void handlers.set(topic, handler)),
-              () => Effect.sync(() => handlers.get(topic) === handler && handlers.delete(topic))
+              () =>
+                Effect.sync(() => {
+                  if (handlers.get(topic) === handler) handlers.delete(topic)
+                })
             ),
           call: (node, topic, body) =>
             callNode(pool.connectToNode(node))(NodeRequest, { topic, body })

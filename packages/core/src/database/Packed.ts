@@ -59,7 +59,7 @@ const encodingIssue = (value: unknown, depth: number): string | undefined => {
     case "object":
       if (value === null || value instanceof Uint8Array) return undefined
       if (depth > depthMax) return `more than ${depthMax} levels`
-      if (Array.isArray(value)) return firstIssue(Array.from(value), depth)
+      if (Array.isArray(value)) return firstIssue(value, depth)
       if (isDate(value))
         return Number.isFinite(value.getTime()) ? undefined : "a date that is not valid"
       if (!isPlain(value)) return "an object that is not plain"

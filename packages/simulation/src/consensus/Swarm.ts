@@ -92,7 +92,8 @@ const crash =
 
 /** A power loss on all nodes or on a majority. Only synced data is guaranteed to survive. */
 const powerOutage: FaultGenerator = (random, at, { all }) => {
-  const count = random.chance(0.5) ? all.length : 1 + (all.length >> 1)
+  const majority = Math.floor(all.length / 2) + 1
+  const count = random.chance(0.5) ? all.length : majority
   return random.sample(all, count).map((node) => ({
     kind: "crash",
     at,
@@ -197,20 +198,21 @@ export const drawFaults = (
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")
+  // A weight of 0 leaves the generator out of this run.
   const weights = generators.map(() => (random.chance(0.5) ? random.next() : 0))
   const total = weights.reduce((sum, weight) => sum + weight, 0)
   const meanIntervalMs = random.pick([150, 400, 1_000, 2_500])
   const faults: Array<Fault> = []
   if (total === 0) return faults
-  let faultCount = 0
+  let drawCount = 0
   for (let at = random.next() * 1_000; at < durationMs; at += 2 * meanIntervalMs * random.next()) {
     let roll = random.next() * total
     const index = weights.findIndex((weight) => (roll -= weight) < 0)
     // `index` is -1 only after a rounding error.
     const generate = generators[Math.max(index, 0)]!
-    // Each fault has its own random stream, so the numbers that it consumes do not affect the next fault.
-    const faultRandom = new Random(seed, `faults/${faultCount++}`)
-    faults.push(...[generate(faultRandom, Math.round(at), names)].flat())
+    // Each draw has its own random stream, so the numbers that it consumes do not affect the next draw.
+    const drawRandom = new Random(seed, `faults/${drawCount++}`)
+    faults.push(...[generate(drawRandom, Math.round(at), names)].flat())
   }
   return faults
 }

@@ -12,6 +12,6 @@ export const simRandom = (random: Random): EffectRandom.Random => ({
 export const simSecureRandom = (random: Random): SecureRandom.SecureRandom["Service"] =>
   SecureRandom.make((size) => Uint8Array.from({ length: size }, () => random.below(256)))
 
-/** In [0, 1), in steps of 2^-53. */
+/** In [0, 1), in steps of 2^-53: one draw gives the upper 27 bits, another the lower 26. */
 const drawFraction = (random: Random): number =>
   ((random.uint32() >>> 5) * 2 ** 26 + (random.uint32() >>> 6)) / 2 ** 53

@@ -37,6 +37,7 @@ export interface Matcher {
 
 /** @category constructors */
 export const make = (node: Expression): Matcher => {
+  /** Compiled at the first call of `inSteps`. */
   let select: Select | undefined
   return {
     matches: compile(node),
@@ -155,10 +156,9 @@ const withElement =
     for (const value of values) hasElement(value, segments, gather)
     return Work.andThen(select(elements, bytes), (selected) => {
       const passed = new Set(selected)
-      return where((value) => hasElement(value, segments, (element) => passed.has(element)))(
-        values,
-        bytes
-      )
+      const hasPassingElement = (value: Value) =>
+        hasElement(value, segments, (element) => passed.has(element))
+      return where(hasPassingElement)(values, bytes)
     })
   }
 

@@ -63,6 +63,7 @@ export function* encode(
 ): Generator<Uint8Array, void> {
   const hash = makeHash()
   const encodeAndHash = (records: ReadonlyArray<Value>) => {
+    // The headroom is for the chunk's own header, which is not hashed.
     const bytes = Packed.encodeWithHeadroom(records, Chunks.headerBytes)
     hash.update(bytes.subarray(Chunks.headerBytes))
     return Chunks.writeHeader(bytes)
@@ -106,22 +107,30 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
   }
 }
 
+interface Loading {
+  readonly header: Records.Header
+  readonly builder: StateBuilder
+}
+
 /** Decodes the content of each chunk. `decodeChunk` returns an error message for invalid content. */
 const makeContentDecoder = (hash: Sha256.Sha256) => {
   /** Undefined until the header has been read. */
-  let partial: { readonly header: Records.Header; readonly builder: StateBuilder } | undefined
+  let loading: Loading | undefined
   let loaded: Loaded | undefined
 
-  function* verifyAndFinish(footer: Value): Work.Steps<string | undefined> {
+  function* verifyAndFinish(
+    footer: Value,
+    { builder, header }: Loading
+  ): Work.Steps<string | undefined> {
     const decoded = decodeFooter(footer)
     if (decoded._tag === "Failure") return decoded.failure.message
     const { sha256: expectedHash, digest: expectedDigest, ...counts } = decoded.success[1]
     if (!equals(hash.digest(), expectedHash)) return "the SHA-256 differs"
-    const state = yield* partial!.builder.finish()
+    const state = yield* builder.finish()
     if (typeof state === "string") return state
     if (!equals(Records.counts(state), counts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
-    loaded = { _tag: "State", state, header: partial!.header }
+    loaded = { _tag: "State", state, header }
     return
   }
 
@@ -132,16 +141,17 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
     if (decoded._tag === "Issue") return `${decoded.path} ${decoded.issue}`
     const records = decoded.value
     if (!Array.isArray(records)) return "the chunk is not a list of records"
-    if (partial !== undefined && isFooter(records)) return yield* verifyAndFinish(records[0])
+    if (loading !== undefined && isFooter(records))
+      return yield* verifyAndFinish(records[0], loading)
     hash.update(content)
-    if (partial === undefined) {
-      const partialOrIssue = readHeader(records)
-      if (typeof partialOrIssue === "string") return partialOrIssue
-      partial = partialOrIssue
+    if (loading === undefined) {
+      const loadingOrIssue = startLoading(records)
+      if (typeof loadingOrIssue === "string") return loadingOrIssue
+      loading = loadingOrIssue
       return
     }
     for (const record of records) {
-      const added = partial.builder.add(record)
+      const added = loading.builder.add(record)
       // `isReady` saves a generator per record.
       const issue = Work.isReady(added) ? added : yield* Work.wait(added)
       if (issue !== undefined) return issue
@@ -157,7 +167,8 @@ const isFooter = (records: ReadonlyArray<Value>) => {
   return records.length === 1 && Array.isArray(first) && first[0] === "end"
 }
 
-const readHeader = (records: ReadonlyArray<Value>) => {
+/** Checks the records of the first chunk, which must be the header alone. */
+const startLoading = (records: ReadonlyArray<Value>): Loading | string => {
   const decoded = decodeHeader(records[0])
   if (decoded._tag === "Failure" || records.length !== 1)
     return "missing or malformed snapshot header"

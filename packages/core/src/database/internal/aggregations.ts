@@ -50,6 +50,7 @@ export const make = (
     distinct: (collection, path, filter, { limit, skip, ...options } = {}) =>
       Effect.map(
         run({ collection, filter, limit, skip }, Aggregation.parseDistinct(path), options),
+        // Each distinct value is the `_id` of one group.
         ({ groups }) => groups.map(({ _id }) => _id!)
       )
   }

@@ -54,18 +54,18 @@ export const make = Effect.fnUntraced(function* (
   // A deliberate bug that tests can switch on: linearizable reads skip the barrier.
   const { readLocally } = yield* CurrentInjectedBugs
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const wallMs = () => clock.currentTimeMillisUnsafe()
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */
   let lastBarrier = { monotonicMs: -Infinity, wallMs: -Infinity }
   /** Uses both clocks, because the monotonic clock stops while the machine is suspended. */
   const barrierAgeMs = () =>
-    Math.max(nowMs() - lastBarrier.monotonicMs, wallMs() - lastBarrier.wallMs)
+    Math.max(monotonicMs() - lastBarrier.monotonicMs, wallMs() - lastBarrier.wallMs)
 
   const barrier = Effect.gen(function* () {
     yield* replica.ensureRunning
-    const started = { monotonicMs: nowMs(), wallMs: wallMs() }
+    const started = { monotonicMs: monotonicMs(), wallMs: wallMs() }
     const index = yield* log.barrier
     yield* replica.awaitApplied(index)
     if (started.monotonicMs > lastBarrier.monotonicMs) lastBarrier = started
@@ -122,7 +122,7 @@ export const make = Effect.fnUntraced(function* (
     Effect.withFiber(({ context }) => {
       const state = stateNow(options, Context.get(context, CurrentRequest))
       if (state !== undefined) return Effect.succeed(state)
-      const { consistency, timeout = "10 seconds" } = options
+      const { consistency, timeout = timeoutDefault } = options
       const wait: Effect.Effect<unknown, Unavailable> =
         consistency === "session"
           ? Effect.flatMap(sessionPosition, ({ seen }) => awaitVersion(log, replica, seen))
@@ -148,7 +148,7 @@ const awaitVersion = (log: Log, replica: Replica, seen: number) =>
     ? Effect.void
     : Effect.raceFirst(replica.awaitApplied(seen), failIfBeyondLog(log, seen))
 
-/** Fails if `seen` is beyond the leader's commit index. Otherwise never completes. */
+/** Fails if the leader reports a commit index below `seen`. Otherwise never completes. */
 const failIfBeyondLog = (log: Log, seen: number) =>
   Effect.orElseSucceed(log.barrier, () => Infinity).pipe(
     Effect.delay(askLeaderDelay),
@@ -156,6 +156,7 @@ const failIfBeyondLog = (log: Log, seen: number) =>
   )
 
 const maxLagDefault = "5 seconds"
+const timeoutDefault = "10 seconds"
 
 /** The timeout of `confirmLog`. After it, the request should try another node. */
 const confirmTimeout = "1 second"

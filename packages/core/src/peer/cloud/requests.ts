@@ -19,6 +19,7 @@ import {
 } from "./Directory.ts"
 import { findGrantBySlot, statusOf } from "./grants.ts"
 
+/** Opens a request by the calling peer, or replaces its earlier one for the resource. Returns the id. */
 export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof RequestViews>) {
   const { appliedTimeMs, commit, requests } = yield* Directory
   const { requestsMax } = yield* PeerLimits
@@ -32,7 +33,8 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
     const { remaining } = statusOf(grant, yield* appliedTimeMs)
     if (remaining > 0) return yield* new AlreadyGranted({ remaining })
   }
-  if ((yield* requests.count({ viewer, state: "open", _id: { $ne: _id } })) >= requestsMax)
+  const otherOpenRequests = yield* requests.count({ viewer, state: "open", _id: { $ne: _id } })
+  if (otherOpenRequests >= requestsMax)
     return yield* new PeerLimitReached({ what: "open requests", max: requestsMax })
   const expiresAt = yield* expiresIn(30 * dayMs)
   const openRequest = {
@@ -56,7 +58,8 @@ export const denyRequest = Effect.fnUntraced(function* ({
   viewer
 }: Payload<typeof DenyRequest>) {
   const { commit, requests } = yield* Directory
-  const stored = yield* orUndefined(requests.get(hashParts((yield* currentPeer).id, viewer, name)))
+  const { id: owner } = yield* currentPeer
+  const stored = yield* orUndefined(requests.get(hashParts(owner, viewer, name)))
   if (stored === undefined) return yield* new NoSuchRequest({ resource: name })
   if (stored.document.state === "denied") return
   const denied = {

@@ -2,7 +2,8 @@
  * Hand-written encoding of the fields of a head (`Head.ts`). This is a wire format. Each RPC encodes two
  * heads and decodes two, which would take half of the RPC's time with a schema codec.
  *
- * A number is an f64 in the machine's byte order. A string is its byte length (u16be) followed by UTF-8.
+ * A number is an f64 in the machine's byte order. A length is a u16be. A string is its length in bytes,
+ * followed by UTF-8.
  *
  * `write` functions write to `buffer` at the given offset, and return the end offset. `read` functions read
  * from the range passed to `setInput`. Both use module-level state, so they are not re-entrant.
@@ -11,6 +12,7 @@
 const floatScratch = new Float64Array(1)
 const floatBytes = new Uint8Array(floatScratch.buffer)
 const encoder = new TextEncoder()
+// `ignoreBOM` keeps a leading byte order mark in the string.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true } as object)
 
 /** The shared output buffer. Larger than the frame prefix (`Wire.ts`) plus the largest head (64 KiB). */
@@ -50,11 +52,7 @@ export const writeText = (offset: number, text: string): number => {
     }
   }
   const bytes = encoder.encode(text)
-  const written = bytes.length
-  buffer.set(bytes, offset + 2)
-  buffer[offset] = written >>> 8
-  buffer[offset + 1] = written
-  return offset + 2 + written
+  return writeBytes(writeLength(offset, bytes.length), bytes)
 }
 
 /** Thrown when a head is truncated or invalid. Pass the caught value to `issueOf`. */
@@ -89,7 +87,7 @@ export const setInput = (bytes: Uint8Array, start: number, stop: number): void =
 export const readByte = (): number =>
   position < end ? input[position++]! : throwMalformed("head is truncated")
 
-/** Skips the next byte if it is `tag`, which marks an optional field. */
+/** Whether the next byte is `tag`, which marks an optional field. If so, skips the byte. */
 export const readTag = (tag: number): boolean => {
   const isPresent = position < end && input[position] === tag
   if (isPresent) position++
@@ -97,8 +95,7 @@ export const readTag = (tag: number): boolean => {
 }
 
 export const readLength = (): number => {
-  if (position + 2 > end) throwMalformed("head is truncated")
-  const length = (input[position]! << 8) | input[position + 1]!
+  const length = peekLength()
   position += 2
   return length
 }
@@ -187,6 +184,7 @@ export class DecodeCache<A> {
   )
   readonly #decode: () => A
 
+  /** `decode` uses the `read` functions. While it runs, the input ends after the bytes of the value. */
   constructor(decode: () => A) {
     this.#decode = decode
   }

@@ -26,7 +26,7 @@ export const Update = Schema.Struct(
   ])
 ).annotate({ identifier: "Update", examples: [{ set: { field: "value" } }] })
 
-const decodeUpdate = strictDecoder<typeof Update.Type>(Update)
+const validateUpdate = strictDecoder<typeof Update.Type>(Update)
 const updateHint = `an update looks like {"set": {"done": true}}, and may have ${Object.keys(Update.fields).join(", ")}`
 
 const parseObject = Effect.fnUntraced(function* (text: string) {
@@ -58,7 +58,7 @@ export const make = (definition: Collection.Any) => {
     return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
   }
   /** Rejects fields that the schema lacks: a typo would match no document, or with `$ne` all of them. */
-  const decodeFilter = (json: Fields) => {
+  const checkAndReviveFilter = (json: Fields) => {
     const [path] = undeclaredPaths(json, types)
     return path === undefined
       ? reviveOrFail(json)
@@ -79,17 +79,17 @@ export const make = (definition: Collection.Any) => {
     /** Decodes the body of a PATCH. */
     decodeUpdate: Effect.fnUntraced(function* (body: Uint8Array) {
       // The operands of `rename` are paths, not values.
-      const revived = Record.map(yield* parseBody(body), (operand, operator) =>
-        operator === "rename" ? operand : revive(operand, types)
+      const revived = Record.map(yield* parseBody(body), (operand, member) =>
+        member === "rename" ? operand : revive(operand, types)
       )
-      const update = yield* Effect.mapError(decodeUpdate(revived), ({ issue }) =>
+      const update = yield* Effect.mapError(validateUpdate(revived), ({ issue }) =>
         badRequest(`${updateHint}: ${issue}`)
       )
       if (!operatorNames.some((name) => name in update))
         return yield* Effect.fail(badRequest(`the body has no operator; ${updateHint}`))
       yield* checkFields(update)
-      // Only validates the condition, whose values were revived above.
-      yield* Effect.mapError(decodeFilter(update.if ?? {}), badRequest)
+      // The result is not needed, because the values of `if` were revived above.
+      yield* Effect.mapError(checkAndReviveFilter(update.if ?? {}), badRequest)
       return update
     }),
     /** Parses a list such as `-due,title` into pairs of path and direction. */
@@ -104,7 +104,7 @@ export const make = (definition: Collection.Any) => {
       }),
     decodeFilter: (text = "{}") =>
       Effect.mapError(
-        Effect.flatMap(parseObject(text), decodeFilter),
+        Effect.flatMap(parseObject(text), checkAndReviveFilter),
         (issue) =>
           new Problem(400, `a filter looks like {"done":false}: ${issue}`, { code: "FilterError" })
       )

@@ -18,6 +18,7 @@ const tokenPrefix = "bearer."
 export const protocolsFor = (token: string | undefined): Array<string> =>
   token ? [subprotocol, tokenPrefix + Base64Url.encode(token)] : [subprotocol]
 
+/** The inverse of `protocolsFor`: finds the token in the header `Sec-WebSocket-Protocol`. */
 export const tokenIn = (protocolHeader = ""): string | undefined => {
   const offered = protocolHeader.split(/[ ,]+/).find((protocol) => protocol.startsWith(tokenPrefix))
   return offered && Result.getOrUndefined(Base64Url.decodeString(offered.slice(tokenPrefix.length)))

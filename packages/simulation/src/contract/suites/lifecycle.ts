@@ -1,7 +1,8 @@
 /**
  * Contract tests for restarting and closing a log, and for interrupted calls.
  *
- * `leader` and `other` are one log as seen from two nodes.
+ * `leader` and `other` are one log as seen from two nodes. The helpers `append` and `barrier` retry, unlike
+ * a direct call of `log.append` or `log.barrier`.
  */
 import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
@@ -22,7 +23,9 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
     "[RL12] a restarted log has every acknowledged entry, or a new identity",
     function* () {
       const { leader } = yield* open()
-      const acknowledged = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
+      const acknowledgedIndexes = yield* Effect.forEach(["a", "b", "c"], (word) =>
+        append(leader, word)
+      )
       const logId = yield* withRetry(leader.identity)
       // The rest needs an engine that can restart its nodes.
       if (reopen === undefined) return
@@ -31,7 +34,7 @@ export const lifecycleTests = <R>({ open, reopen }: Engine<R>): ReadonlyArray<Co
       // A log that restarts under a new identity may have lost its entries.
       if ((yield* withRetry(reopened.leader.identity)) !== logId) return
       const last = yield* barrier(reopened.leader)
-      assert(last >= acknowledged.at(-1)!, "the log reaches the last acknowledged index")
+      assert(last >= acknowledgedIndexes.at(-1)!, "the log reaches the last acknowledged index")
       const actual = yield* read(reopened.leader, 1, last)
       assertEqual(textsOf(actual), commandsBefore, "the restart preserves the commands")
       // `append` retries, so the log may hold a command twice (RL9).

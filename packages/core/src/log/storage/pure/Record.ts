@@ -142,6 +142,7 @@ export const findRecord = (
   return undefined
 }
 
+/** Covers the record from `position` to `end`, except bytes 28 to 31, which hold the result. */
 const checksumOf = (bytes: Uint8Array, position: number, end: number, salt: number): number =>
   Crc32c.of(
     bytes.subarray(position + headerBytes, end),
@@ -184,14 +185,15 @@ export const scanSegment = (
   let position = pageBytes
   while (position + headerBytes <= bytes.length) {
     const header = readHeader(bytes, position, salt)
-    if (header === undefined || !isIntact(bytes, position, salt, header)) {
+    if (header === undefined)
+      return { records, scanEnd: classifyEnd(bytes, position, salt, header) }
+    if (!isIntact(bytes, position, salt, header)) {
       const scanEnd = classifyEnd(bytes, position, salt, header)
-      if (!(acceptTorn && scanEnd._tag === "Torn" && header !== undefined))
-        return { records, scanEnd }
+      if (!(acceptTorn && scanEnd._tag === "Torn")) return { records, scanEnd }
     }
-    const body = bytes.subarray(position + headerBytes, position + headerBytes + header!.length)
-    records.push({ position, header: header!, body })
-    position = nextRecordAt(position, header!)
+    const body = bytes.subarray(position + headerBytes, position + headerBytes + header.length)
+    records.push({ position, header, body })
+    position = nextRecordAt(position, header)
   }
   return { records, scanEnd: { _tag: "End", position } }
 }
