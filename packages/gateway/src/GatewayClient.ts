@@ -36,27 +36,27 @@ const makeTransport = Effect.fnUntraced(function* ({ token, url }: Options) {
   if (!/^(http|ws)s?:\/\//.test(String(url)))
     throw new TypeError(`"${url}" is not the URL of a gateway; write it like http://127.0.0.1:8080`)
   const base = String(url).replace(/^http/, "ws").replace(/\/$/, "")
-  const remote = base.endsWith(Wire.path) ? base : base + Wire.path
+  const socketUrl = base.endsWith(Wire.path) ? base : base + Wire.path
   const limits = yield* TransportLimits.current
   // Browsers do not tell a page why a WebSocket failed to open.
-  const reason = `${remote} accepted no WebSocket; check that the gateway runs, and that its "hosts" and "origins" options allow this page`
-  const failed = Effect.fail(new DialFailed({ address: Wire.address, reason }))
+  const reason = `${socketUrl} accepted no WebSocket; check that the gateway runs, and that its "hosts" and "origins" options allow this page`
+  const failDial = Effect.fail(new DialFailed({ address: Wire.address, reason }))
 
   const open = Effect.gen(function* () {
     const protocols = Wire.protocolsFor(Effect.isEffect(token) ? yield* token : token)
     const socket = yield* Effect.acquireRelease(
-      Effect.sync(() => new WebSocket(remote, protocols)),
+      Effect.sync(() => new WebSocket(socketUrl, protocols)),
       (socket) => Effect.sync(() => socket.close())
     )
     yield* Effect.callback<void, DialFailed>((resume) => {
       socket.addEventListener("open", () => resume(Effect.void))
-      socket.addEventListener("error", () => resume(failed))
+      socket.addEventListener("error", () => resume(failDial))
     })
     return Wire.toByteSocket(socket)
-  }).pipe(Effect.timeoutOrElse({ duration: limits.dialTimeout, orElse: () => failed }))
+  }).pipe(Effect.timeoutOrElse({ duration: limits.dialTimeout, orElse: () => failDial }))
 
   return Transport.of({
-    dial: () => FramedSocket.make(open, { remote, limits }),
+    dial: () => FramedSocket.make(open, { remote: socketUrl, limits }),
     listen: () => Effect.die(new Error("a client of a gateway cannot listen"))
   })
 })

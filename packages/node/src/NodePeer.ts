@@ -79,6 +79,7 @@ export const enrol = Effect.fnUntraced(
 
     const { call } = yield* connectAnonymously(addresses, invite)
     const cloudName = yield* call(CloudName, undefined)
+    // If an unfinished enrolment has left keys under another name, they are replaced.
     const hasKeys = existingFile?.name === name
     // The private keys: Ed25519 for signing, and X25519 for key exchange.
     const secrets = hasKeys ? existingFile : { signing: randomBytes(32), exchange: randomBytes(32) }
@@ -99,7 +100,7 @@ export const enrol = Effect.fnUntraced(
  * Runs the peer that has enrolled in `folder`, and a `Client` with its key. The layer is ready once the
  * cloud has renewed the credential. If all nodes are on this machine, the peer listens on loopback only.
  *
- * `services`: what other peers may call. Requires a handler for each.
+ * `services`: what other peers may call. The layer requires a handler for each.
  *
  * @category layers
  * @since 0.1.0
@@ -144,7 +145,7 @@ const connectAnonymously = Effect.fnUntraced(function* (
   const credentials = Credentials.fromAuthorities([authority])
   const AnonymousClient = Layer.provideMerge(
     Client.layer({ seeds, warm: 1 }),
-    layerNodeTransport(() => credentials)
+    layerTransportToNodes(() => credentials)
   )
   const services = yield* Layer.build(AnonymousClient)
   const { dial } = Context.get(services, Transport)
@@ -171,7 +172,7 @@ const findEnrolmentConflict = (
 }
 
 /** Reads the enrolled peer in `folder`, and builds its layers. They always use the latest credential. */
-const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
+const loadPeer = Effect.fnUntraced(function* ({ folder, seeds: givenSeeds }: Home) {
   yield* checkFolder(folder)
   const disk = yield* Disk
   const file = yield* PeerFile.read(folder)
@@ -179,7 +180,7 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     const issue = 'has no peer; enrol there first: "distri enrol INVITE", or NodePeer.enrol'
     return yield* new PeerFile.PeerFolderRefused({ folder, issue })
   }
-  const seeds = yield* Effect.fromResult(Address.seeds(home.seeds ?? file.nodes))
+  const seeds = yield* Effect.fromResult(Address.seeds(givenSeeds ?? file.nodes))
   const privateKeyPem = Certificate.privateKey(file.signing).export({
     type: "pkcs8",
     format: "pem"
@@ -206,7 +207,7 @@ const loadPeer = Effect.fnUntraced(function* ({ folder, ...home }: Home) {
     )
   )
   const KeysAndTransportsLayer = Layer.mergeAll(
-    layerNodeTransport(() => active.tls),
+    layerTransportToNodes(() => active.tls),
     Layer.succeed(PeerKeys, { ...keysOf(file), renewed: installCredential }),
     Layer.effect(
       PeerTransport,
@@ -227,7 +228,7 @@ const checkFolder = (folder: unknown) =>
 
 const keyMismatchMessage = "it has another cloud key; ask for a new invite, and enrol with it"
 
-const layerNodeTransport = (credentials: () => Credentials.Credentials) =>
+const layerTransportToNodes = (credentials: () => Credentials.Credentials) =>
   Layer.effect(Transport, TlsSockets.makeTransport(credentials, "node", keyMismatchMessage))
 
 const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({

@@ -23,8 +23,8 @@ export const local = booleanFlag(
   "Reads one node's copy of the data. Needs no majority, but may be stale"
 )
 
-export const consistencyOf = (local: boolean) =>
-  ({ consistency: local ? "local" : "linearizable" }) as const
+export const consistencyOf = (isLocal: boolean) =>
+  ({ consistency: isLocal ? "local" : "linearizable" }) as const
 
 const objectMaxMiB = 4
 
@@ -55,9 +55,10 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
   const sort = yield* Effect.forEach(flags.sort, (key) => {
     // Accepts `age`, `-age`, and `age:ORDER` or `age ORDER`, where ORDER is asc, desc, 1 or -1.
     const [, minus, path, order = ""] = /^(-?)([^:{}]+?)(?:[: ](asc|desc|-?1))?$/i.exec(key) ?? []
+    const isDescending = minus === "-" || /desc|-1/i.test(order)
     return path === undefined
       ? failCommand(`cannot sort by "${key}"; write it like --sort age:desc,name`)
-      : Effect.succeed([path, minus || /desc|-/i.test(order) ? -1 : 1] as const)
+      : Effect.succeed([path, isDescending ? -1 : 1] as const)
   })
   return {
     collection: flags.collection,
@@ -78,7 +79,7 @@ export const streamDocuments = (query: Query, limit: number, options: PageOption
     })
   ).pipe(Stream.take(limit))
 
-/** The collections of the node with the newest version. */
+/** The collections, as reported by the node whose copy of the database is the newest. */
 export const collections = Effect.map(
   discoverStats,
   (all) => all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections ?? []

@@ -57,7 +57,10 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
       return yield* Effect.forEach([...claimed, ...interrupts.splice(0)], ({ kind, request }) =>
         kind === "Request"
           ? reads.withLastReply(request)
-          : Effect.succeed({ envelope: controlOf(kind, request), lastSentReply: Option.none() })
+          : Effect.succeed({
+              envelope: controlEnvelopeOf(kind, request),
+              lastSentReply: Option.none()
+            })
       )
     }, PersistenceError.refail),
     resetRequests: (ids) =>
@@ -83,9 +86,9 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
 })
 
 /** Builds the control message that acknowledges a chunk of the reply, or interrupts the request. */
-const controlOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.Encoded => {
+const controlEnvelopeOf = (_tag: "AckChunk" | "Interrupt", request: Request): Envelope.Encoded => {
   const { address, requestId } = envelopeOf(request)
-  // `request.interrupt` is absent if this runner interrupts the request, and its caller has not.
+  // If only this runner interrupts the request, `request.interrupt` is absent, and the request's id is used.
   return _tag === "AckChunk"
     ? { _tag, address, requestId, id: request.ack!.id, replyId: request.ack!.replyId }
     : { _tag, address, requestId, id: request.interrupt ?? requestId }
@@ -103,6 +106,7 @@ const makeRefreshInbox = Effect.fnUntraced(function* (inbox: Inbox) {
 
   /** Refills the inbox, and returns the position from which to read changes. */
   const load = Effect.gen(function* () {
+    // The version is read before the documents, so that the polls see every change made during the load.
     const start = { version: yield* version }
     inbox.clear()
     // The order of the index "state", so that the read needs no sort in memory.

@@ -40,6 +40,7 @@ const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos
 /** A Snowflake id has 10 bits for the machine id. */
 const machineIdCount = 1024
 const lockPageSize = 1000
+const claimsPerBatch = 100
 /** A stopping runner does not wait long for a leader, because its lease expires anyway. */
 const shutdownOptions = { timeout: "2 seconds" } as const
 
@@ -167,19 +168,22 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
   const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {
     // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
     const lockDocuments = yield* Stream.runCollect(locks.stream({}, { limit: lockPageSize }))
-    const owners = new Map(lockDocuments.map(({ document }) => [document._id, document.lease]))
+    const ownerByShard = new Map(
+      lockDocuments.map(({ document }) => [document._id, document.lease])
+    )
     const leaseDocuments = yield* Stream.runCollect(leases.stream({}, fromLocalReplica))
     const liveLeases = new Set(leaseDocuments.map(({ document }) => document._id))
     if (!liveLeases.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }
+    // A claim changes nothing if another runner has taken the lock since the read.
     const claims = shards.flatMap((id): Array<SingleOperation> => {
-      const owner = owners.get(id)
+      const owner = ownerByShard.get(id)
       if (owner === undefined)
         return [{ _tag: "UpdateDocument", collection, id, setOnInsert: set, upsert: true }]
       if (liveLeases.has(owner)) return []
       return [{ _tag: "UpdateDocuments", collection, filter: { _id: id, lease: owner }, set }]
     })
-    for (const operations of Arr.chunksOf(claims, 100))
+    for (const operations of Arr.chunksOf(claims, claimsPerBatch))
       yield* documents.execute({ _tag: "Batch", operations })
     yield* reloadHeld(lease)
   })

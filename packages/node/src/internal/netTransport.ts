@@ -82,7 +82,7 @@ export const awaitConnected = (
   socket: net.Socket,
   event: "connect" | "secureConnect",
   address: Address.Address,
-  reasonOf: (error: Error) => string = describeDialError
+  describeError: (error: Error) => string = describeDialError
 ): Effect.Effect<void, DialFailed> =>
   Effect.callback((resume) => {
     let isTcpConnected = false
@@ -91,10 +91,12 @@ export const awaitConnected = (
     // Never removed: an error event without a listener would crash the process.
     socket.on("error", (error) => {
       const isRefused = codeOf(error) === "ECONNREFUSED"
-      // TCP connected but TLS failed, so the remote end has another key or protocol.
+      // If TCP connected but TLS failed, the remote end has another key or protocol.
       const isMismatch = isTcpConnected && !isNetworkError(error)
       resume(
-        Effect.fail(new DialFailed({ address, reason: reasonOf(error), isRefused, isMismatch }))
+        Effect.fail(
+          new DialFailed({ address, reason: describeError(error), isRefused, isMismatch })
+        )
       )
     })
   })

@@ -25,7 +25,7 @@ export class FaultInjector {
   private readonly canLose: AnyOptions["canLose"]
   private readonly activeFaults = new Set<TemporaryFault>()
   private isHealed = false
-  /** How many node crashes, restarts and moves were injected so far. */
+  /** How many node crashes, restarts and moves were injected so far. Only `canLose` uses it. */
   private terminationCount = 0
 
   constructor(
@@ -36,11 +36,11 @@ export class FaultInjector {
     faults: ReadonlyArray<Fault>,
     canLose: AnyOptions["canLose"]
   ) {
-    this.addressPool = addressPool
-    this.canLose = canLose
     this.net = net
     this.journal = journal
     this.machines = machines
+    this.addressPool = addressPool
+    this.canLose = canLose
     for (const fault of faults) {
       this.kernel.setTimer(net.process, fault.at, () => this.begin(fault))
     }
@@ -141,8 +141,10 @@ export class FaultInjector {
       for (const to of names) {
         const link = this.net.link(from, to)
         if (fault.kind === "storm") link.extraMs += sign * fault.extraMs
-        else if (isCut(fault, from, to) && sign > 0) link.cut(nowMs)
-        else if (isCut(fault, from, to)) link.restore(nowMs)
+        else if (isCut(fault, from, to)) {
+          if (sign > 0) link.cut(nowMs)
+          else link.restore(nowMs)
+        }
       }
     }
   }

@@ -10,7 +10,7 @@
  * element, and a descending sort the largest. An index over arrays has an entry for each element, so it
  * cannot provide a sort order.
  */
-import { parsePath, values, type Path } from "../filter/Path.ts"
+import { parsePath, values as valuesAt, type Path } from "../filter/Path.ts"
 import { singleValueAt, multiValued } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
@@ -41,7 +41,7 @@ export interface Sort {
 /** The maximum number of sort paths. */
 const keysMax = 8
 
-/** @category constructors */
+/** The default sort: ascending by `_id`. @category constructors */
 export const byId: Sort = { _tag: "Sort", keys: [], idSign: 1 }
 
 /** @category constructors */
@@ -67,11 +67,11 @@ export const positionOf = (
 ): Work.Work<Position> => {
   const { _id: id } = document
   if (keys.length === 0) return { values: [], id }
-  const found = Work.map(keys, (key) => {
+  const sortValues = Work.map(keys, (key) => {
     Work.spend(bytes)
     return sortValueOf(document, key)
   })
-  return Work.andThen(found, (all) => ({ values: all, id }))
+  return Work.andThen(sortValues, (all) => ({ values: all, id }))
 }
 
 /**
@@ -82,8 +82,8 @@ export const positionOf = (
  */
 export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
   const { _id: id } = document
-  const found = keys.map(({ path }) => singleValueAt(document, path) ?? null)
-  return found.every(isShort) ? { values: found, id } : undefined
+  const sortValues = keys.map(({ path }) => singleValueAt(document, path) ?? null)
+  return sortValues.every(isShort) ? { values: sortValues, id } : undefined
 }
 
 const isShort = (value: Value | typeof multiValued): value is Value => {
@@ -139,7 +139,7 @@ const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
     best = value
     bestText = text
   }
-  for (const reached of values(document, path))
+  for (const reached of valuesAt(document, path))
     if (Array.isArray(reached)) for (const item of reached) consider(item)
     else consider(reached)
   return best ?? null

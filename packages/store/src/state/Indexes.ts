@@ -76,20 +76,20 @@ export const build = Work.fn(function* (
   const runs: Array<ReadonlyArray<Entry>> = []
   let run: Array<Entry> = []
   let { multi } = index
-  let count = 0
+  let entryCount = 0
   let bytes = 0
   const scan = Tree.scan(documents)
   while (scan.next()) {
     const computed = computeKeys(index, scan.value)
     if (computed._tag !== "Keys") return computed
     multi ||= computed.multi
-    count += computed.keys.length
+    entryCount += computed.keys.length
     for (const key of computed.keys) {
       bytes += KeyText.size(key)
       run.push([key, scan.value])
     }
     // Check after each document, whose keys are bounded: the complete index might not fit into memory.
-    if (count > max.entries) return buildLimitReached("entries", max.entries)
+    if (entryCount > max.entries) return buildLimitReached("entries", max.entries)
     if (bytes > max.bytes) return buildLimitReached("bytes of keys", max.bytes)
     if (!Work.shouldYield()) continue
     runs.push(run.toSorted(byKey))
@@ -97,8 +97,9 @@ export const build = Work.fn(function* (
     yield
   }
   const entries = yield* mergeRuns([...runs, run.toSorted(byKey)])
-  const id = index.unique ? yield* firstDuplicateId(index, entries) : undefined
-  if (id !== undefined) return { _tag: "DuplicateKey", collection, index: index.name, id }
+  const duplicateId = index.unique ? yield* firstDuplicateId(index, entries) : undefined
+  if (duplicateId !== undefined)
+    return { _tag: "DuplicateKey", collection, index: index.name, id: duplicateId }
   return withEntries(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
 })
 
@@ -130,12 +131,12 @@ export const indexChange = (
   const computed = computeKeys(index, after)
   if (computed._tag !== "Keys") return computed
   const { keys } = computed
-  const old = before === undefined ? noKeys : keysOfStored(index, before)
+  const oldKeys = before === undefined ? noKeys : keysOfStored(index, before)
   const removedKeys: Array<IndexKey> = []
   let bytes = 0
   let at = 0
   // Both lists are sorted, so one pass finds the added and the removed keys.
-  for (const key of old) {
+  for (const key of oldKeys) {
     while (at < keys.length && keys[at]! < key) bytes += KeyText.size(keys[at++]!)
     if (at < keys.length && keys[at] === key) {
       at += 1
@@ -148,7 +149,7 @@ export const indexChange = (
   return { _tag: "IndexChange", removedKeys, keys, multi: index.multi || computed.multi, bytes }
 }
 
-/** @category combinators */
+/** Applies `change`, which `indexChange` has computed for `stored`. @category combinators */
 export const put = (index: Index, change: IndexChange, stored: Stored, edit: Tree.Edit): Index => {
   let { entries } = index
   for (const key of change.removedKeys) entries = Tree.remove(entries, key, edit)

@@ -1,8 +1,8 @@
 /**
  * Decides how long a node retries a database request. Each write gets one `RetryPlan`, made from its timeout.
  *
- * - An append that the replicated log rejected did not happen. It is retried for most of the timeout, and
- *   then fails with the log's error.
+ * - An append that the replicated log rejected did not happen. If the reason is transient, it is retried for
+ *   most of the timeout (see also `unavailableMaxMs`), and then fails with the log's error.
  * - An append of unknown outcome is retried under the same id, so that it takes effect once. If the caller
  *   can try another node, a node without a leader gives up early. Otherwise it retries until just before the
  *   timeout.
@@ -93,7 +93,7 @@ const rejectionBackoff = (timeoutMs: number) =>
       elapsed < Math.min(timeoutMs * 0.8, input._tag === "Overloaded" ? Infinity : unavailableMaxMs)
   )
 
-/** The delay is capped, so that the last attempt still starts before the timeout. */
+/** Exponential, with a cap on the delay, so that the last attempt still starts before the timeout. */
 const backoff = (timeoutMs: number) =>
   Schedule.min([
     Schedule.exponential("20 millis"),

@@ -18,7 +18,7 @@ type HandleUndecodable = (
   policy: OnUndecodable | undefined
 ) => Effect.Effect<void, DocumentDecodeError>
 
-// TypeScript cannot compare the path types of a generic schema, so the casts go through `object`.
+// TypeScript cannot compare the path types of a generic schema, so queries and filters are typed as `object`.
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
   collection: string,

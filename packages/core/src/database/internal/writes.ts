@@ -42,6 +42,7 @@ export interface Writes {
     commands: ReadonlyArray<Uint8Array>,
     timeout: Duration.Input
   ) => Effect.Effect<ReadonlyArray<Result.Result<Written, WriteError>>, WriteError>
+  /** For remote callers only. */
   readonly openSession: (id?: string, timeout?: Duration.Input) => Effect.Effect<string, WriteError>
 }
 
@@ -55,7 +56,7 @@ export const make = Effect.fnUntraced(function* (
   const propose = yield* withLanguageGate(yield* Propose.make(replica, limits, pacer), replica)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
-  const open = Effect.fnUntraced(function* (
+  const openSession = Effect.fnUntraced(function* (
     id: string | undefined,
     timeout: Duration.Input,
     caller: Caller
@@ -71,11 +72,11 @@ export const make = Effect.fnUntraced(function* (
 
   const write = makeWrite(random, propose, pacer)
 
-  const inSession = WriteSession.make((timeout) => open(undefined, timeout, "local"))
+  const withTicket = WriteSession.make((timeout) => openSession(undefined, timeout, "local"))
   // A write without a key takes a ticket of this node's own session, or a random key if none is available.
   // It counts as "local" even from a remote caller, which has no key with which to retry it on another node.
   const writeWithoutKey = (operation: UserOperation, timeout: Duration.Input) =>
-    inSession(timeout, (ticket, remaining) =>
+    withTicket(timeout, (ticket, remaining) =>
       ticket === undefined
         ? Effect.flatMap(random.ulid, (key) => write(operation, key, remaining, "local"))
         : write(operation, ticket, remaining, "local")
@@ -105,7 +106,7 @@ export const make = Effect.fnUntraced(function* (
     executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
-      open(id, timeout, "remote")
+      openSession(id, timeout, "remote")
   }
 })
 
@@ -122,6 +123,7 @@ const makeExecuteAll =
       const owner = remoteOwnerOf(Context.get(context, CurrentRequest))
       const parsed: Array<Parsed> = []
       const collect = (command: Parsed) => parsed.push(command)
+      // `reduce` serves as a loop that can pause. Its result is unused.
       const parseAll = pacer.start(() =>
         // `copyToSlab` copies the bytes, so that the log does not retain the whole request buffer.
         Work.reduce(commands, 0, (_, data) =>

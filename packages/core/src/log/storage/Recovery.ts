@@ -86,7 +86,7 @@ export interface OpenedFolder {
   readonly incarnation: string
   readonly recovered: Recovered | undefined
   readonly tail: WalTail
-  /** The files that the folder had before recovery. */
+  /** The names of the files that the folder had before recovery. */
   readonly names: ReadonlyArray<string>
 }
 
@@ -134,12 +134,12 @@ export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
   if (identity === undefined)
     return "is not the data folder of a node: it has no readable identity file"
   yield* folder.disk.lock(folder.directory)
-  const recovered = yield* replaySegments(folder, yield* folder.disk.list(folder.directory), {})
-  if (recovered?._tag === "Corruption")
-    return `is damaged at byte ${recovered.offset} of ${recovered.file} (${recovered.problem}); use the folder of another node`
-  if (recovered === undefined || recovered.state.lastIndex === 0)
+  const outcome = yield* replaySegments(folder, yield* folder.disk.list(folder.directory), {})
+  if (outcome?._tag === "Corruption")
+    return `is damaged at byte ${outcome.offset} of ${outcome.file} (${outcome.problem}); use the folder of another node`
+  if (outcome === undefined || outcome.state.lastIndex === 0)
     return "holds no log entries; use the folder of a node that was a voter"
-  const { restored, state } = recovered
+  const { restored, state } = outcome
   const snapshot = SnapshotFiles.make(folder, state).read(restored.snapshot.reference)
   return { cluster: identity.cluster, node: identity.node, log: state.log, restored, snapshot }
 })
@@ -229,8 +229,8 @@ const removeLeftovers = Effect.fnUntraced(function* (
           ...retainedSnapshots(recovered.state).map(snapshotName)
         ]
   for (const name of names) {
-    const isLogFile = isTempFile(name) || isSegment(name) || isSnapshot(name)
-    if (isLogFile && !inUse.includes(name)) yield* removeFile(folder, name)
+    const isRemovable = isTempFile(name) || isSegment(name) || isSnapshot(name)
+    if (isRemovable && !inUse.includes(name)) yield* removeFile(folder, name)
   }
   yield* folder.disk.syncDirectory(folder.directory)
   if (names.includes(initializingName)) yield* clearInitializing(folder)
@@ -271,7 +271,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
   if (header.bytes !== bytes.length % 2 ** 32)
     return corruption(name, bytes.length, "the file size differs from the segment header")
   const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
-  // Each segment has its own `lastIndex`.
+  // Reset, so that the segment's `lastIndex` counts only its own entries.
   replay.highestIndex = 0
   let lastYieldPosition = 0
   for (const record of records) {
@@ -282,9 +282,9 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
     if (record.header.format > formatVersion)
       return yield* failNewerFormat(folder, name, record.header.format)
     // A segment is named after the sequence number of its first record.
-    const matchesFileName =
-      record.position > pageBytes || segmentName(record.header.sequence) === name
-    const problem = matchesFileName ? replay.apply(record) : "the record belongs to another segment"
+    const isFirst = record.position === pageBytes
+    const isMisplaced = isFirst && segmentName(record.header.sequence) !== name
+    const problem = isMisplaced ? "the record belongs to another segment" : replay.apply(record)
     if (problem !== undefined) return corruption(name, record.position, problem)
   }
   const isValidEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)

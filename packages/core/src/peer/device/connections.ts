@@ -34,11 +34,11 @@ const replyMaxBytes = 17 * 1024 * 1024
 const idleTimeout = "20 seconds"
 /** The maximum number of connection attempts. The second asks the cloud for another relay. */
 const connectAttemptsMax = 2
-/** How often a request is resent after its connection breaks. */
+/** How many times a request is resent after its connection breaks. */
 const resendsMax = 1
 
 export interface PeerConnection {
-  /** The name of the other peer, from the proof of the connection. */
+  /** The name of the other peer, from the proof of the connection. Its id, if the proof has no name. */
   readonly name: string
   readonly path: Path
   readonly connection: ClientConnection.ClientConnection
@@ -122,13 +122,13 @@ const connect = Effect.fnUntraced(function* (
     const dialFailures = Effect.tap(Fiber.join(dialFiber), () => Effect.sleep("1 second"))
     const outcome = yield* Effect.race(Deferred.await(firstConnection), dialFailures)
     if ("connection" in outcome) return outcome
-    for (const { way: route, why: reason } of outcome) failureByRoute.set(route, reason)
+    for (const { way, why } of outcome) failureByRoute.set(way, why)
     // If this peer has used up its slots at the relay, it releases its other relayed connections.
-    if (outcome.some(({ why: reason }) => reason === relayLimitReason)) yield* invalidateRelayed
+    if (outcome.some(({ why }) => why === relayLimitReason)) yield* invalidateRelayed
   }
   return yield* new PeerUnreachable({
     peer: peerName,
-    tried: Array.from(failureByRoute, ([route, reason]) => ({ way: route, why: reason }))
+    tried: Array.from(failureByRoute, ([way, why]) => ({ way, why }))
   })
 })
 
@@ -191,6 +191,7 @@ export const makeCallMethods = (connections: Connections) => {
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
     const [, service] = args
+    // If the reply is a stream, `upload` dies with a message that names the right method.
     if (ServiceCodec.of(service).streamKind !== undefined) return yield* upload(...args)
     const sent = Effect.scoped(sendWithReconnect(connections, args))
     const result = Effect.flatMap(sent, ({ request, reply }) => request.codecs.decode(reply))
@@ -214,6 +215,7 @@ const sendWithReconnect = Effect.fnUntraced(function* (
 ) {
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
+  const mayHaveSideEffects = repeat !== "read" && repeat !== "pure"
   let hasConnected = false
   type RoundTrip = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>
   const attempt = (resendsLeft: number): Effect.Effect<RoundTrip, unknown, Scope.Scope> =>
@@ -229,14 +231,14 @@ const sendWithReconnect = Effect.fnUntraced(function* (
       )
     )
   const retryOrFail = (
-    { message: reason, node, started }: ClientConnection.RequestLost,
+    { message, node: peerName, started }: ClientConnection.RequestLost,
     resendsLeft: number
   ) => {
-    if (started && repeat !== "read" && repeat !== "pure")
-      return Effect.fail(new UnknownOutcome({ service: service._tag, node }))
+    if (started && mayHaveSideEffects)
+      return Effect.fail(new UnknownOutcome({ service: service._tag, node: peerName }))
     return resendsLeft === 0
       ? Effect.fail(
-          new PeerUnreachable({ peer: node, tried: [{ way: "connection", why: reason }] })
+          new PeerUnreachable({ peer: peerName, tried: [{ way: "connection", why: message }] })
         )
       : attempt(resendsLeft - 1)
   }

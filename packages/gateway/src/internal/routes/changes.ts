@@ -1,6 +1,7 @@
 /**
  * Serves `GET /collections/NAME/changes` as Server-Sent Events. The id of an event is its resume token, so a
- * client that reconnects with `Last-Event-ID`, to any gateway, misses no change (GW6).
+ * client that reconnects with `Last-Event-ID`, to any gateway, misses no change (GW6). The events `initial`
+ * and `undecodable` have no event id.
  */
 import type { Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/Collection"
@@ -38,7 +39,7 @@ export const changesRoute = (
   const { collection: name } = definition
   const collection = client.collection(definition)
 
-  const toEvent = Effect.fnUntraced(function* (change: ChangeEvent<{ readonly _id: string }>) {
+  const formatEvent = Effect.fnUntraced(function* (change: ChangeEvent<{ readonly _id: string }>) {
     if (change.kind === "ready") return event(toJson(change), { id: change.token })
     if (change.kind === "initial")
       return event(toJson({ ...change, document: yield* json.encode(change.document) }))
@@ -55,7 +56,7 @@ export const changesRoute = (
           Effect.asVoid(Queue.offer(queue, event(toJson({ kind: "undecodable", id }))))
         return collection
           .watch({ filter: filter as never, from, onUndecodable })
-          .pipe(Stream.mapEffect(toEvent), Stream.runIntoQueue(queue))
+          .pipe(Stream.mapEffect(formatEvent), Stream.runIntoQueue(queue))
       },
       { bufferSize: 1 }
     )
@@ -82,10 +83,10 @@ export const changesRoute = (
       const filter = yield* json.decodeFilter(query.filter)
       const from = ResumeToken.make(exchange.header("last-event-id") || (query.from ?? "now"))
       const events = watch(filter, from)
-      const isResumed = from !== "now" && from !== "start"
+      const isResuming = from !== "now" && from !== "start"
       yield* exchange.sendStream(
         eventsType,
-        isResumed ? Stream.concat(confirmResume(filter, from), events) : events
+        isResuming ? Stream.concat(confirmResume(filter, from), events) : events
       )
     }, Effect.withTracerEnabled(false)),
     operation: {
