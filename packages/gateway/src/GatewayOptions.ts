@@ -41,7 +41,7 @@ export interface GatewayLimits {
    * unsent responses and WebSocket requests.
    */
   readonly bufferBytesMax: number
-  /** Open event streams and WebSockets. Default 4,000, below a node's default `connectionWaitsMax`. */
+  /** Open event streams and WebSockets. Default 4,000: a node allows 4,096 per connection by default. */
   readonly streamsMax: number
   /** Requests in progress, including streams. Default 10,000. Twice as many connections may be open. */
   readonly requestsMax: number

@@ -23,7 +23,7 @@ const bulkReadMinBytes = 16 * 1024
 /** The size of a dedicated buffer: enough to receive one chunk of a large body in one read. */
 const dedicatedBytes = 256 * 1024
 
-/** The read buffer shared by all sockets that are not in a bulk transfer. */
+/** The read buffer shared by all sockets whose `ReadBuffer` has no dedicated buffer. */
 const sharedBuffer = Buffer.allocUnsafeSlow(freeSpaceMinBytes)
 const slabBytes = 128 * 1024
 /** Small reads are copied into this slab back to back, to avoid one allocation per read. */
@@ -44,7 +44,8 @@ const copyToSlab = (bytes: number): Uint8Array => {
 
 /**
  * Supplies the read buffers of one socket. By default Node.js allocates 64 KiB per read, which costs more
- * than all other processing of a small frame. During a bulk transfer the socket gets a dedicated buffer.
+ * than all other processing of a small frame. During a bulk transfer the socket gets a dedicated buffer,
+ * and keeps it until it is nearly full.
  *
  * Works for outgoing connections only: Node.js servers have no `onread` option.
  *
@@ -55,6 +56,7 @@ export class ReadBuffer {
   private dedicatedBuffer: Buffer | undefined
   private filledBytes = 0
   private isBulk = false
+  /** Receives each read. `fromNet` sets it when the socket is started. */
   onBytes: Events["onData"] = () => {}
 
   /** To be passed to `net.connect`. */
@@ -90,8 +92,8 @@ export class ReadBuffer {
 const yieldMinBytes = 2048
 
 /**
- * Pauses and resumes a socket. For a socket without a `ReadBuffer`, `start` also reads it as a stream, and
- * after a large read pauses it for one event loop tick so that the replies are sent.
+ * Pauses and resumes a socket. `readAsStream` is for a socket without a `ReadBuffer`: after a large read, it
+ * pauses the socket for one event loop tick so that the replies are sent.
  *
  * Node.js delivers all received TLS records in one tick, but sends only the first write of that tick
  * immediately. Without the pause, the client would be idle until the node had answered all records.
@@ -102,12 +104,12 @@ const makeReader = (socket: net.Socket) => {
     if (!isPausedByReceiver) socket.resume()
   }
   return {
-    start: (onBytes: Events["onData"]) =>
+    readAsStream: (onData: Events["onData"]) =>
       socket.on("data", (chunk: Buffer) => {
         const queuedBytesBefore = socket.writableLength
         const { length } = chunk
         // `true` means that the receiver has copied the chunk.
-        if (onBytes(chunk) === true && length >= bulkReadMinBytes) {
+        if (onData(chunk) === true && length >= bulkReadMinBytes) {
           BulkMemory.countReceived(length)
           BulkMemory.free(chunk)
         }
@@ -130,7 +132,7 @@ const makeReader = (socket: net.Socket) => {
 /**
  * Takes ownership of a connected socket, which must be paused or not yet reading. Pass `readBuffer` if the
  * socket was opened with its `onread`. Without `proof`, the other end is trusted as a process on this
- * machine.
+ * machine. The socket delivers data only after both `start` and `resume`.
  *
  * @category constructors
  * @since 0.1.0
@@ -148,7 +150,7 @@ export const fromNet = (
         // On Node.js 22.19, `tls.connect` ignores the option `noDelay`.
         socket.setNoDelay(true)
         socket.pause()
-        if (readBuffer === undefined) reader.start(onData)
+        if (readBuffer === undefined) reader.readAsStream(onData)
         else readBuffer.onBytes = onData
         socket.on("drain", onDrain)
         socket.on("end", onEnd)

@@ -34,17 +34,17 @@ export const replicatedCount = 10_000
 export const makePeople = (count: number): ReadonlyArray<Person> =>
   Array.from({ length: count }, (_, index) => makePerson(index))
 
-/** A range, a nested equality and a list of values on an array. */
+/** The filter of the scans: a range, an equality on a nested field, and `$in` on an array. */
 export const scanFilter = {
   age: { $gte: 18, $lt: 65 },
   "address.zip": 7,
   tags: { $in: ["tag-3", "tag-4"] }
 }
 
-/** Returns a pseudo-random integer below the argument (MINSTD). The sequence is the same in every run. */
+/** Returns a pseudo-random integer below `bound` (MINSTD). The sequence is the same in every run. */
 export const randomBelow = (() => {
-  let seed = 1
-  return (bound: number) => (seed = (seed * 48_271) % 2_147_483_647) % bound
+  let state = 1
+  return (bound: number) => (state = (state * 48_271) % 2_147_483_647) % bound
 })()
 
 /**

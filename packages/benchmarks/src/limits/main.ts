@@ -16,8 +16,8 @@ import type { Scenario } from "./operations.ts"
 import { scenarios } from "./scenarios.ts"
 
 const stepMaxMs = 200
-const timeoutMs = 900_000
-const program = fileURLToPath(new URL("node.ts", import.meta.url))
+const operationTimeoutMs = 900_000
+const nodeProgram = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const printRow = (label: string, ...cells: ReadonlyArray<string>) =>
@@ -32,30 +32,30 @@ const takeLongestStep = async ({ process: child }: Cloud.Node): Promise<LongestS
 }
 
 /** Runs the scenario's operations, restarts the node, and adds a second. Returns the longest step in ms. */
-const run = async (scenario: Scenario): Promise<number> => {
+const runScenario = async (scenario: Scenario): Promise<number> => {
   const address = Cloud.addressOf(await freePort())
   const nodeOptions = { address, seeds: [], data: Programs.makeTempFolder("limits", "disk") }
-  const nodes = [await Cloud.startNode(nodeOptions, program)]
+  const nodes = [await Cloud.startNode(nodeOptions, nodeProgram)]
   const restart = Effect.promise(async () => {
     await Programs.kill(nodes[0]!.process, "SIGKILL")
-    nodes[0] = await Cloud.startNode(nodeOptions, program)
+    nodes[0] = await Cloud.startNode(nodeOptions, nodeProgram)
   })
   const join = Effect.promise(async () => {
     const data = Programs.makeTempFolder("limits", "disk")
     const options = { address: Cloud.addressOf(await freePort()), seeds: [address], data }
-    nodes.push(await Cloud.startNode(options, program))
+    nodes.push(await Cloud.startNode(options, nodeProgram))
   })
   const [client, ...watchers] = await Promise.all(
     Array.from({ length: 4 }, () => Cloud.connect([address]))
   )
-  let version = 0
+  let versionBeforeRestart = 0
   const recordVersion = Effect.map(
     client!.call(StatsService, undefined),
-    (stats) => (version = stats.version)
+    (stats) => (versionBeforeRestart = stats.version)
   )
   // A node may report that it is ready while it is still catching up.
   const awaitCaughtUp = Effect.promise(() =>
-    Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version })
+    Cloud.awaitCaughtUp(client!, nodes.at(-1)!, { version: versionBeforeRestart })
   )
   const operations: ReturnType<Scenario> = {
     ...scenario(client!, watchers),
@@ -67,15 +67,16 @@ const run = async (scenario: Scenario): Promise<number> => {
   await takeLongestStep(nodes[0]!)
   for (const [label, operation] of Object.entries(operations)) {
     const startMs = performance.now()
-    const timeout = sleep(timeoutMs, "timeout", { ref: false })
+    const timeout = sleep(operationTimeoutMs, "timeout", { ref: false })
     const outcome = await Promise.race([Effect.runPromise(operation), timeout])
-    if (outcome === "timeout") throw new Error(`"${label}" took over ${timeoutMs / 1000} s`)
+    if (outcome === "timeout")
+      throw new Error(`"${label}" took over ${operationTimeoutMs / 1000} s`)
     const elapsedMs = performance.now() - startMs
     const steps = await Promise.all(nodes.map(takeLongestStep))
-    const ms = Math.max(...steps.map((step) => step.ms))
+    const stepMs = Math.max(...steps.map((step) => step.ms))
     const withGcMs = Math.max(...steps.map((step) => step.withGcMs))
-    printRow(`  ${label}`, ...[ms, withGcMs, elapsedMs].map((durationMs) => durationMs.toFixed(0)))
-    longestStepMs = Math.max(longestStepMs, ms)
+    printRow(`  ${label}`, ...[stepMs, withGcMs, elapsedMs].map((ms) => ms.toFixed(0)))
+    longestStepMs = Math.max(longestStepMs, stepMs)
   }
   return longestStepMs
 }
@@ -90,7 +91,7 @@ if (!names.every((name) => scenarioNames.includes(name))) {
 let overallLongestMs = 0
 for (const name of names) {
   printRow(name, "step, ms", "with GC", "elapsed")
-  const longestStepMs = await run(scenarios[name]!).finally(Programs.stopAll)
+  const longestStepMs = await runScenario(scenarios[name]!).finally(Programs.stopAll)
   overallLongestMs = Math.max(overallLongestMs, longestStepMs)
 }
 print(`longest step: ${overallLongestMs.toFixed(0)} ms of ${stepMaxMs} allowed`)

@@ -3,8 +3,8 @@
  * option `engine` of `CloudNode` takes it.
  *
  * The nodes of such a cloud have no vote and store nothing. The engine elects one of them as leader, to run
- * the singleton tasks: expiry, snapshots, the node list and the transaction queue. This leader does not order
- * entries, so safety does not depend on there being exactly one.
+ * the singleton tasks: expiry, snapshots, the node list and the reservations of transactions. This leader
+ * does not order entries, so safety does not depend on there being exactly one.
  */
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
@@ -36,7 +36,12 @@ export class LogEngine extends Context.Service<
   }
 >()("@distri/core/log/LogEngine") {}
 
-/** The node that an engine serves. `CloudNode` provides it. @category services @since 0.1.0 */
+/**
+ * The node that uses the engine: its cloud's name, its own name and its address. `CloudNode` provides it.
+ *
+ * @category services
+ * @since 0.1.0
+ */
 export class EngineNode extends Context.Service<
   EngineNode,
   { readonly cluster: ClusterId; readonly node: string; readonly address: Address }

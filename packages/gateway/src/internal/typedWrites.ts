@@ -27,7 +27,7 @@ export const newDocumentSchema = (schema: Schema.Top): Schema.Top => {
   )
 }
 
-/** A field that the schema does not declare is an error, since dropping it would lose data. */
+/** Returns a decoder that rejects undeclared fields, since dropping them would lose data. */
 export const strictDecoder = <A>(schema: Schema.Top) => {
   const decode = Schema.decodeUnknownEffect(schema as Schema.Codec<A, unknown>, {
     onExcessProperty: "error"
@@ -39,18 +39,18 @@ export const strictDecoder = <A>(schema: Schema.Top) => {
     )
 }
 
-/** Returns a check that an update writes only fields that the schema declares. */
+/** Returns a check that an update writes only fields that the schema declares. It ignores `unset`. */
 export const fieldChecker = ({ document }: Collection.Any) => {
   const types = typesOf(document)
   return (update: Operators): Effect.Effect<void, InvalidDocument> => {
-    const written = operatorNames.flatMap((name): ReadonlyArray<Value> => {
-      // The operands of `rename` and `currentDate` are not field values, so only the target paths count.
+    const operands = operatorNames.flatMap((name): ReadonlyArray<Value> => {
+      // `rename` and `currentDate` hold no field values, so `null` stands in at each path that they write.
       if (name === "rename")
         return Object.values(update.rename ?? {}).map((to) => ({ [String(to)]: null }))
       if (name === "currentDate") return [Record.map(update.currentDate ?? {}, () => null)]
       return [update[name] ?? null]
     })
-    const [path] = undeclaredPaths(written, types)
+    const [path] = undeclaredPaths(operands, types)
     return path === undefined
       ? Effect.void
       : Effect.fail(new InvalidDocument({ path, issue: "the schema has no such field" }))

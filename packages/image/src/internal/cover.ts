@@ -60,7 +60,7 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     const pixelCount = countPixels(header)
     if (pixelCount > pixelsMax)
       return yield* new CoverTooLarge({ found: pixelCount, max: pixelsMax, unit: "pixels" })
-    // The HEIF decoder buffers the whole picture, the other decoders only some rows.
+    // Besides the output, the HEIF decoder buffers the whole picture, the other decoders only some rows.
     const bytesPerPixel = isHeif ? 10 : 4
     const orientedSize = header.autoOrient
     return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount }
@@ -101,7 +101,7 @@ const decodePixels = (bytes: Uint8Array, failOn: "error" | "warning") =>
     )
   )
 
-/** Returns a new buffer of size `target`, which the caller may modify. `cover` is unchanged. */
+/** Returns the samples of a picture of size `target`, in a new buffer that the caller may modify. */
 export const cropOrResize = (
   cover: Pixels,
   target: Size,
@@ -126,11 +126,11 @@ const resize = ({ height, samples, width }: Pixels, target: Size) =>
 function* cropCentre(cover: Pixels, target: Size): Generator<void, Uint8Array> {
   const stride = target.width * 3
   const samples = new Uint8Array(stride * target.height)
-  const left = ((cover.width - target.width) >> 1) * 3
+  const leftSamples = ((cover.width - target.width) >> 1) * 3
   const top = (cover.height - target.height) >> 1
   const sliceRows = Math.ceil((1 << 20) / stride)
   for (let y = 0; y < target.height; y++) {
-    const offset = (top + y) * cover.width * 3 + left
+    const offset = (top + y) * cover.width * 3 + leftSamples
     samples.set(cover.samples.subarray(offset, offset + stride), y * stride)
     if (y % sliceRows === sliceRows - 1) yield
   }

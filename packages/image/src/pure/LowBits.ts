@@ -8,7 +8,7 @@
  * The functions are generators that yield about every millisecond, so that `internal/sliced.ts` can keep the
  * event loop responsive.
  *
- * **Gotchas.** Word access requires the samples to be 4-byte aligned.
+ * **Gotcha**: `embed` accesses words, so `samples.byteOffset` must be a multiple of four.
  */
 import type { Bits } from "./CoverSize.ts"
 
@@ -64,9 +64,9 @@ export function* embed(
   const { keepMask, shift, table, wordView } = embedTables[bits]
   const target = wordView(samples, from)
   const wordCount = bytes.length << shift
-  const sliceLength = sliceSamples / target.BYTES_PER_ELEMENT
-  for (let start = 0; start < wordCount; start += sliceLength) {
-    const end = Math.min(start + sliceLength, wordCount)
+  const sliceWords = sliceSamples / target.BYTES_PER_ELEMENT
+  for (let start = 0; start < wordCount; start += sliceWords) {
+    const end = Math.min(start + sliceWords, wordCount)
     for (let position = start; position < end; position++) {
       // With `shift` 1, a byte takes two words, and `position & shift` selects the first or the second.
       target[position] =
@@ -91,10 +91,10 @@ export function* extract(
 ): Generator<void, Uint8Array> {
   const bytes = new Uint8Array(length)
   const mask = (1 << bits) - 1
-  const sliceLength = (sliceSamples * bits) / 8
+  const sliceBytes = (sliceSamples * bits) / 8
   let position = from
-  for (let start = 0; start < length; start += sliceLength) {
-    const end = Math.min(start + sliceLength, length)
+  for (let start = 0; start < length; start += sliceBytes) {
+    const end = Math.min(start + sliceBytes, length)
     for (let index = start; index < end; index++) {
       let byte = 0
       for (let bitsRead = 0; bitsRead < 8; bitsRead += bits)

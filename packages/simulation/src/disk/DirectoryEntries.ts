@@ -64,7 +64,10 @@ export class DirectoryEntries {
     this.unsyncedChanges = stillUnsynced.toReversed()
   }
 
-  /** Keeps synced entries and data, and each unsynced change with probability `keepRatio` (SIM4). */
+  /**
+   * Crashes all files, and keeps each unsynced change with probability `keepRatio`, unless an earlier change
+   * to one of its paths is lost (SIM4).
+   */
   crash(random: Random, keepRatio: number): void {
     // Include removed files: if the removal was not synced, the file may reappear.
     const changedFiles = this.unsyncedChanges.map(({ file }) => file)

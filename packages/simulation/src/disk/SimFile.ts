@@ -11,7 +11,7 @@ export const sectorBytes = 512
 export class SimFile {
   /** The path after the latest rename. */
   path: string
-  /** The cached contents, which programs see. */
+  /** The cached contents, which programs see. The buffer may be longer than `cachedSize`. */
   private cachedBytes = new Uint8Array(0)
   private cachedSize = 0
   /** The synced contents, which survive a crash. */
@@ -63,7 +63,7 @@ export class SimFile {
     this.markClean(offset, length)
   }
 
-  /** Simulates a failed `sync`: programs still see the unsynced bytes, but no later sync persists them. */
+  /** Simulates a failed `sync`: the sectors stay cached, but count as clean, so the next sync skips them. */
   loseWaiting(): void {
     this.markAllClean()
   }
@@ -132,7 +132,7 @@ export class SimFile {
 const sectorsOf = (offset: number, length: number): ReadonlyArray<number> => {
   const first = Math.floor(offset / sectorBytes)
   const last = Math.floor((offset + length - 1) / sectorBytes)
-  return Array.from({ length: last - first + 1 }, (_, position) => first + position)
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index)
 }
 
 /** Returns a buffer of at least `size` bytes that starts with `bytes` and is padded with zeros. */

@@ -44,13 +44,17 @@ export interface FaultPlan {
 }
 
 /** Machine names. `all` has the nodes and the clients. */
-interface Names {
+interface MachineNames {
   readonly nodes: ReadonlyArray<string>
   readonly all: ReadonlyArray<string>
 }
 
 /** `at` is the start of the fault, in simulated ms. `Fault.ts` explains the other fields. */
-type FaultGenerator = (random: Random, at: number, names: Names) => Fault | ReadonlyArray<Fault>
+type FaultGenerator = (
+  random: Random,
+  at: number,
+  names: MachineNames
+) => Fault | ReadonlyArray<Fault>
 
 const bipartition: FaultGenerator = (random, at, { all, nodes }) => {
   const [first, ...rest] = random.sample(
@@ -106,21 +110,20 @@ const storm: FaultGenerator = (random, at) => ({
 })
 
 const reset: FaultGenerator = (random, at, { all, nodes }) => {
-  const from = random.pick(nodes)
-  const others = all.filter((other) => other !== from)
-  const to = random.pick(others)
+  const node = random.pick(nodes)
+  const other = random.pick(all.filter((name) => name !== node))
   const isReversed = random.chance(0.5)
   return {
     kind: "reset",
     at,
-    from: isReversed ? to : from,
-    to: isReversed ? from : to,
+    from: isReversed ? other : node,
+    to: isReversed ? node : other,
     isHalf: random.chance(0.4)
   }
 }
 
 const crash =
-  (losesDisk: boolean): FaultGenerator =>
+  ({ losesDisk }: { readonly losesDisk: boolean }): FaultGenerator =>
   (random, at, { nodes }) => ({
     kind: "crash",
     at,
@@ -130,6 +133,8 @@ const crash =
     isSilent: random.chance(0.3),
     losesDisk
   })
+
+const crashKeepingDisk = crash({ losesDisk: false })
 
 /** A power loss on all nodes or on a majority. */
 const blackout: FaultGenerator = (random, at, { nodes }) => {
@@ -199,14 +204,14 @@ const clockJump: FaultGenerator = (random, at, { all }) => ({
   byMs: (random.chance(0.5) ? 1 : -1) * random.integer(1, random.pick([100, 10_000, 4_000_000]))
 })
 
-/** A generator that is listed several times is drawn more often. */
+/** A generator that is listed several times is drawn more often. A ring of up to 3 nodes cuts no link. */
 const allowedGenerators = (plan: FaultPlan, nodeCount: number): ReadonlyArray<FaultGenerator> => [
   ...(plan.partitions === true ? [bipartition, isolation, ...(nodeCount > 3 ? [ring] : [])] : []),
   ...(plan.slowness === true ? [slowLink, storm] : []),
   ...(plan.resets === true ? [reset, reset] : []),
-  ...(plan.crashes === true ? [crash(false), crash(false)] : []),
+  ...(plan.crashes === true ? [crashKeepingDisk, crashKeepingDisk] : []),
   ...(plan.blackouts === true ? [blackout, blackout, blackout] : []),
-  ...(plan.lostDisks === true ? [crash(true)] : []),
+  ...(plan.lostDisks === true ? [crash({ losesDisk: true })] : []),
   ...(plan.restarts === true ? [restart, rollingRestart] : []),
   ...(plan.pauses === true ? [pause] : []),
   ...(plan.clocks === true ? [clockJump] : []),
@@ -217,7 +222,7 @@ const allowedGenerators = (plan: FaultPlan, nodeCount: number): ReadonlyArray<Fa
 export const drawFaults = (
   seed: number,
   plan: FaultPlan,
-  names: Names,
+  names: MachineNames,
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")

@@ -57,6 +57,7 @@ export const group = Work.fn(function* (
   const table = yield* accumulate(search, accessPlan, grouping, memoryMaxBytes)
   if (!(table instanceof GroupTable)) return table
 
+  // A top-k sort: the tree keeps only the first `rowsMax` rows.
   const { sort } = grouping
   const edit = Tree.makeEdit()
   const rowsMax = skip + (limit ?? Infinity)
@@ -111,7 +112,7 @@ class GroupTable {
   }
 }
 
-/** Adds each match to its groups. Stops as soon as a limit is exceeded. */
+/** Adds each match to its groups (`distinct` can have several). Stops as soon as a limit is exceeded. */
 function* accumulate(
   search: Search,
   { access, fallback }: AccessPlan,
@@ -127,12 +128,12 @@ function* accumulate(
       if (matches.ended) return table
       yield
     }
-    // A scan of a multikey index remembers every id, to skip duplicates. To bound that memory, start again
-    // on `fallback`. It exists, because the primary index is in id order and a multikey index is not.
+    // A scan of a multikey index remembers every document's id, to skip duplicates. To bound that memory,
+    // start again on `fallback`, a scan in id order. The primary index can always provide one.
     if (matched > Limits.sortMax && access.index?.multi === true)
       return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
     const { bytes, document } = matches.value
-    // An id has at most `groupPathsMax` values from the document, so a small document needs no check.
+    // A group's id has at most `groupPathsMax` values from the document, so a small document needs no check.
     const mayBeTooLong = bytes * groupPathsMax > positionMaxBytes
     Work.spend(bytes)
     for (const id of idsOf(document)) {

@@ -1,7 +1,7 @@
 /**
  * CRC-32C (Castagnoli), least significant bit first. Detects every burst error of up to 32 bits.
  *
- * Processes eight bytes per step (Kounavis and Berry, "slicing-by-8"), since every stored byte is
+ * Processes eight bytes at a time (Kounavis and Berry, "slicing-by-8"), since every stored byte is
  * checksummed.
  */
 
@@ -38,10 +38,10 @@ export const of = (bytes: Uint8Array, initial = 0): number => {
   const { buffer, byteOffset, length } = bytes
   if (!isLittleEndian || length < 8) return ~updateBytewise(bytes, 0, length, ~initial) >>> 0
   // An `Int32Array` must be aligned to four bytes.
-  const unalignedBytes = -byteOffset & 3
-  const wordCount = ((length - unalignedBytes) >>> 3) * 2
-  const words = new Int32Array(buffer, byteOffset + unalignedBytes, wordCount)
-  let remainder = updateBytewise(bytes, 0, unalignedBytes, ~initial)
+  const bytesBeforeWords = -byteOffset & 3
+  const wordCount = ((length - bytesBeforeWords) >>> 3) * 2
+  const words = new Int32Array(buffer, byteOffset + bytesBeforeWords, wordCount)
+  let remainder = updateBytewise(bytes, 0, bytesBeforeWords, ~initial)
   for (let at = 0; at < wordCount; at += 2) {
     const low = remainder ^ words[at]!
     const high = words[at + 1]!
@@ -55,7 +55,7 @@ export const of = (bytes: Uint8Array, initial = 0): number => {
       table1[(high >>> 16) & 0xff]! ^
       table0[high >>> 24]!
   }
-  return ~updateBytewise(bytes, unalignedBytes + 4 * words.length, length, remainder) >>> 0
+  return ~updateBytewise(bytes, bytesBeforeWords + 4 * wordCount, length, remainder) >>> 0
 }
 
 const updateBytewise = (

@@ -11,7 +11,7 @@ const modulus = 2 ** 52
 
 /**
  * Hashes `text`. Two 32-bit accumulators ("lanes") each take two UTF-16 code units per round, by rotating and
- * multiplying. Both end with the finalizer of MurmurHash3.
+ * multiplying. Both end with the finalizer of MurmurHash3 (`fmix32`).
  *
  * @category constructors
  */
@@ -24,8 +24,8 @@ export const of = (text: string): number => {
     low = Math.imul(rotate(low ^ word, 13), lowFactor)
     high = Math.imul(rotate(high ^ word, 17), highFactor)
   }
-  const last = evenLength < text.length ? text.charCodeAt(evenLength) : 0
-  return finish(low, high, last, text.length)
+  const tailUnit = evenLength < text.length ? text.charCodeAt(evenLength) : 0
+  return finish(low, high, tailUnit, text.length)
 }
 
 /** Like `of`, for a string given as the first `length` code units of `units`. @category constructors */
@@ -61,14 +61,15 @@ const highFactor = 0x1b873593
 
 const rotate = (lane: number, by: number) => (lane << by) | (lane >>> (32 - by))
 
-const finish = (low: number, high: number, last: number, length: number) => {
-  const finalLow = Math.imul(rotate(low ^ last, 13), lowFactor)
-  const finalHigh = Math.imul(rotate(high ^ last, 17), highFactor)
-  const mixed = mix(finalLow ^ length ^ (finalHigh >>> 11))
-  return (mix(finalHigh ^ mixed) & 0xfffff) * 2 ** 32 + mixed
+/** `tailUnit` is the last code unit if `length` is odd, otherwise 0. */
+const finish = (low: number, high: number, tailUnit: number, length: number) => {
+  const finalLow = Math.imul(rotate(low ^ tailUnit, 13), lowFactor)
+  const finalHigh = Math.imul(rotate(high ^ tailUnit, 17), highFactor)
+  const mixed = fmix32(finalLow ^ length ^ (finalHigh >>> 11))
+  return (fmix32(finalHigh ^ mixed) & 0xfffff) * 2 ** 32 + mixed
 }
 
-const mix = (lane: number) => {
+const fmix32 = (lane: number) => {
   let mixed = Math.imul(lane ^ (lane >>> 16), 0x85ebca6b)
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35)
   return (mixed ^ (mixed >>> 16)) >>> 0

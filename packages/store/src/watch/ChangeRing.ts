@@ -9,7 +9,7 @@
  * node loads a snapshot, its ring starts at the snapshot's index.
  */
 import { invariant } from "../invariant.ts"
-import { start, type LogIndex } from "../value/LogIndex.ts"
+import { start as logStart, type LogIndex } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "./Change.ts"
 import * as WatchPosition from "./WatchPosition.ts"
 
@@ -29,13 +29,13 @@ export const defaultLimits: RingLimits = { changesMax: 100_000, bytesMax: 64 * 1
 /** @category models */
 export class ChangeRing {
   readonly #limits: RingLimits
-  /** Starts with `#evictedSlots` empty slots. */
+  /** A queue that does not wrap around. Its first `#evictedSlots` slots are empty, until a compaction. */
   #changes: Array<Change | Dropped | undefined> = []
   #evictedSlots = 0
   #bytes = 0
   #footprint = 0
-  #oldest = WatchPosition.after(start)
-  #end = WatchPosition.after(start)
+  #oldest = WatchPosition.after(logStart)
+  #end = WatchPosition.after(logStart)
 
   constructor(limits: RingLimits = defaultLimits) {
     this.#limits = limits
@@ -76,7 +76,7 @@ export class ChangeRing {
       (this.length > changesMax || this.#bytes > bytesMax || this.#footprint > footprintMax)
     )
       this.#evict()
-    if (this.#evictedSlots > evictedSlotsMax && this.#evictedSlots > this.length) {
+    if (this.#evictedSlots > compactionThreshold && this.#evictedSlots > this.length) {
       this.#changes = this.#changes.slice(this.#evictedSlots)
       this.#evictedSlots = 0
     }
@@ -104,7 +104,7 @@ export class ChangeRing {
     return low
   }
 
-  /** Returns the change at an offset below `length`. Offsets are valid until the next push. */
+  /** Returns the change at an offset below `length`. Offsets are valid until the next `push` or `reset`. */
   at(offset: number): Change | Dropped {
     return this.#changes[this.#evictedSlots + offset]!
   }
@@ -121,7 +121,7 @@ export class ChangeRing {
 }
 
 /** The number of evicted slots above which the array may be compacted. */
-const evictedSlotsMax = 1024
+const compactionThreshold = 1024
 
 const bytesOf = (change: Change | Dropped) =>
   change.kind === "dropped" ? 0 : (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0)

@@ -12,7 +12,7 @@ import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 
 /** Service names are kept short, because every request includes one. */
-const nameMaxLength = 128
+const serviceNameMaxLength = 128
 /**
  * Space reserved in a report (`UpdateInfo`) for everything but services: the node's own fields and its
  * collections.
@@ -33,8 +33,8 @@ export const servicesIssue = (
   if (custom?.keys === undefined)
     return "a node offers a group of services, even if there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
   for (const [name, service] of custom) {
-    if (name === "" || name.length > nameMaxLength)
-      return `a service has a name of 1 to ${nameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
+    if (name === "" || name.length > serviceNameMaxLength)
+      return `a service has a name of 1 to ${serviceNameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
       return `every node has a service ${name} of its own, which would shadow yours; give yours another name`
     const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
@@ -56,9 +56,9 @@ const reportSizeIssue = (custom: Services, builtIn: Services): string | undefine
   const services = [...custom.values(), ...builtIn.values()].map((service) => ({
     name: service._tag,
     fingerprint: Fingerprint.of(service as Service.Any),
-    // The longest value, because this list only estimates the size of a report.
+    // The longest value of `Repeat`, so that the estimate is not too low.
     repeat: "keyed",
-    // A report that would be too large omits the mean handler times, so they need no space here.
+    // A report that would be too large sets the mean handler times to 0.
     meanMs: 0
   }))
   const bytes = reservedBytes + new TextEncoder().encode(JSON.stringify(services)).length
@@ -84,7 +84,10 @@ const OptionalCallers = Schema.Unknown.check(
 
 const OptionalLimit = Schema.optional(Schema.Int.check(Schema.isGreaterThan(0)))
 
-/** The options whose invalid values would otherwise crash the node later, with an unhelpful error. */
+/**
+ * The options whose invalid values would otherwise crash the node later, with an unhelpful error. Where
+ * `null` is allowed, it selects the default.
+ */
 const CheckedOptions = Schema.Struct({
   cluster: Schema.optional(Schema.NullOr(ClusterId)),
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
@@ -102,6 +105,7 @@ const CheckedOptions = Schema.Struct({
   database: OptionalCallers,
   backup: OptionalCallers,
   restore: Schema.optional(Schema.NonEmptyString),
+  // These two are declared only for the filter below.
   log: Schema.optional(Schema.Unknown),
   engine: Schema.optional(Schema.Unknown)
 }).check(

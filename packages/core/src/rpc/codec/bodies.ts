@@ -38,12 +38,12 @@ export interface BodyCodecs {
  */
 export type BodyEncoding = "typed" | "compact" | "tolerant"
 
-/** `part` names the value in error messages. */
-type CodecOf = (schema: Schema.Top, part: string) => Codec<DecodeError>
+/** `label` names the value in error messages. */
+type CodecOf = (schema: Schema.Top, label: string) => Codec<DecodeError>
 
 const memoizeCodecs = (
   codecOf: CodecOf,
-  itemCodecOf: (item: Schema.Top, part: string) => ItemCodec
+  itemCodecOf: (item: Schema.Top, label: string) => ItemCodec
 ) =>
   memoize((service: Service.Any): BodyCodecs => {
     const { error, input, output, payload, success } = Parts.of(service)
@@ -59,17 +59,18 @@ const memoizeCodecs = (
 const withBatchedItems = (codecOf: CodecOf) =>
   memoizeCodecs(
     codecOf,
-    (item, part) => ({ ...codecOf(Schema.Array(item), part), itemsMax: batchItemsMax }) as ItemCodec
+    (item, label) =>
+      ({ ...codecOf(Schema.Array(item), label), itemsMax: batchItemsMax }) as ItemCodec
   )
 
 export const codecsByMode: Record<BodyEncoding, (service: Service.Any) => BodyCodecs> = {
   typed: withBatchedItems(schemaBinary),
   compact: withBatchedItems((schema) => compact(schema) ?? schemaBinary(schema)),
   // One item per batch, so that the reader gets every item before the first one that its schema rejects.
-  tolerant: memoizeCodecs(tolerant, (item, part) => unbatched(tolerant(item, part)))
+  tolerant: memoizeCodecs(tolerant, (item, label) => unbatched(tolerant(item, label)))
 }
 
-/** Whether the effect has succeeded already, so that it needs no fiber. */
+/** Whether the effect is already a success, as a synchronous codec returns it, and so needs no fiber. */
 export const isSuccessExit = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)
 

@@ -29,9 +29,10 @@ const shuttingDown = new Problem(503, "the gateway is shutting down; connect aga
 export class Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  /** The path and the query string as they were sent, still percent-encoded. */
+  /** The path and the query string (with its `?`) as they were sent, still percent-encoded. */
   readonly path: string
   readonly search: string
+  /** The dispatcher sets it, on routes that need a login. */
   user = anonymous
   /** Authenticates and authorizes the request again. The dispatcher sets it, and `holdOpen` repeats it. */
   recheck: Effect.Effect<unknown, Problem> = Effect.void
@@ -125,8 +126,8 @@ export class Exchange {
   }
 
   /**
-   * Sends an error response. If the status is already sent, ends an event stream that has no unsent data with
-   * a `problem` event, and aborts any other response.
+   * Sends an error response. If the status is already sent, closes the connection instead. The exception is
+   * an event stream without unsent data, which ends with a `problem` event.
    */
   sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
     if (!this.response.headersSent) return this.send(status, problemMediaType, json, headers)
@@ -138,8 +139,8 @@ export class Exchange {
   }
 
   /**
-   * Sends `items` as fast as the client reads them. The status is sent with the first item, so a stream that
-   * fails before its first item still gets an error status.
+   * Sends `items` as fast as the client reads them. The status is sent with the first item or heartbeat, so
+   * a stream that fails before then still gets an error status.
    */
   sendStream<E>(
     type: string,
@@ -188,7 +189,7 @@ export class Exchange {
 
   /**
    * Completes when the socket has taken all of `data`. Until then, `resources.unsent` may disconnect the
-   * client to make room for newer responses. A disconnect interrupts the request.
+   * client to make room for newer responses. A disconnect interrupts the request, which also ends `onStall`.
    */
   #write(data: string | Uint8Array): Effect.Effect<void> {
     const bytes = typeof data === "string" ? Buffer.from(data) : data

@@ -40,7 +40,7 @@ export const openApiRoutes = Effect.fnUntraced(function* (
   ]
 })
 
-/** Uninterruptible, so that a client that disconnects does not fail the others. */
+/** Uninterruptible, so that one client's disconnect does not fail other requests for the value. */
 const cacheUninterruptibly = <A>(effect: Effect.Effect<A>) =>
   Effect.map(Effect.cached(effect), Effect.uninterruptible)
 
@@ -111,16 +111,13 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
       required: location === "path",
       schema: schemas.add(schema)
     }))
-  const describeContent = ({ schema, type }: Content) => ({
-    [type]: {
-      schema: schema
-        ? schemas.add(
-            type === problemMediaType
-              ? Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) })
-              : schema
-          )
-        : { type: "string", ...(type === bytesType && { format: "binary" }) }
-    }
+  const jsonSchemaOf = ({ schema, type }: Content) => {
+    if (!schema) return { type: "string", ...(type === bytesType && { format: "binary" }) }
+    if (type !== problemMediaType) return schemas.add(schema)
+    return schemas.add(Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) }))
+  }
+  const describeContent = (content: Content) => ({
+    [content.type]: { schema: jsonSchemaOf(content) }
   })
   return {
     operationId: id,
@@ -150,7 +147,7 @@ class SchemaTable {
   readonly #schemas: Array<Schema.Top> = []
   readonly #placeholders: Array<object> = []
 
-  /** Returns an object that `compile` fills with the JSON Schema. */
+  /** Returns a placeholder that `compile` fills with the JSON Schema. */
   add(schema: Schema.Top): object {
     const placeholder = {}
     this.#schemas.push(schema)
@@ -158,7 +155,7 @@ class SchemaTable {
     return placeholder
   }
 
-  /** Returns the named definitions. */
+  /** Fills the placeholders, and returns the named definitions that they refer to. */
   compile(): JsonSchema.Definitions {
     const { schema, ...document } = Schema.toJsonSchemaDocument(Schema.Tuple(this.#schemas), {
       onExcessProperty: "error"

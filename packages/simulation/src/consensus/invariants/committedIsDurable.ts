@@ -8,7 +8,7 @@
  *
  * **Gotcha**: a voter that lost its disk stays in the configuration, although its node restarts under a new
  * id. Its acknowledgements were valid and it never votes again, so the lost disk still counts towards the
- * quorum.
+ * quorum of a commit.
  */
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import { emptyConfiguration } from "@distri/raft/membership/Configuration"
@@ -62,6 +62,7 @@ export const committedIsDurable: Invariant = {
 const checkDurableIndex = ({ name, raft, disk }: SimNode): string | undefined => {
   const { log } = raft!
   const { durable } = log
+  // If the entry is compacted, in memory or on disk, there are no terms to compare.
   if (durable < log.firstIndex || disk.snapshot.index >= durable) return undefined
   return disk.term(durable) === log.term(durable)
     ? undefined

@@ -14,7 +14,7 @@ export const leaderCompleteness: Invariant = {
   on: ["Stepped"],
   make: () => {
     const committedLog = new CommittedLog()
-    const checkedTerms = new Set<Term>()
+    const termsWithCheckedLeader = new Set<Term>()
     return (world, event) => {
       if (event._tag !== "Stepped" || event.node.raft === undefined) return undefined
       const { raft } = event.node
@@ -23,9 +23,9 @@ export const leaderCompleteness: Invariant = {
         const problem = checkLaterLeaders(world, committedLog, raft.term)
         if (problem !== undefined) return problem
       }
-      if (raft.role !== "leader" || checkedTerms.has(raft.term)) return undefined
-      checkedTerms.add(raft.term)
-      return checkHasCommitted(event.node, committedLog)
+      if (raft.role !== "leader" || termsWithCheckedLeader.has(raft.term)) return undefined
+      termsWithCheckedLeader.add(raft.term)
+      return checkHasCommittedEntries(event.node, committedLog)
     }
   }
 }
@@ -39,13 +39,13 @@ const checkLaterLeaders = (
   for (const node of world.nodes) {
     const { raft } = node
     if (raft === undefined || raft.role !== "leader" || raft.term <= term) continue
-    const problem = checkHasCommitted(node, committedLog)
+    const problem = checkHasCommittedEntries(node, committedLog)
     if (problem !== undefined) return problem
   }
   return undefined
 }
 
-const checkHasCommitted = (
+const checkHasCommittedEntries = (
   { name, raft }: SimNode,
   committedLog: CommittedLog
 ): string | undefined => {
