@@ -16,6 +16,7 @@ export const startNats = (port: number, name = "nats", extraArgs: ReadonlyArray<
   })
 }
 
+/** The name and version of the server, or "" if none is installed. */
 export const version = () => findNewestServer().version
 
 /** Debian and Go install the server in folders that are not on the PATH of most users. */

@@ -34,9 +34,10 @@ export const stepCost = 256 * 1024
  */
 export const entryCost = 64
 
+/** The budget of the step that is running, or Infinity outside a step. */
 const budget = { left: Infinity }
 
-/** @category combinators */
+/** Charges `cost` to the current step. It never pauses by itself. @category combinators */
 export const spend = (cost: number): void => {
   budget.left -= cost
 }
@@ -47,10 +48,10 @@ export const shouldYield = (): boolean => budget.left <= 0
 /** @category guards */
 export const isPaused = <A>(work: Work<A>): work is Paused<A> => work instanceof Paused
 
-/** Whether `work` has its result and no pause is due. A hot loop then skips `wait`. @category guards */
+/** Whether `work` has its result and no pause is due, so a hot loop can skip `wait`. @category guards */
 export const isReady = <A>(work: Work<A>): work is A => !shouldYield() && !isPaused(work)
 
-/** Runs work until it ends or has spent `cost`. @category running */
+/** Runs work with a budget of `cost`, until it ends or pauses. @category running */
 export const step = <A>(run: () => Work<A>, cost = stepCost): Work<A> => {
   const outerBudget = budget.left
   budget.left = cost
@@ -73,7 +74,7 @@ const pauseThen = <A, B>(work: Work<A>, next: (result: A) => Work<B>): Paused<B>
   new Paused(() => (isPaused(work) ? andThen(work.resume(), next) : next(work)))
 
 /**
- * Runs work that cannot pause. If `cost` uses up the remaining budget, defers it to the next step.
+ * Calls `run`, which cannot pause. If `cost` uses up the remaining budget, defers the call to the next step.
  *
  * @category constructors
  */
@@ -117,7 +118,7 @@ export const reduce = <A, B>(
   return accumulator
 }
 
-// A separate function, because a closure in the loop would move the loop's variables to the heap.
+// A separate function, because a closure in the loop of `reduce` would move the loop's variables to the heap.
 const reduceFrom =
   <A, B>(
     items: ReadonlyArray<A>,
@@ -130,11 +131,11 @@ const reduceFrom =
 /** Like `Array.map`, with pauses between items. @category combinators */
 export const map = <A, B>(
   items: ReadonlyArray<A>,
-  make: (item: A, at: number) => B
+  mapper: (item: A, at: number) => B
 ): Work<Array<B>> =>
   // Start from a copy of the exact length: an array grown by `push` keeps spare capacity.
   reduce(items, items.slice() as unknown as Array<B>, (results, item, at) => {
-    results[at] = make(item, at)
+    results[at] = mapper(item, at)
     return results
   })
 

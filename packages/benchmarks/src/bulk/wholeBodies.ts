@@ -12,20 +12,20 @@ const bodyBytes = bodyBytesOf(import.meta.url)
 
 export const serve = () =>
   listen((socket) => {
-    const read = makeBodyReader((body) => send(socket, body))
-    socket.on("data", read)
+    const onChunk = makeBodyReader((body) => send(socket, body))
+    socket.on("data", onChunk)
   })
 
 export const connect: Contender["connect"] = async (port) => {
   const pendingReplies: Array<() => void> = []
-  const read = makeBodyReader(() => pendingReplies.shift()!())
+  const onChunk = makeBodyReader(() => pendingReplies.shift()!())
   // One buffer for all reads: each chunk is copied before the next read.
   const buffer = Buffer.alloc(256 * 1024)
   const socket = await dial(port, {
     onread: {
       buffer,
       callback: (length) => {
-        read(buffer.subarray(0, length))
+        onChunk(buffer.subarray(0, length))
         return true
       }
     }
@@ -49,7 +49,7 @@ const send = (socket: Socket, body: Uint8Array) => {
   socket.uncork()
 }
 
-/** Takes chunks as they arrive, and calls `onBody` with each body that is complete. */
+/** Returns a function that takes chunks as they arrive, and calls `onBody` with each complete body. */
 const makeBodyReader = (onBody: (body: Uint8Array) => void) => {
   const prefix = new Uint8Array(4)
   /** The buffer being filled: the length prefix or the body. */

@@ -24,6 +24,7 @@ const makeFilledDatabase = () => {
 
 const tasks: Tasks = {
   scan: () => {
+    // The collection has no indexes, so that the query scans it.
     const collection = new Loki("people.db").addCollection<Person>("people")
     collection.insert(makePeople(documentCount) as Array<Person>)
     // `scanFilter` in LokiJS's syntax, where `$containsAny` is `$in` on an array.
@@ -36,7 +37,8 @@ const tasks: Tasks = {
   },
   find: () => {
     const { collection } = makeFilledDatabase()
-    const cityCount = documentCount / 10
+    const peoplePerCity = 10
+    const cityCount = documentCount / peoplePerCity
     return loopSync(() => collection.find({ city: `city ${randomBelow(cityCount)}` }))
   },
   get: () => {

@@ -1,5 +1,5 @@
 /**
- * One node of a cloud: `node node.ts --listen ADDRESS [--seeds ADDRESS ...] [--data FOLDER]`.
+ * One node of a cloud: `node node.ts [--listen ADDRESS] [--seeds ADDRESS]... [--data FOLDER]`.
  *
  * With `--data` the log is on disk, otherwise in memory. The node sends `ready` to its parent process, and
  * stops on SIGTERM or when the parent exits.
@@ -11,7 +11,7 @@ import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { parseArgs } from "node:util"
 
-const { values } = parseArgs({
+const { values: options } = parseArgs({
   options: {
     listen: { type: "string", default: "127.0.0.1:0" },
     seeds: { type: "string", multiple: true, default: [] },
@@ -30,6 +30,6 @@ const serveUntilStopped = Effect.gen(function* () {
 })
 
 serveUntilStopped.pipe(
-  Effect.provide(CloudNode.layer(RpcGroup.make(), values).pipe(Layer.provide(DistriNode.layer))),
+  Effect.provide(CloudNode.layer(RpcGroup.make(), options).pipe(Layer.provide(DistriNode.layer))),
   DistriNode.runMain
 )

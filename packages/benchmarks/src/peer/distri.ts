@@ -24,13 +24,14 @@ import * as Programs from "../programs.ts"
 import { key as cloudKeyText } from "../tls/tls.ts"
 import { resourceBytes } from "./peer.ts"
 
-/** The options that `peer.ts` puts in this module's URL. `path` is the route: direct or relayed. */
+/** `peer.ts` puts options in this module's URL: `path` (direct or relayed) and `unlimited` (relay speed). */
 const options = new URL(import.meta.url).searchParams
-const direct = options.get("path") === "direct"
+const expectedPath = options.get("path")
 
 /** Asks the owner for one view. Using a grant's last view evicts the cached file, so every view downloads. */
 class GrantOne extends Service.make("GrantOne", { payload: PeerId, repeat: "pure" }) {}
 
+/** Enrols a new peer at the node on `port`, and resolves to its options for `NodePeer.layer`. */
 const enrolPeer = Effect.fnUntraced(
   function* (name: string, port: number) {
     const folder = Programs.makeTempFolder(name, "disk")
@@ -38,7 +39,7 @@ const enrolPeer = Effect.fnUntraced(
     yield* NodePeer.enrol(yield* Invite.make(name, cloudKey, { nodes: [`127.0.0.1:${port}`] }), {
       folder
     })
-    return { folder, direct }
+    return { folder, direct: expectedPath === "direct" }
   },
   (effect) => Effect.runPromise(effect)
 )
@@ -48,12 +49,13 @@ export const serve = async () => {
     ...defaultPeerLimits,
     ...(options.has("unlimited") && { relayBytesPerSecond: Infinity })
   }
-  const Node = CloudNode.layer(PeerServices, { listen: "127.0.0.1:0" }).pipe(
+  const nodeLayer = CloudNode.layer(PeerServices, { listen: "127.0.0.1:0" }).pipe(
     Layer.provide(PeerServices.layer),
     Layer.provide([DistriNode.layer, Layer.succeed(PeerLimits, limits)])
   )
-  const { port } = Address.parts((await ManagedRuntime.make(Node).runPromise(CloudNode)).address)
-  const Owner = NodePeer.layer({
+  const node = await ManagedRuntime.make(nodeLayer).runPromise(CloudNode)
+  const { port } = Address.parts(node.address)
+  const ownerLayer = NodePeer.layer({
     ...(await enrolPeer("owner", port)),
     services: RpcGroup.make(GrantOne)
   }).pipe(
@@ -63,7 +65,7 @@ export const serve = async () => {
       )
     )
   )
-  const owner: Peer["Service"] = await ManagedRuntime.make(Owner).runPromise(Peer)
+  const owner: Peer["Service"] = await ManagedRuntime.make(ownerLayer).runPromise(Peer)
   await Effect.runPromise(owner.publishInfo([{ name: "large", bytes: randomBytes(resourceBytes) }]))
   return port
 }
@@ -72,13 +74,13 @@ export const connect: Contender["connect"] = async (port) => {
   const viewer = await ManagedRuntime.make(
     NodePeer.layer(await enrolPeer("viewer", port))
   ).runPromise(Peer)
-  const { id } = await Effect.runPromise(viewer.findPeer("owner"))
+  const { id: ownerId } = await Effect.runPromise(viewer.findPeer("owner"))
   return loopEffect(
-    viewer.call(id, GrantOne, viewer.id).pipe(
-      Effect.andThen(viewer.accessResource(id, "large")),
+    viewer.call(ownerId, GrantOne, viewer.id).pipe(
+      Effect.andThen(viewer.accessResource(ownerId, "large")),
       Effect.filterOrFail(
-        ({ path }) => path === options.get("path"),
-        ({ path }) => new Error(`the download was ${path}, not ${options.get("path")}`)
+        ({ path }) => path === expectedPath,
+        ({ path }) => new Error(`the download was ${path}, not ${expectedPath}`)
       )
     )
   )

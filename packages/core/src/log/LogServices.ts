@@ -50,7 +50,7 @@ export const JoinRequest = Schema.Struct({
   durability: Schema.Literals(["memory", "disk"]),
   /** If true, the caller is leaving and must not become a member. `false` withdraws an earlier `true`. */
   leaves: Schema.optionalKey(Schema.Boolean),
-  /** Set if the caller holds data of this log, and therefore cannot join a different one. */
+  /** The id of the log that the caller holds data of, if any. The caller then cannot join another log. */
   log: Schema.optionalKey(LogId)
 })
 /** @category models */
@@ -123,7 +123,7 @@ export class AppendEntry extends Service.make("AppendEntry", {
     /** Identifies the entry across retries. */
     id: Schema.String,
     data: Schema.Uint8Array,
-    /** A timeout, relative to the arrival of the request. */
+    /** Despite its name a timeout, counted from the arrival of the request. */
     deadlineMs: Schema.Number
   }),
   success: Schema.Struct({ log: LogId, index: LogIndex }),
@@ -204,15 +204,15 @@ export class LogServices extends RpcGroup.make(
   /** Serves this node's local log. */
   static readonly layer = LogServices.toLayer(
     Effect.gen(function* () {
-      const member = yield* LogMember
-      const { local } = member
-      const localCluster = local.info.cluster
+      const logMember = yield* LogMember
+      const { local: localLog } = logMember
+      const localCluster = localLog.info.cluster
 
+      // The caller receives the error, so `ours` is the caller's cloud.
       const checkCluster = ({ cluster }: { readonly cluster: ClusterId }) =>
         cluster === localCluster
           ? Effect.void
-          : // The caller receives the error, so `ours` is the caller's cloud.
-            Effect.fail(new WrongCluster({ ours: cluster, theirs: localCluster }))
+          : Effect.fail(new WrongCluster({ ours: cluster, theirs: localCluster }))
 
       /** Checks that the request is for this cloud and this log, and returns the log id. */
       const checkLog = Effect.fnUntraced(function* (request: {
@@ -220,7 +220,7 @@ export class LogServices extends RpcGroup.make(
         readonly log?: LogId
       }) {
         yield* checkCluster(request)
-        const logId = yield* local.identity
+        const logId = yield* localLog.identity
         if (request.log === undefined || request.log === logId) return logId
         return yield* new LogRegressed({ index: startIndex, expected: request.log, found: logId })
       })
@@ -229,42 +229,41 @@ export class LogServices extends RpcGroup.make(
         AppendEntry: Effect.fnUntraced(function* ({ data, deadlineMs: timeoutMs, id, ...request }) {
           const logId = yield* checkLog(request)
           // The option `deadline` is a timeout too.
-          return { log: logId, index: yield* local.append(data, { id, deadline: timeoutMs }) }
+          return { log: logId, index: yield* localLog.append(data, { id, deadline: timeoutMs }) }
         }),
         LogBarrier: Effect.fnUntraced(function* (request) {
-          return { log: yield* checkLog(request), index: yield* local.barrier }
+          return { log: yield* checkLog(request), index: yield* localLog.barrier }
         }),
         ReadEntries: Effect.fnUntraced(function* ({ from, waitMs, ...request }) {
           const logId = yield* checkLog(request)
           // `startIndex` precedes the first entry, so a read from there begins at the first entry.
-          const batch = yield* Stream.runHead(
-            Stream.chunks(local.entries(from > startIndex ? from : nextIndex(startIndex)))
-          ).pipe(Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs))))
+          const firstIndex = from > startIndex ? from : nextIndex(startIndex)
+          const batch = yield* Stream.runHead(Stream.chunks(localLog.entries(firstIndex))).pipe(
+            Effect.timeoutOption(Duration.millis(Math.min(waitMs, waitMaxMs)))
+          )
           const entries = Option.getOrElse(Option.flatten(batch), () => [])
           // During the wait, this node may have abandoned the log and joined another.
           yield* checkLog({ ...request, log: logId })
           return { log: logId, entries: takeUpToBytes(entries, batchMaxBytes) }
         }),
-        ReadSnapshot: Effect.fnUntraced(function* ({
-          member: memberId,
-          offset,
-          snapshot,
-          ...request
-        }) {
+        ReadSnapshot: Effect.fnUntraced(function* ({ member, offset, snapshot, ...request }) {
           const logId = yield* checkLog(request)
-          if (memberId !== undefined) member.recordSnapshotProgress(memberId)
+          if (member !== undefined) logMember.recordSnapshotProgress(member)
           if (snapshot !== undefined)
-            return { log: logId, data: yield* firstChunk(local.snapshots.read(snapshot, offset)) }
+            return {
+              log: logId,
+              data: yield* firstChunk(localLog.snapshots.read(snapshot, offset))
+            }
           const emptyReply = { log: logId, data: new Uint8Array() }
-          return Option.match(yield* local.snapshots.latest, {
+          return Option.match(yield* localLog.snapshots.latest, {
             onNone: () => emptyReply,
             onSome: (latest) => ({ ...emptyReply, latest })
           })
         }),
-        JoinLog: (request) => Effect.andThen(checkCluster(request), member.join(request)),
+        JoinLog: (request) => Effect.andThen(checkCluster(request), logMember.join(request)),
         LeaveLog: Effect.fnUntraced(function* ({ node, ...request }) {
           yield* checkLog(request)
-          yield* member.remove(node)
+          yield* logMember.remove(node)
         })
       })
     })

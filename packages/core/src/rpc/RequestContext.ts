@@ -30,7 +30,7 @@ export interface Request {
    * the cloud has no authentication; `idempotencyKey` is then the key as sent.
    */
   readonly sent?: { readonly key: string | undefined; readonly owner: string }
-  /** The highest database version the caller has seen. A read waits until this node has it. */
+  /** The highest database version the caller has seen. A read waits until this node has applied it. */
   readonly seen: number
   /** The id of the log that `seen` refers to. `""` means this node's log. */
   readonly log: string
@@ -49,7 +49,7 @@ export const CurrentRequest = Context.Reference<Request>("@distri/core/service/C
 })
 
 /**
- * The time until the caller's deadline, at most 10 minutes. Use it as the timeout for the handler's own work.
+ * The time until the caller's deadline, capped at 10 minutes. Use it as the timeout for the handler's work.
  *
  * @category getters
  * @since 0.1.0
@@ -61,7 +61,7 @@ export const timeLeft: Effect.Effect<Duration.Duration> = Effect.gen(function* (
 })
 
 /**
- * The defect that `redirect` raises. `Endpoint` converts it to `NotReady`.
+ * The defect that `redirect` raises. The node's `Endpoint` sends it to the caller as the error `NotReady`.
  *
  * @category models
  * @since 0.1.0
@@ -94,9 +94,9 @@ export const redirect = (
 export const handBack = redirect
 
 /**
- * A platform hook that attributes asynchronous work to the handler that started it. The platform passes an
- * uncaught error, such as an unhandled promise rejection, to `fail`, so the error fails one request instead
- * of crashing the node. The default only calls `start`.
+ * A platform hook that calls `start`, which runs a handler. If asynchronous work of that handler raises an
+ * uncaught error, such as an unhandled promise rejection, the hook passes it to `fail`, so the error fails
+ * one request instead of crashing the node. The default only calls `start`.
  *
  * @category references
  * @since 0.1.0

@@ -6,8 +6,8 @@
  */
 
 /**
- * `UnsupportedCover` carries these names to the caller, so they must not change. `nothing` is an empty file,
- * and `something else` an unknown format.
+ * The error `UnsupportedCover` carries these names to the caller, so they must not change. `nothing` is an
+ * empty file, and `something else` an unknown format.
  *
  * @category models
  */
@@ -38,7 +38,7 @@ const hasAsciiAt = (bytes: Uint8Array, offset: number, text: string): boolean =>
  * AVIF and HEIC share the HEIF container. Its header lists "brands": four-letter codes of the formats inside.
  */
 const heifFormatOf = (bytes: Uint8Array): Format => {
-  // `bytes[3]` is the low byte of the header's size.
+  // The header starts with its size (32 bits, big-endian) and "ftyp". Only the size's low byte is read.
   const brands = String.fromCharCode(...bytes.subarray(8, bytes[3]))
   if (/avi[fs]/.test(brands)) return "avif"
   return /he[iv][cxms]/.test(brands) ? "heic" : "something else"
@@ -71,7 +71,7 @@ export const formatOf = (bytes: Uint8Array): Format => {
 }
 
 /**
- * Whether the bytes start like an envelope that is not hidden in a picture.
+ * Whether the bytes start with the magic number of an envelope, which is then not hidden in a picture.
  *
  * @category functions
  */

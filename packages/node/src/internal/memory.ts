@@ -21,30 +21,31 @@ import { findOldSpaceLimitBytes } from "./processLimits.ts"
 const heapSafeRatio = 0.7
 const containerSafeRatio = 0.8
 
-/** Above this fraction of either limit, `ratio` requests a GC. */
+/** Above this fraction of either limit, each measurement of the used fraction requests a GC. */
 const forceGcRatio = 0.8
 
-/** Forced GCs are at least one second apart per 50 MB of heap limit, which bounds their CPU time. */
-const gcIntervalMs = (heapLimitBytes: number) => heapLimitBytes / 50_000
+/** The least time from a major GC to a forced one: 1 s per 50 MB of heap limit, which bounds the CPU cost. */
+const gcMinIntervalMs = (heapLimitBytes: number) => heapLimitBytes / 50_000
 
 /** Tests pass `allocatedBytes` to replace the measurement of heap and buffers. */
 export const make = Effect.fnUntraced(function* (
   allocatedBytes: () => number = heapAndBufferBytes
 ) {
-  const containerBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
+  // Outside a container, the limit is the machine's memory.
+  const containerLimitBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
   const oldSpaceLimitBytes = findOldSpaceLimitBytes(
     v8.getHeapStatistics().heap_size_limit,
     flags,
-    containerBytes
+    containerLimitBytes
   )
   /** Each major GC replaces this object, which is how callers of `spare` detect a new measurement. */
   let headroom = { bytes: Infinity }
-  let lastGcMs = 0
+  let lastGcAtMs = 0
 
   yield* onMajorGc(() => {
-    lastGcMs = performance.now()
-    const containerHeadroomBytes = containerSafeRatio * containerBytes - residentBytes()
+    lastGcAtMs = performance.now()
+    const containerHeadroomBytes = containerSafeRatio * containerLimitBytes - residentBytes()
     headroom = {
       bytes: Math.min(
         heapSafeRatio * oldSpaceLimitBytes - oldSpaceUsedBytes(),
@@ -55,12 +56,12 @@ export const make = Effect.fnUntraced(function* (
 
   const memory: Memory = {
     // A node expects as much memory outside the heap as in it, so the heap gets half of the container.
-    heapBytes: Math.min(oldSpaceLimitBytes, containerBytes / 2),
+    heapBytes: Math.min(oldSpaceLimitBytes, containerLimitBytes / 2),
     spare: () => headroom,
     collect: () => {
-      if (performance.now() - lastGcMs < gcIntervalMs(oldSpaceLimitBytes)) return
-      lastGcMs = performance.now()
-      // This is the only way to trigger an incremental GC, which does not block the event loop.
+      if (performance.now() - lastGcAtMs < gcMinIntervalMs(oldSpaceLimitBytes)) return
+      lastGcAtMs = performance.now()
+      // Called for its side effect: an incremental GC, which does not block the event loop.
       void vm.measureMemory({ execution: "eager" })
     }
   }
@@ -71,7 +72,7 @@ export const make = Effect.fnUntraced(function* (
     // RSS is not used here: freed buffers stay resident for reuse, so load shedding might never end.
     const usedRatio = Math.max(
       oldSpaceUsedBytes() / oldSpaceLimitBytes,
-      (baselineBytes + allocatedBytes()) / containerBytes
+      (baselineBytes + allocatedBytes()) / containerLimitBytes
     )
     // The memory may be garbage, and a node that sheds load allocates too little to trigger a GC.
     if (usedRatio > forceGcRatio) memory.collect()
@@ -88,6 +89,7 @@ const heapAndBufferBytes = () => {
   return heap.total_physical_size + heap.external_memory
 }
 
+/** The used bytes of all V8 spaces except the young generation. */
 const oldSpaceUsedBytes = () =>
   v8
     .getHeapSpaceStatistics()

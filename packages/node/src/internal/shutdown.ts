@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
  * already delivered.
  */
 const duplicateWithinMs = 300
-/** If shutdown takes longer than this, a hint is logged. */
+/** If the process still runs this long after the first Ctrl-C, it logs a hint. */
 const hintAfterMs = 1000
 const sigintExitCode = 130
 
@@ -18,8 +18,8 @@ const logHint = Effect.logInfo(
 )
 
 /**
- * While `program` runs, a second Ctrl-C ends the process at once. Writes to a closed stdout or stderr are
- * ignored, also after `program` has ended.
+ * While `program` runs, a second Ctrl-C ends the process at once; the caller must act on the first. Writes to
+ * a closed stdout or stderr are ignored, also after `program` has ended.
  */
 export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.acquireUseRelease(

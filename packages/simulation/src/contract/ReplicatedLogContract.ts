@@ -1,6 +1,6 @@
 /**
- * The contract tests that every implementation of `ReplicatedLog` must pass (RL1-RL14 and RL16).
- * Each test is an Effect that dies if the engine violates the rule. RL15 involves two clouds, and is left to
+ * The contract tests that every engine, an implementation of `ReplicatedLog`, must pass (RL1-RL14 and RL16).
+ * Each test is an Effect that dies if the engine violates its rule. RL15 involves two clouds, and is left to
  * each engine's own tests.
  *
  * A test file provides the engine and runs each test in its own scope:
@@ -10,8 +10,8 @@
  *   it.effect(name, () => Effect.scoped(run))
  * ```
  *
- * An engine may insert internal entries anywhere. The tests look only at the contents of commands, the
- * entries that `append` adds.
+ * An engine may insert internal entries anywhere. The tests check the contents only of the entries that
+ * `append` adds.
  */
 import type { Engine, ContractTest } from "./ContractTest.ts"
 import { appendTests } from "./suites/appending.ts"

@@ -1,4 +1,4 @@
-/** Limits on the cost of a simulated run. Beyond them, it fails with `BudgetExceeded` or `Livelock`. */
+/** Limits on the cost of a simulated run. Beyond one, the run fails with `BudgetExceeded` or `Livelock`. */
 
 /**
  * @category configuration
@@ -12,7 +12,7 @@ export interface Budget {
    * livelock.
    */
   readonly instantMax: number
-  /** How much real time the run may take. Default 60 s. */
+  /** How much wall-clock time the run may take. Default 60 s. */
   readonly realMs: number
 }
 

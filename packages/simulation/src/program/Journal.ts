@@ -9,8 +9,8 @@ export class Journal {
   /** Messages logged at level Error or Fatal. */
   readonly errors: Array<string> = []
   private readonly kernel: SimKernel
-  private readonly lineRing: Array<string> = []
-  private linesAdded = 0
+  private readonly ringBuffer: Array<string> = []
+  private eventCount = 0
 
   constructor(kernel: SimKernel) {
     this.kernel = kernel
@@ -18,10 +18,10 @@ export class Journal {
 
   /** Oldest first. */
   get recentEvents(): ReadonlyArray<string> {
-    const first = Math.max(0, this.linesAdded - recentEventsMax)
+    const first = Math.max(0, this.eventCount - recentEventsMax)
     return Array.from(
-      { length: this.linesAdded - first },
-      (_, offset) => this.lineRing[(first + offset) % recentEventsMax]!
+      { length: this.eventCount - first },
+      (_, offset) => this.ringBuffer[(first + offset) % recentEventsMax]!
     )
   }
 
@@ -38,8 +38,8 @@ export class Journal {
   logger(machine: string): Logger.Logger<unknown, void> {
     return Logger.make(({ logLevel, message, cause }) => {
       const parts = Array.isArray(message) ? message : [message]
-      const trace = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
-      const text = `${logLevel}: ${parts.map(formatValue).join(" ")}${trace}`
+      const causeText = cause.reasons.length === 0 ? "" : `\n${Cause.pretty(cause)}`
+      const text = `${logLevel}: ${parts.map(formatValue).join(" ")}${causeText}`
       if (logLevel === "Error" || logLevel === "Fatal") this.errors.push(`${machine} logs ${text}`)
       this.addUnhashed(machine, `logs ${text}`)
     })
@@ -47,7 +47,7 @@ export class Journal {
 
   private addUnhashed(machine: string, description: string): void {
     const time = this.kernel.nowMs.toFixed(3).padStart(10)
-    this.lineRing[this.linesAdded++ % recentEventsMax] =
+    this.ringBuffer[this.eventCount++ % recentEventsMax] =
       `${time}  ${machine.padEnd(5)} ${description}`
   }
 }

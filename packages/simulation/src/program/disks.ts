@@ -7,7 +7,7 @@ import * as SimDisk from "../disk/SimDisk.ts"
 import type { Random } from "../random/Random.ts"
 import type { Hardware } from "./Program.ts"
 
-/** 300 is listed twice, to make slow disks more likely. */
+/** The possible upper bounds of a disk's sync latency. 300 is listed twice, to make slow disks likelier. */
 const syncMaxMsChoices = [0, 5, 40, 300, 300]
 const equalDisksChance = 0.7
 
@@ -20,14 +20,13 @@ const equalDisksChance = 0.7
  * @category constructors
  * @since 0.1.0
  */
-export const disks = (_name: string, random: Random, sharedRandom: Random): Hardware<Disk> =>
-  makeDisk(
-    random,
-    (sharedRandom.chance(equalDisksChance) ? sharedRandom : random).pick(syncMaxMsChoices)
-  )
+export const disks = (_name: string, random: Random, sharedRandom: Random): Hardware<Disk> => {
+  const areDisksEqual = sharedRandom.chance(equalDisksChance)
+  return makeDisk(random, (areDisksEqual ? sharedRandom : random).pick(syncMaxMsChoices))
+}
 
 /**
- * Like `disks`, but each sync takes up to `syncMaxMs`.
+ * Like `disks`, but with a fixed bound: on every machine, a sync takes up to `syncMaxMs`.
  *
  * @category constructors
  * @since 0.1.0

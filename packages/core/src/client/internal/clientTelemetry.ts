@@ -50,7 +50,7 @@ export const recordDuration = <A, E>(call: Effect.Effect<A, E>, serviceLabel: ()
     })
   })
 
-/** The span of a read or write that waits for its batch. */
+/** The tracing context of a database operation that waits to be sent in a batch. */
 export interface OperationTrace {
   readonly span: Tracer.AnySpan
   readonly tracer: Tracer.Tracer
@@ -63,7 +63,7 @@ export const traceOf = (context: Context.Context<never>): OperationTrace | undef
 
 /**
  * Traces the request that carries a batch. A span has one parent, so the request is a child of the first
- * sampled operation. It links to the other sampled operations, and they link to the first (OB5).
+ * sampled operation. The request links to the other sampled operations, and those link to the first (OB5).
  */
 export const traceBatch = <A, E>(
   request: Effect.Effect<A, E>,
@@ -71,13 +71,13 @@ export const traceBatch = <A, E>(
 ): Effect.Effect<A, E> => {
   const first = operations.find(({ trace }) => trace?.span.sampled)?.trace
   if (first === undefined) return request
-  const others = operations.flatMap(({ trace }) =>
+  const otherSpans = operations.flatMap(({ trace }) =>
     trace !== first && trace?.span.sampled ? trace.span : []
   )
-  for (const span of others)
+  for (const span of otherSpans)
     if (span._tag === "Span") span.addLinks([{ span: first.span, attributes: {} }])
   return request.pipe(
-    Effect.linkSpans(others),
+    Effect.linkSpans(otherSpans),
     Effect.provideService(Tracer.ParentSpan, first.span),
     Effect.withTracer(first.tracer)
   )

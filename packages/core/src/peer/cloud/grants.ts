@@ -1,12 +1,12 @@
 /**
- * Stores grants, and counts their views. The rules are in `pure/Quota.ts`.
+ * Stores grants, and counts their views (accesses to the resource). The rules are in `../pure/Quota.ts`.
  *
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
  * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `retryOnConflict`
  * reruns the handler whose commit was refused.
  *
- * Field names are a stored format. `slot` is a grant's unique key: the hash of owner, viewer and resource
- * name. `until` is when the database deletes a document, and `changes` counts the owner's changes to a grant.
+ * Field names are a stored format. `slot` is the hash of owner, viewer and resource name, and has at most one
+ * grant. `until` is when the database deletes a document; `changes` counts the owner's changes to a grant.
  *
  * `appliedTimeMs` is the log time of the last applied entry, and `logTimeMs` is that of a new entry.
  */
@@ -55,7 +55,7 @@ type Grant = Stored<"grants">
 
 /** How long an ended grant stays visible to its owner and viewer. */
 const endedGrantTtlMs = 30 * dayMs
-/** How long a retry with the same nonce gets the original reply. */
+/** How long a retry of `TakeView` with the same nonce gets the original reply. */
 const replyTtlMs = 2 * 60_000
 
 export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof CreateGrant>) {
@@ -73,6 +73,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
   if (grantWithSameId !== undefined || previousId !== payload.replaces) return yield* new Conflict()
   yield* checkContentUnchanged(terms)
   if (expiresMs !== null && expiresMs <= (yield* logTimeMs)) return yield* new Expired()
+  // The count skips this slot, because a retry of this call may have stored the grant in the meantime.
   if (previousId === null && (yield* grants.count({ owner, slot: { $ne: slot } })) >= grantsMax)
     return yield* new PeerLimitReached({ what: "grants", max: grantsMax })
 
@@ -89,11 +90,11 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
     changes: 0
   }
   const share = yield* (yield* Vault).seal(_id, payload.share)
-  // Only an active grant has a share.
-  const wasActive = previousId !== null && Option.isSome(yield* shares.get(previousId))
+  // If the previous grant has ended, its share is already deleted.
+  const previousHasShare = previousId !== null && Option.isSome(yield* shares.get(previousId))
   yield* commit(
     ...(previousId === null ? [] : [grants.operations.delete(previousId)]),
-    ...(wasActive ? [shares.operations.delete(previousId)] : []),
+    ...(previousHasShare ? [shares.operations.delete(previousId)] : []),
     grants.operations.add({ ...grant, until: toDateTime(expiresMs, endedGrantTtlMs) }),
     shares.operations.add({ _id, share, until: toDateTime(expiresMs) }),
     // The grant answers the viewer's request for it, if there is one.
@@ -115,14 +116,15 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
 }, retryOnConflict)
 
 /** Counts one view against the grant's quota, and returns the share. */
-export const takeView = Effect.fnUntraced(function* ({ grant, nonce }: Payload<typeof TakeView>) {
+export const takeView = Effect.fnUntraced(function* (payload: Payload<typeof TakeView>) {
+  const { grant: grantId, nonce } = payload
   const { appliedTimeMs, shares, views } = yield* Directory
-  const viewId = hashParts((yield* currentPeer).id, grant, nonce)
+  const viewId = hashParts((yield* currentPeer).id, grantId, nonce)
   // These reads share no snapshot, so their order matters. The grant is read after the share, so if the
   // share is gone, the grant shows why. The stored view is read last, so it is found even if a retry with
   // this nonce has meanwhile used the last view on another node.
-  const share = (yield* orUndefined(shares.get(grant)))?.document.share
-  const stored = yield* getGrantAs("viewer", grant)
+  const share = (yield* orUndefined(shares.get(grantId)))?.document.share
+  const stored = yield* getGrantAs("viewer", grantId)
   const storedView = yield* orUndefined(views.get(viewId))
   if (storedView !== undefined) return yield* makeViewReply(stored.document, storedView.document)
 
@@ -198,7 +200,7 @@ const commitQuota = Effect.fnUntraced(function* (
     : yield* expiresIn(endedGrantTtlMs)
   yield* commit(
     grants.operations.update(_id, { set: { ...fields, until: toDate(deleteAt) } }, { ifRev: rev }),
-    // The update and the delete both fail if the share has expired since it was read.
+    // If the share has expired in the meantime, either operation fails the commit, and the handler reruns.
     isActive
       ? shares.operations.update(_id, { set: { until: toDate(toDateTime(expiresMs)) } })
       : shares.operations.delete(_id),
@@ -226,6 +228,7 @@ const checkContentUnchanged = ({
     () => new ContentReplaced({ resource: name })
   )
 
+/** `null` means never, and stays `null`. */
 const toDateTime = (ms: number | null, offsetMs = 0) =>
   ms === null ? null : DateTime.makeUnsafe(ms + offsetMs)
 const toDate = (time: DateTime.Utc | null) => time && DateTime.toDateUtc(time)

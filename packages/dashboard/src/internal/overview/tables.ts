@@ -14,8 +14,8 @@ const indexByName = memoize(
   (items: ReadonlyArray<Named>) => new Map(items.map((item) => [item.name, item]))
 )
 
-/** Finds an item in constant time: a node may have a thousand services or collections. */
-const find = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string) =>
+/** Indexes each list once, instead of scanning it: a node may have a thousand services or collections. */
+const findByName = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string) =>
   items && (indexByName(items).get(name) as A | undefined)
 
 /**
@@ -32,20 +32,20 @@ export const serviceRows = (
     .map(({ name }) => name)
   const repliedThisPoll = nodes.filter(({ reply }) => reply !== undefined)
   return Array.from(new Set(names), (name) => {
-    const completedCalls = ({ services }: Stats) => find(services, name)?.completed ?? 0
-    // A node of an earlier release sends no `latencies`. Those in its `stats` cover its whole uptime.
+    const completedCalls = ({ services }: Stats) => findByName(services, name)?.completed ?? 0
+    // A node of an earlier release sends no recent `latencies`, so fall back to those of its whole uptime.
     const latencies = repliedThisPoll.map(({ reply }) =>
-      find(reply!.latencies ?? reply!.stats.services, name)
+      findByName(reply!.latencies ?? reply!.stats.services, name)
     )
     const fingerprints = repliedThisPoll.flatMap(
-      ({ info }) => find(info.services, name)?.fingerprint ?? []
+      ({ info }) => findByName(info.services, name)?.fingerprint ?? []
     )
     return {
       name,
       isBuiltIn: isBuiltIn(name),
       versions: new Set(fingerprints).size,
       calls: append(
-        find(previous?.services, name)?.calls,
+        findByName(previous?.services, name)?.calls,
         sum(repliedThisPoll.map(({ rate }) => rate(completedCalls)))
       ),
       p50Ms: max(latencies.map((latency) => latency?.p50Ms)),
@@ -55,19 +55,19 @@ export const serviceRows = (
 }
 
 /**
- * Lists the collections in `newest`, the stats of the node with the highest database version. Without those
- * stats, the previous rows are kept.
+ * Lists the collections in `newestStats`, which come from the node with the highest database version. Without
+ * those stats, the previous rows are kept.
  */
 export const collectionRows = (
   previous: Overview | undefined,
-  newest: Stats | undefined,
+  newestStats: Stats | undefined,
   atMs: number
-): ReadonlyArray<CollectionRow> =>
-  newest?.collections.map((collection) => {
-    const previousRow = find(previous?.collections, collection.name)
-    // A new collection counts as changed if it was written after the previous poll.
+): ReadonlyArray<CollectionRow> => {
+  if (newestStats === undefined) return previous?.collections ?? []
+  return newestStats.collections.map((collection) => {
+    const previousRow = findByName(previous?.collections, collection.name)
+    // A new collection counts as changed if there was a previous poll and it was written after that poll.
     const hasChanged = collection.version > (previousRow?.version ?? previous?.version ?? Infinity)
     return { ...collection, changedAtMs: hasChanged ? atMs : previousRow?.changedAtMs }
-  }) ??
-  previous?.collections ??
-  []
+  })
+}

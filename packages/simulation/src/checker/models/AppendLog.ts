@@ -21,8 +21,8 @@ export type Input<Token> =
 export type Output<Token> = ReadonlyArray<Token> | undefined
 
 /**
- * A node of a trie: the empty log, or its parent `before` followed by `token`. Equal logs are the same
- * object.
+ * The model's state, as a node of a trie: the empty log, or its parent `before` followed by `token`. Equal
+ * logs are the same object.
  *
  * @category models
  * @since 0.1.0
@@ -31,7 +31,7 @@ export interface Log<Token> {
   readonly length: number
   readonly token: Token | undefined
   readonly before: Log<Token> | undefined
-  /** The longest list that any read in the history returned. Shared by all logs that extend one empty log. */
+  /** The longest list that any read in the history returned. It is the same in all nodes of the trie. */
   readonly longest: ReadonlyArray<Token>
   /** The children in the trie: the logs that extend this one by a token. */
   readonly longer: Map<Token, Log<Token>>
@@ -65,7 +65,7 @@ const longestRead = <Token>(
   operations: ReadonlyArray<Operation<Input<Token>, Output<Token>>>
 ): ReadonlyArray<Token> =>
   operations.reduce<ReadonlyArray<Token>>((longest, { input, outcome }) => {
-    const list = (input.kind === "read" && outcome?.value) || []
+    const list = input.kind === "read" ? (outcome?.value ?? []) : []
     return list.length > longest.length ? list : longest
   }, [])
 

@@ -17,7 +17,7 @@ interface RecordedEntry {
   readonly prevTerm: Term | undefined
 }
 
-/** A node's log as of its last check. Entries that the log has since dropped stay, but are not read. */
+/** A node's log as of its last check. Entries that the log has since dropped are never removed here. */
 interface LogCopy {
   lastIndex: LogIndex
   readonly entries: Map<LogIndex, Entry>
@@ -60,6 +60,7 @@ const firstChangedIndex = (copy: LogCopy, log: LogView): LogIndex => {
   return Math.max(index + 1, log.firstIndex)
 }
 
+/** Records the first entry seen at its index and term, and compares later ones. Returns any violation. */
 const recordAndCheckEntry = (
   recordsByIndex: Map<LogIndex, Array<RecordedEntry>>,
   entry: Entry,
@@ -71,7 +72,7 @@ const recordAndCheckEntry = (
     return `terms go back along the log, from ${prevTerm}`
   }
   const records = recordsByIndex.get(index)
-  const record = records?.find((record) => record.entry.term === entry.term)
+  const record = records?.find((other) => other.entry.term === entry.term)
   if (record === undefined) {
     if (records === undefined) recordsByIndex.set(index, [{ entry, prevTerm }])
     else records.push({ entry, prevTerm })

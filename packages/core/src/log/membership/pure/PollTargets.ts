@@ -1,7 +1,7 @@
 /**
  * Chooses which nodes to poll, that is, to ask with `JoinLog` what they know about the log. There are three
  * stages: the leader, a `subset`, all nodes. A round stops at the first stage with sufficient replies
- * (`areRepliesSufficient`), so traffic grows linearly with the number of nodes.
+ * (`areRepliesSufficient`), so the cloud's traffic usually grows only linearly with the number of nodes.
  *
  * The replies of an early stage suffice only if they rule out bootstrapping a cloud and abandoning a log.
  * Those two decisions (see `../bootstrap.ts`) need a reply from every address (LM1, LM19).
@@ -17,8 +17,8 @@ export const fullMeshMax = 7
  */
 const rendezvousCount = 3
 /**
- * The subset may be unreachable or outdated. So while there is no leader, it also includes this many other
- * addresses, in rotation. Polling all of them at once would add load to nodes that may be silent from
+ * The subset may be unreachable or outdated. So while there is no leader, it also includes this many further
+ * addresses, in rotation. Polling every address at once would add load to nodes that may be silent from
  * overload.
  */
 const addressesPerRotation = 2
@@ -73,17 +73,18 @@ export const subset = (state: PollState): ReadonlyArray<string> => {
   const nodeCount = nodeByAddress.size + 1
   if (nodeCount <= fullMeshMax) return []
   const memberIds = [...members, ...replies.flatMap((reply) => reply.members)]
+  // The node whose name sorts first bootstraps the cloud.
   const bootstrapNodeIfAny = replies
     .map(({ id }) => nodeOf(id))
     .toSorted()
     .slice(0, 1)
-  const sorted = Array.from(nodeByAddress.keys()).toSorted()
-  const likely = addressesOf(nodeByAddress, [...memberIds.map(nodeOf), ...bootstrapNodeIfAny])
+  const sortedAddresses = Array.from(nodeByAddress.keys()).toSorted()
+  const preferred = addressesOf(nodeByAddress, [...memberIds.map(nodeOf), ...bootstrapNodeIfAny])
   return [
     ...new Set([
-      ...likely,
-      ...sorted.slice(0, rendezvousCount),
-      ...addressesInRotation(state, sorted)
+      ...preferred,
+      ...sortedAddresses.slice(0, rendezvousCount),
+      ...addressesInRotation(state, sortedAddresses)
     ])
   ]
 }
@@ -91,19 +92,20 @@ export const subset = (state: PollState): ReadonlyArray<string> => {
 /** Each node starts at a different offset in the list, so that they do not all dial the same address. */
 const addressesInRotation = (
   { id, nodeByAddress, silentMs, waitedMs }: PollState,
-  sorted: ReadonlyArray<string>
+  addresses: ReadonlyArray<string>
 ) => {
-  const rotation = Math.floor(silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs) - 1
-  // The first interval adds no addresses.
-  if (rotation < 0) return []
+  const intervalsElapsed = Math.floor(
+    silentMs / rotationMs + (waitedMs - silentMs) / slowRotationMs
+  )
+  if (intervalsElapsed < 1) return []
   const offset = Array.from(nodeByAddress.values()).filter((node) => node < nodeOf(id)).length
-  const from = (offset + rotation * addressesPerRotation) % sorted.length
-  return [...sorted, ...sorted].slice(from, from + addressesPerRotation)
+  const from = (offset + (intervalsElapsed - 1) * addressesPerRotation) % addresses.length
+  return [...addresses, ...addresses].slice(from, from + addressesPerRotation)
 }
 
 /**
- * Whether a responder has the log, or would bootstrap the cloud instead of this node because its name sorts
- * earlier.
+ * If this node has joined a log: whether a responder holds data of it. Otherwise: whether a responder has
+ * joined any log, or would bootstrap the cloud instead of this node because its name sorts earlier.
  */
 export const areRepliesSufficient = (
   { id, log }: PollState,

@@ -2,8 +2,9 @@
  * Tracks the leader's pending appends, and replies to each when its entry is committed, is certainly lost,
  * or has an unknown outcome.
  *
- * A proposal is first queued, then proposed to Raft in a batch, then accepted at an index. A cancelled
- * proposal that Raft has accepted still counts towards the limits, because its entry still uses memory.
+ * A proposal is first queued, then proposed to Raft in a batch, then accepted: appended to the leader's log,
+ * but not yet committed. An accepted proposal that is cancelled or expires still counts towards the limits,
+ * because its entry still uses memory.
  */
 import { type Entry, entryBytes } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -19,7 +20,7 @@ export interface Proposal {
   readonly id: string
   readonly data: Uint8Array
   readonly deadlineMs: number
-  /** The reply callback. Undefined once the proposal was answered, has expired, or was cancelled. */
+  /** Undefined once the proposal was answered or has expired. The caller cancels by clearing it. */
   reply: ((outcome: Outcome) => void) | undefined
 }
 
@@ -57,7 +58,7 @@ export class Proposals {
     this.#limits = limits
   }
 
-  /** Whether the queue is empty. Proposals that were passed to Raft may still be pending. */
+  /** Even if true, proposals that were passed to Raft may still be pending. */
   get isQueueEmpty(): boolean {
     return this.#queued.length === 0
   }
@@ -83,11 +84,11 @@ export class Proposals {
    * undefined if all queued proposals were cancelled or have expired.
    */
   nextBatch(maxBytes: number): Batch | undefined {
-    let bytes = 0
     const live = this.#queued.filter((proposal) => {
       if (proposal.reply === undefined) this.#release(proposal)
       return proposal.reply !== undefined
     })
+    let bytes = 0
     const firstExcess = live.findIndex((proposal, at) => {
       bytes += sizeOf(proposal)
       return at > 0 && bytes > maxBytes
@@ -128,12 +129,12 @@ export class Proposals {
     )
   }
 
-  /** Called when a snapshot replaces the entries up to `index`. Their proposals fail with `Ambiguous`. */
-  onSnapshotInstalled(index: LogIndex): void {
-    for (const at of this.#accepted.keys()) if (at <= index) this.#abandonAt(at)
+  /** Fails with `Ambiguous` the proposals at the indexes that the snapshot has replaced. */
+  onSnapshotInstalled(snapshotIndex: LogIndex): void {
+    for (const index of this.#accepted.keys()) if (index <= snapshotIndex) this.#abandonAt(index)
   }
 
-  /** Fails the proposals whose deadline has passed. Entries that Raft has accepted may still be committed. */
+  /** Fails the queued and accepted proposals that are past their deadline. Accepted ones may still commit. */
   expire(nowMs: number): void {
     for (const { proposal } of this.#accepted.values())
       if (proposal.deadlineMs <= nowMs) this.#reply(proposal, ambiguousError(proposal))
@@ -142,9 +143,9 @@ export class Proposals {
         this.#reply(proposal, new Unavailable({ reason: "NoQuorum" }))
   }
 
-  /** Fails all accepted proposals with `Ambiguous`. Called a grace period after losing leadership. */
+  /** Fails all accepted proposals with `Ambiguous`. Called an election timeout after stepping down. */
   abandon(): void {
-    for (const at of this.#accepted.keys()) this.#abandonAt(at)
+    for (const index of this.#accepted.keys()) this.#abandonAt(index)
   }
 
   /** Fails the queued proposals with `Unavailable`, and all others with `Ambiguous`. */
