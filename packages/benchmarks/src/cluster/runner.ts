@@ -45,6 +45,7 @@ const Handlers = Layer.merge(
       // Jitter, so that the deadlines do not align with the storage's polling interval.
       const duration = 200 + ((id * 37) % 100)
       const beforeMs = yield* recordTime("before")
+      // With a threshold of 0, even this short sleep goes through the storage.
       yield* DurableClock.sleep({ name: "nap", duration, inMemoryThreshold: 0 })
       return (yield* recordTime("after")) - beforeMs - duration
     })

@@ -130,24 +130,22 @@ export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
     const source = { read: documents.read, openChanges: localChanges(poll), pacer }
     return QueryServices.of({
       "distri/Find": (request) =>
-        serveRead((timeoutOption) => documents.read(request, { ...request, ...timeoutOption })),
+        serveRead(({ timeout }) => documents.read(request, { ...request, timeout })),
       "distri/Explain": (request) =>
-        serveRead((timeoutOption) => documents.explain(request, { ...request, ...timeoutOption })),
-      // The handler of `WatchText`.
+        serveRead(({ timeout }) => documents.explain(request, { ...request, timeout })),
+      // `WatchText`: the service `Watch`, under a name that only nodes with text search offer.
       "distri/Watch": (request) =>
         Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable),
       "distri/Aggregate": (request) =>
-        serveRead((timeoutOption) =>
-          documents.aggregate(request, { ...request, ...timeoutOption })
-        ),
+        serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout })),
       "distri/Distinct": ({ collection, filter, path, ...options }) =>
         Effect.map(
-          serveRead((timeoutOption) =>
-            documents.distinct(collection, path, filter, { ...options, ...timeoutOption })
+          serveRead(({ timeout }) =>
+            documents.distinct(collection, path, filter, { ...options, timeout })
           ),
           (values) => ({ values })
         ),
       "distri/LiveQuery": (request) =>
-        serveRead((timeoutOption) => livePoll(source, request, { ...request, ...timeoutOption }))
+        serveRead(({ timeout }) => livePoll(source, request, { ...request, timeout }))
     })
   })

@@ -76,8 +76,8 @@ export class ConnectionPool extends Context.Service<
       name: string
     ) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
     /**
-     * Connects to one more node that is not in `exclude`. If none can be reached, fails with the dial error
-     * of each address.
+     * Dials the addresses that are not known to belong to a connected node or to one in `exclude`, and
+     * returns the first connection. If none can be reached, fails with the dial error of each address.
      */
     readonly connectToAnother: (
       exclude: ReadonlySet<NodeId>
@@ -109,13 +109,15 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     // Oldest report first: if two nodes have used one address, the newer report wins.
     const views = Array.from(nodes.values()).toSorted((a, b) => a.heardAtMs - b.heardAtMs)
     for (const { info } of views) {
-      if (info.node !== options.hello.node && (book.has(info.address) || Address.is(info.address)))
+      if (info.node === options.hello.node) continue
+      // An address in the book is valid, so only a new one is parsed.
+      if (book.has(info.address) || Address.is(info.address))
         book.recordAdvertised(info.address, info.node, now)
     }
     book.pruneUnused(now)
   })
 
-  /** Dials `entries` in order and returns the first wanted connection. A slow dial blocks no other. */
+  /** Dials `entries` in order, `nextAddressAfter` apart at most, and returns the first wanted connection. */
   const dialFirst = Effect.fnUntraced(function* (
     entries: ReadonlyArray<Entry>,
     isWanted: (node: NodeId) => boolean
@@ -210,11 +212,11 @@ const makeDial = Effect.fnUntraced(function* (
     open(entry).pipe(
       Effect.tapError((error) =>
         Effect.suspend(() => {
-          const isFirstMismatch = entry.lastError === undefined || !isMismatch(entry.lastError)
+          const wasMismatch = entry.lastError !== undefined && isMismatch(entry.lastError)
           book.recordFailure(entry, error, nowMs())
           if (isOwnNameRefused(error)) selfDenied.openUnsafe()
           // Only nodes log the mismatch. A client gets it as the error of its calls.
-          return isFirstMismatch && hello.node !== undefined && isMismatch(error)
+          return hello.node !== undefined && isMismatch(error) && !wasMismatch
             ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${error.message}`)
             : Effect.void
         })
@@ -243,26 +245,23 @@ const makeDial = Effect.fnUntraced(function* (
     })
 })
 
-/** The three ways to end a connection: it is lost, its node shuts down, or the pool no longer needs it. */
+/** The ways to end a connection: it is lost, its node drains or is rejected, or it is no longer needed. */
 const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: () => number) {
   const table = yield* NodeTable
   const scope = yield* Effect.scope
 
   const onLost = (entry: Entry, connection: ClientConnection, connectionScope: Scope.Closeable) =>
     Effect.suspend(() => {
-      const wasOpen = entry.connection === connection
+      const wasInUse = entry.connection === connection
       book.recordDisconnect(entry, connection, nowMs())
       const { address } = entry
       const error = new DialFailed({ address, reason: "the connection broke a moment ago" })
-      if (wasOpen) book.recordFailure(entry, error, nowMs())
+      if (wasInUse) book.recordFailure(entry, error, nowMs())
       return Effect.andThen(table.broke(connection.node), Scope.close(connectionScope, Exit.void))
     })
 
-  /**
-   * When a node shuts down, the pool stops using its connection, waits for the pending replies, and closes
-   * the connection from this side. That way no request is sent on a connection that the node is closing.
-   */
-  const onNodeLeaving = (
+  /** For a draining or rejected node. The pool closes first, so it sends nothing while the node closes. */
+  const releaseAndBackOff = (
     entry: Entry,
     connection: ClientConnection,
     connectionScope: Scope.Closeable
@@ -278,6 +277,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
       return release(entry, connection, connectionScope)
     })
 
+  /** Stops using the connection, and closes it once the pending replies have arrived. */
   const release = (entry: Entry, connection: ClientConnection, connectionScope: Scope.Closeable) =>
     Effect.suspend(() => {
       book.recordDisconnect(entry, connection, nowMs())
@@ -285,7 +285,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
       return Effect.asVoid(Effect.forkIn(close, scope))
     })
 
-  return { onNodeLeaving, onLost, release }
+  return { releaseAndBackOff, onLost, release }
 })
 
 /** Returns the function that opens one connection, feeds its reports to the NodeTable, and watches it. */
@@ -300,7 +300,7 @@ const makeOpen = Effect.fnUntraced(function* (
   const transport = yield* Transport
   const denyList = yield* CurrentDenyList
   const scope = yield* Effect.scope
-  const { onNodeLeaving, onLost, release } = yield* makeDisconnect(book, nowMs)
+  const { releaseAndBackOff, onLost, release } = yield* makeDisconnect(book, nowMs)
 
   return Effect.fnUntraced(function* (entry: Entry) {
     const connectionScope = yield* Scope.fork(scope)
@@ -308,18 +308,18 @@ const makeOpen = Effect.fnUntraced(function* (
     let connection: ClientConnection | undefined
     // A report of a draining or rejected node causes a disconnect, possibly before `connection` is set.
     let shouldDisconnect = false
-    let nameError: DialFailed | undefined
+    let rejectionError: DialFailed | undefined
     const disconnect = Effect.suspend(() => {
       shouldDisconnect = true
       return connection === undefined
         ? Effect.void
-        : onNodeLeaving(entry, connection, connectionScope)
+        : releaseAndBackOff(entry, connection, connectionScope)
     })
     // `from` is the node at the other end. It also forwards reports about other nodes.
     const onReport = Effect.fnUntraced(function* (info: UpdateInfo, ageMs: number, from: NodeId) {
       const rejection = nameRegistry?.rejectionReason(info)
       if (rejection !== undefined && info.node === from) {
-        nameError = new DialFailed({ address: entry.address, reason: rejection })
+        rejectionError = new DialFailed({ address: entry.address, reason: rejection })
         yield* disconnect
       }
       yield* Deferred.succeed(firstReport, undefined)
@@ -342,8 +342,8 @@ const makeOpen = Effect.fnUntraced(function* (
       Effect.provideService(CurrentDenyList, denyList),
       Effect.onError(() => Scope.close(connectionScope, Exit.void))
     )
-    if (nameError !== undefined)
-      return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), nameError)
+    if (rejectionError !== undefined)
+      return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), rejectionError)
     // A node sends its own report first, so that the other node can detect a name conflict.
     if (nameRegistry !== undefined) yield* Effect.ignore(connection.sendReport(nameRegistry.self))
     book.recordConnect(entry, connection)
@@ -359,7 +359,7 @@ const makeOpen = Effect.fnUntraced(function* (
       Fiber.interrupt(lossWatcher),
       release(entry, connection, connectionScope)
     )
-    if (shouldDisconnect) yield* onNodeLeaving(entry, connection, connectionScope)
+    if (shouldDisconnect) yield* releaseAndBackOff(entry, connection, connectionScope)
     return connection
   })
 })

@@ -62,7 +62,7 @@ export class NodeTable extends Context.Service<
       const nodes = yield* SubscriptionRef.make<ReadonlyMap<NodeId, NodeView>>(new Map())
 
       // Reads the clock, applies the event and publishes under one lock; otherwise two events could be
-      // reordered.
+      // reordered. If the step throws, `halt.guard` reports the defect, which stops the node.
       const dispatch = (toEvent: (nowMs: number) => Table.Event) =>
         SynchronizedRef.updateEffect(
           state,

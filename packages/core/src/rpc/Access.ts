@@ -1,5 +1,6 @@
 /**
- * Defines caller identities, and the rules that authorize a caller to use a service.
+ * Defines caller identities, the rules that authorize a caller to use a service, and the types of the service
+ * options `access`, `repeat` and `concurrency`.
  *
  * A caller's identity comes from the connection's proof and the caller's hello. Handlers read it as
  * `PeerIdentity`. The server checks a service's `callers` option before it runs the handler.
@@ -50,7 +51,7 @@ export type Concurrency = "cores" | number
  *
  * - `Anonymous`: a client without a key. In a cloud without a cloud key, every client is anonymous.
  * - `Client`: a process with a client key. `name` is the name that the key was issued for.
- * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or a `Client` inside a handler. A
+ * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or the client inside a handler. A
  *   client key never gets this tag, whatever its name.
  * - `Node`: a node of the cloud. Without a cloud key this is an unverified claim, and only processes on the
  *   same machine can connect.

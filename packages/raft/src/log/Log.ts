@@ -94,6 +94,7 @@ export class Log extends EntryBuffer implements LogView {
     if (!this.matches(prevIndex, prevTerm)) return undefined
     const lastNewIndex = prevIndex + entries.length
     let matchCount = 0
+    // Tests inject this bug, which treats even a matching entry as a conflict.
     if (this.injectedBugs.truncateOnEveryAppend !== true) {
       while (
         matchCount < entries.length &&
@@ -140,11 +141,11 @@ export class Log extends EntryBuffer implements LogView {
 
   /** The next entries to apply. Each is returned once. With `beforePersist`, they need not be durable yet. */
   takeCommittedEntries(beforePersist: boolean): ReadonlyArray<Entry> {
-    const to = this.lastIndexToHandOut(beforePersist)
-    if (to <= this.handedOut) return noEntries
-    const commits = this.range(this.handedOut + 1, to)
-    this.handedOut = to
-    return commits
+    const upTo = this.lastIndexToHandOut(beforePersist)
+    if (upTo <= this.handedOut) return noEntries
+    const entries = this.range(this.handedOut + 1, upTo)
+    this.handedOut = upTo
+    return entries
   }
 
   appliedTo(index: LogIndex): void {
@@ -162,7 +163,7 @@ export class Log extends EntryBuffer implements LogView {
 
   /** Records a snapshot that the calling code has taken, and drops the entries before `keepFrom`. */
   compact(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
-    // A newer snapshot has arrived from the leader in the meantime.
+    // If a newer snapshot has arrived from the leader in the meantime, this one is obsolete.
     if (snapshot.index < this.snapshot.index) return
     invariant(snapshot.index <= this.applied, "RA14: a snapshot covers only applied entries")
     invariant(this.matches(snapshot.index, snapshot.term), "RA14: the snapshot matches the log")
@@ -188,19 +189,19 @@ export class Log extends EntryBuffer implements LogView {
     return { truncateFrom, entries: this.range(submittedIndex + 1, this.lastIndex), snapshot }
   }
 
-  /** Assigns the unpersisted changes to `batch` and returns them. An empty batch is recorded too. */
-  submitBatch(batch: number): LogChange {
+  /** Puts the changes of `unpersisted` in this batch and returns them. An empty batch is recorded too. */
+  submitBatch(batchNumber: number): LogChange {
     const change = this.unpersisted() ?? noChange
-    this.durability.submitBatch(batch, this.lastIndex)
+    this.durability.submitBatch(batchNumber, this.lastIndex)
     return change
   }
 
   /**
-   * Records that `batch` and all earlier batches are durable. If they include a snapshot, marks the
+   * Records that this batch and all earlier batches are durable. If they include a snapshot, marks the
    * snapshot as applied and returns it.
    */
-  onPersisted(batch: number): SnapshotMeta | undefined {
-    const snapshot = this.durability.confirm(batch)
+  onPersisted(batchNumber: number): SnapshotMeta | undefined {
+    const snapshot = this.durability.confirm(batchNumber)
     if (snapshot === undefined) return undefined
     if (snapshot === this.pendingSnapshot) this.pendingSnapshot = undefined
     this.installedSnapshotIndex = snapshot.index

@@ -83,6 +83,7 @@ const makeVersionedWriter = (initialCapacity: number): Writer => {
   return writer
 }
 
+/** `reader.fail` does not throw: it records the first problem, which `finish` returns as `Malformed`. */
 const decode = <A>(bytes: Uint8Array, read: (reader: Reader) => A): A | Malformed => {
   const reader = new Reader(new Uint8Array(bytes))
   if (reader.byte() !== version) reader.fail("unknown version")

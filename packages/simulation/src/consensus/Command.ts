@@ -1,6 +1,6 @@
 /**
- * Encodes the commands in the simulated log: six numbers, plus padding that varies the entry size. A `filler`
- * command only adds load: it changes no register of `StateMachine.ts`, and no client waits for it.
+ * Encodes the commands in the simulated log: six 32-bit numbers, plus padding that varies the entry size. A
+ * `filler` command only adds load: it changes no register of `StateMachine.ts`, and no client waits for it.
  */
 import type { Operation } from "./History.ts"
 
@@ -17,12 +17,12 @@ export interface Command {
   readonly expected: number
 }
 
-const headerBytes = 24
+const fieldCount = 6
 const kindCodes = { write: 1, compareAndSet: 2, filler: 3 }
 
 /** `operation` must not be a read, because reads do not go through the log. */
 export const encodeCommand = (operation: Operation, paddingBytes: number): Uint8Array => {
-  const numbers = new Uint32Array(headerBytes / 4 + (paddingBytes >> 2))
+  const numbers = new Uint32Array(fieldCount + Math.floor(paddingBytes / 4))
   numbers[0] = operation.kind === "write" ? kindCodes.write : kindCodes.compareAndSet
   numbers[1] = operation.session
   numbers[2] = operation.seq
@@ -36,7 +36,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
   const [code, session, seq, key, value, expected] = new Uint32Array(
     data.buffer,
     data.byteOffset,
-    headerBytes / 4
+    fieldCount
   )
   return {
     kind:
@@ -55,7 +55,7 @@ export const decodeCommand = (data: Uint8Array): Command => {
 
 /** Filler uses session 0, which no client has. `seq` must grow, or the command counts as a retry. */
 export const encodeFiller = (seq: number): Uint8Array => {
-  const numbers = new Uint32Array(headerBytes / 4)
+  const numbers = new Uint32Array(fieldCount)
   numbers[0] = kindCodes.filler
   numbers[2] = seq
   return new Uint8Array(numbers.buffer)

@@ -7,12 +7,12 @@ import * as Digest from "effect/crypto/Digest"
 
 /** Makes Effect's SHA-256 synchronous while `run` runs. The digests are the same. */
 export const withSynchronousDigest = <A>(run: () => A): A => {
-  const { implementation } = Digest.sha256
+  const original = Digest.sha256.implementation
   Object.assign(Digest.sha256, { implementation: sha256 })
   try {
     return run()
   } finally {
-    Object.assign(Digest.sha256, { implementation })
+    Object.assign(Digest.sha256, { implementation: original })
   }
 }
 

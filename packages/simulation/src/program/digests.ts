@@ -45,7 +45,7 @@ const collectOnce = (world: World, computeDigest: ComputeDigest): ReadonlyMap<st
   )
 }
 
-/** Starts `computeDigest` on the node. Returns a function that polls for the result. */
+/** Returns a function that polls for the digest. The digest is a failure if the node is down or starting. */
 const startDigest = (node: Machine, computeDigest: ComputeDigest): (() => Digest | undefined) => {
   const { services } = node
   const fiber =

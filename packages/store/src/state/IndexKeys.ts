@@ -38,19 +38,20 @@ export interface Keys {
  * @category predicates
  */
 export const checkDefinition = (
-  { keys, name, unique }: IndexDefinition,
+  { keys: paths, name, unique }: IndexDefinition,
   language?: number
 ): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
-  if (keys.length === 0 || keys.length > Limits.indexKeysMax)
+  if (paths.length === 0 || paths.length > Limits.indexKeysMax)
     return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
-  for (let at = 0; at < keys.length; at += 1) {
+  for (let at = 0; at < paths.length; at += 1) {
+    const text = paths[at]!
     // Language 1 has no text indexes, so it rejects a path that ends in `$folded` or `$suffixes`.
-    const path = parsePath(language === 1 ? keys[at]! : TextIndex.fieldOf(keys[at]!))
+    const path = parsePath(language === 1 ? text : TextIndex.fieldOf(text))
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
-    if (keys.indexOf(keys[at]!) < at) return invalid(`keys[${at}]`, "the index has this path twice")
+    if (paths.indexOf(text) < at) return invalid(`keys[${at}]`, "the index has this path twice")
   }
-  const suffixPathCount = keys.filter((key) => TextIndex.kindOf(key) === "$suffixes").length
+  const suffixPathCount = paths.filter((text) => TextIndex.kindOf(text) === "$suffixes").length
   if (suffixPathCount > 1)
     return invalid(
       "keys",
@@ -77,36 +78,35 @@ export const keysOf = (
   document: Document
 ): Keys | OperationRefused => {
   const paths = pathsOf(definition.keys)
-  const { _id: id } = document
-  // Only the path at `arrayAt` may have several values. A key is `keyStart`, one such value, and `keyEnd`.
+  // Only the path at `multiAt` may have several values. A key is `keyStart`, one such value, and `keyEnd`.
   let keyStart = ""
   let keyEnd = ""
-  let arrayAt = -1
+  let multiAt = -1
   for (let at = 0; at < paths.length; at += 1) {
     const value = indexedValueAt(document, paths[at]!)
     if (value === multiValued) {
-      if (arrayAt >= 0) return refuseTwoArrays(definition.name, paths[arrayAt]!, paths[at]!)
-      arrayAt = at
-    } else if (arrayAt < 0) keyStart += KeyText.of(value ?? null)
+      if (multiAt >= 0) return refuseTwoArrays(definition.name, paths[multiAt]!, paths[at]!)
+      multiAt = at
+    } else if (multiAt < 0) keyStart += KeyText.of(value ?? null)
     else keyEnd += KeyText.of(value ?? null)
   }
-  keyEnd += id
-  if (arrayAt < 0)
+  keyEnd += document._id
+  if (multiAt < 0)
     return keyStart.length + keyEnd.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, "")
       : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false }
-  const arrayPath = paths[arrayAt]!
-  const reached = expandPath(document, arrayPath)
-  if (reached === undefined) return refuseLongText(definition.name, arrayPath)
+  const multiPath = paths[multiAt]!
+  const reached = expandPath(document, multiPath)
+  if (reached === undefined) return refuseLongText(definition.name, multiPath)
   const elements = encodeElements(reached)
   if (elements.length > Limits.indexEntriesMax)
-    return refuseKeyCount(definition.name, arrayPath, elements.length)
+    return refuseKeyCount(definition.name, multiPath, elements.length)
   // Every key repeats the values of the other paths, so check all sizes before building any key.
   const { bytes, longest } = measure(keyStart, keyEnd, elements)
   if (keyStart.length + longest.length + keyEnd.length > Limits.indexKeyMax)
     return refuseKeyLength(definition, document, longest)
   if (bytes > Limits.indexEntriesMaxBytes)
-    return refuseTotalBytes(definition.name, arrayPath, bytes)
+    return refuseTotalBytes(definition.name, multiPath, bytes)
   return { _tag: "Keys", keys: elements.map((each) => keyStart + each + keyEnd), multi: true }
 }
 
@@ -128,7 +128,7 @@ export const singleValueAt = (
   return Array.isArray(reached) ? multiValued : reached
 }
 
-/** The path leads to an array, or through one. */
+/** Stands for several values: the path leads to an array or through one, or it indexes `$suffixes`. */
 export const multiValued: unique symbol = Symbol("multiValued")
 
 /** The path of a field, and how the index transforms its text, if at all. */
@@ -145,20 +145,21 @@ const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof 
 const expandPath = (document: Document, path: IndexPath) => {
   const reached = values(document, path)
   if (path.kind === undefined) return reached
+  // A text index has keys for the elements of an array, but not for the array as a whole.
   const items = reached.flat()
   return path.kind === "$folded" ? items.map(TextIndex.foldValue) : TextIndex.suffixesOf(items)
 }
 
-/** Parses and caches the paths. An index keeps the same `keys` array for life, so that is the cache key. */
-const pathsOf = (keys: ReadonlyArray<string>): ReadonlyArray<IndexPath> => {
-  const known = pathCache.get(keys)
+/** Parses and caches the paths. An index keeps the same array of paths for life, so it is the cache key. */
+const pathsOf = (texts: ReadonlyArray<string>): ReadonlyArray<IndexPath> => {
+  const known = pathCache.get(texts)
   if (known !== undefined) return known
-  const paths = keys.map((key) => {
-    const path = parsePath(TextIndex.fieldOf(key))
+  const paths = texts.map((text) => {
+    const path = parsePath(TextIndex.fieldOf(text))
     invariant(path._tag === "Path", "ST2: the definition of an index was checked")
-    return { ...path, kind: TextIndex.kindOf(key) }
+    return { ...path, kind: TextIndex.kindOf(text) }
   })
-  pathCache.set(keys, paths)
+  pathCache.set(texts, paths)
   return paths
 }
 
@@ -221,7 +222,7 @@ const refuseKeyLength = (
     const value = indexedValueAt(document, path)
     return value === multiValued ? longest.length : KeyText.of(value ?? null).length
   })
-  const length = lengths.reduce((sum, each) => sum + each, idOf(document).length)
+  const length = lengths.reduce((sum, each) => sum + each, document._id.length)
   const errorPath = keys[lengths.indexOf(Math.max(...lengths))]!
   const max = Limits.indexKeyMax
   return invalidDocument(
@@ -237,8 +238,6 @@ const refuseTotalBytes = (indexName: string, { text }: Path, bytes: number): Ope
     `keys of ${bytes} bytes: the index "${indexName}" takes ${max} of a document`
   )
 }
-
-const idOf = ({ _id }: Document) => _id
 
 /** `Issue.inField` truncates a long path, because the refusal is stored in the state. */
 const invalidDocument = (errorPath: string, message: string): OperationRefused => {

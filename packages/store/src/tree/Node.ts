@@ -36,7 +36,7 @@ export interface Inner<K, V> {
   readonly children: Array<Node<K, V>>
 }
 
-/** @category models */
+/** Both kinds have the same four fields, so all nodes have one object shape. @category models */
 export type Node<K, V> = Leaf<K, V> | Inner<K, V>
 
 /** The maximum width of a node: entries of a leaf, or children of an inner node. */

@@ -96,6 +96,7 @@ export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavaila
       Effect.retry({
         schedule: Schedule.spaced("100 millis"),
         times: 50,
+        // A sole voter gets here only after a successor has replaced it.
         while: () => !options.isIsolated() && (isSoleVoter || hasStayingNode(options))
       })
     )
@@ -125,7 +126,7 @@ const replaceSoleVoter = (
   Effect.suspend(() => {
     const { raftNode, id, autopilot } = options
     autopilot.markLeaving(id)
-    const isMember = () => memberIdsOf(raftNode()!, nodeOf(id)).includes(id)
+    const isMember = () => members(raftNode()!.view.configuration).includes(id)
     return awaitSuccessor(options, leavingSinceMs).pipe(
       Effect.andThen(pollUntil(() => !isMember() || !autopilot.hasSuccessor)),
       Effect.timeoutOption(replaceTimeout),
@@ -135,7 +136,8 @@ const replaceSoleVoter = (
 
 /**
  * With in-memory storage, the data is lost without a successor, and an absent node may only be restarting.
- * So this waits until a successor appears, or all other nodes are down or stopping.
+ * So this waits until a successor appears, or all other nodes are down or stopping. With other storage, it
+ * returns at once.
  */
 const awaitSuccessor = (
   { durability, isIsolated, transport, autopilot }: Options,
@@ -152,21 +154,20 @@ const awaitSuccessor = (
       })
 
 /**
- * Announces whether this node is leaving. A future leader might otherwise act on stale information, and
- * re-add a node that left or remove one that stayed. In a cloud of more than `fullMeshMax` nodes, only
- * connected nodes are notified, because only they were polled recently.
+ * Announces in a `JoinLog` poll whether this node is leaving. A future leader might otherwise act on stale
+ * information, and re-add a node that left or remove one that stayed. In a cloud of more than `fullMeshMax`
+ * nodes, only connected nodes are notified, because only they were polled recently.
  */
 const announceLeaving = (
   { cluster, durability, id, transport }: Options,
   isLeaving: boolean
 ): Effect.Effect<void> =>
-  Effect.flatMap(transport.addresses, (otherAddresses) =>
-    Effect.forEach(
-      otherAddresses.filter(
-        (address) =>
-          otherAddresses.length + 1 <= fullMeshMax ||
-          transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
-      ),
+  Effect.flatMap(transport.addresses, (otherAddresses) => {
+    const isFullMesh = otherAddresses.length + 1 <= fullMeshMax
+    const mayBeConnected = (address: string) =>
+      transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
+    return Effect.forEach(
+      otherAddresses.filter((address) => isFullMesh || mayBeConnected(address)),
       (address) =>
         callAt(transport, address)(JoinLog, { cluster, id, durability, leaves: isLeaving }).pipe(
           Effect.timeoutOption(notifyTimeout),
@@ -174,7 +175,7 @@ const announceLeaving = (
         ),
       { concurrency: "unbounded", discard: true }
     )
-  )
+  })
 
 const sendLeaveRequest = ({
   cluster,
@@ -190,11 +191,11 @@ const sendLeaveRequest = ({
     const reportedLeader = leader()
     // Stale poll replies may still name this node as the leader. In that case, try the first voter.
     const [firstVoter = id] = raft.view.configuration.voters
-    const to =
+    const target =
       reportedLeader === undefined || reportedLeader === node ? nodeOf(firstVoter) : reportedLeader
-    if (to === node) return unavailable("NoLeader")
+    if (target === node) return unavailable("NoLeader")
     return transport
-      .call(to)(LeaveLog, { cluster, log: LogId.make(raft.log), node })
+      .call(target)(LeaveLog, { cluster, log: LogId.make(raft.log), node })
       .pipe(
         Effect.catchTag("CallFailed", () => unavailable("NoLeader")),
         Effect.catchTag(["LogRegressed", "WrongCluster"], ({ _tag }) => unavailable(_tag))

@@ -60,7 +60,8 @@ export const publish = Effect.fnUntraced(function* (
   for (const [name, bytes] of yield* validateResources(resources))
     desired.set(name, yield* files.put(name, bytes))
 
-  const [changed, removed] = [new Set<string>(), new Set<string>()]
+  const changed = new Set<string>()
+  const removed = new Set<string>()
   /** Publishes one batch of changes. Returns whether the catalog is up to date. */
   const publishBatch = Effect.gen(function* () {
     const { edition: catalogVersion } = yield* call(Protocol.FindPeer, id)
@@ -76,14 +77,14 @@ export const publish = Effect.fnUntraced(function* (
       .filter(({ contentId }) => !listedContentIds.has(contentId))
       .slice(0, Protocol.publishBatchMax)
     const isUpToDate = put.length + remove.length === 0
-    const unused = isUpToDate ? yield* files.listUnused(listedContentIds) : []
-    if (isUpToDate && unused.length === 0) return true
+    const unusedFiles = isUpToDate ? yield* files.listUnused(listedContentIds) : []
+    if (isUpToDate && unusedFiles.length === 0) return true
     for (const { name } of put) changed.add(name)
     for (const name of remove) removed.add(name)
     // Publish even if only files remain to delete: that increments the catalog's version, so the
     // cloud rejects a delayed call that would list one of those files.
     yield* call(Protocol.Publish, { edition: catalogVersion, put, remove })
-    yield* Effect.forEach(unused, files.remove)
+    yield* Effect.forEach(unusedFiles, files.remove)
     return isUpToDate
   })
   yield* Effect.repeat(retryOnConflict(publishBatch), { until: (isUpToDate) => isUpToDate })
@@ -121,7 +122,7 @@ export const grant = Effect.fnUntraced(function* (
 ) {
   const { expires = null } = yield* checkOptions("grantResource", options, "expires")
   const { call } = yield* Client
-  const keys = yield* PeerKeys
+  const ownKeys = yield* PeerKeys
   const name = yield* parseResourceName(rawName)
   if (views === 0) return yield* Effect.as(call(Protocol.DenyRequest, { viewer, name }), undefined)
   const expiresMs = yield* parseExpiryMs("grantResource", expires)
@@ -135,17 +136,17 @@ export const grant = Effect.fnUntraced(function* (
       const replaces = yield* findPreviousGrantId
       const [entry] = (yield* call(Protocol.ListCatalog, { owner, name })).items
       if (entry?.name !== name) return yield* new NoSuchResource({ resource: name })
-      const key = files.keyOf(entry)
-      if (key === undefined) return yield* new ContentDamaged({ resource: name })
+      const contentKey = files.keyOf(entry)
+      if (contentKey === undefined) return yield* new ContentDamaged({ resource: name })
       const { card } = yield* call(Protocol.FindPeer, viewer)
-      const { exchange: viewerKey } = yield* Grant.Card.verify(card, viewer, keys.cloud)
+      const { exchange: viewerKey } = yield* Grant.Card.verify(card, viewer, ownKeys.cloud)
 
       const { bytes, contentId } = entry
       const subject = { id: GrantId.make(yield* randomId), owner, viewer, name, contentId, bytes }
-      const { share, ...wrappedKey } = yield* Grant.wrap(subject, key, viewerKey).pipe(
+      const { share, ...wrappedKey } = yield* Grant.wrap(subject, contentKey, viewerKey).pipe(
         Effect.mapError(() => new BadSignature({ kind: "card" }))
       )
-      const terms = yield* Grant.Terms.sign(keys, {
+      const terms = yield* Grant.Terms.sign(ownKeys, {
         ...subject,
         ...wrappedKey,
         views,
@@ -157,7 +158,7 @@ export const grant = Effect.fnUntraced(function* (
   )
 })
 
-export const updateGrant = Effect.fnUntraced(function* (grant: GrantId, change: GrantChange) {
+export const updateGrant = Effect.fnUntraced(function* (id: GrantId, change: GrantChange) {
   const { expires, revoke, views } = yield* checkOptions(
     "updatePermissions",
     change,
@@ -169,8 +170,8 @@ export const updateGrant = Effect.fnUntraced(function* (grant: GrantId, change: 
   const expiresMs =
     expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
   return yield* retryOnConflict(
-    Effect.flatMap(call(Protocol.FindGrant, grant), ({ changes: revision }) =>
-      call(Protocol.ChangeGrant, { grant, changes: revision, views, expiresMs, revoke })
+    Effect.flatMap(call(Protocol.FindGrant, id), ({ changes: revision }) =>
+      call(Protocol.ChangeGrant, { grant: id, changes: revision, views, expiresMs, revoke })
     )
   )
 })
@@ -215,7 +216,10 @@ const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
     )
   )
 
-/** Rejects unknown options. In JavaScript, the typo `{ revoked: true }` would otherwise be ignored. */
+/**
+ * Rejects unknown options. In JavaScript, the typo `{ revoked: true }`, or a bare `Date` in place of
+ * `{ expires }`, would otherwise be ignored.
+ */
 const checkOptions = <A extends object>(
   method: string,
   options: A,

@@ -1,4 +1,4 @@
-/** Helpers for hashing, random ids, and the encryption of small secrets. */
+/** Helpers for UTF-8, hashing, random ids, and the encryption of small secrets. */
 import { concat } from "effect/Bytes"
 import * as Aead from "effect/crypto/Aead"
 import { SecureRandom } from "effect/crypto/SecureRandom"

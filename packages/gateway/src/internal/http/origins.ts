@@ -2,8 +2,7 @@
  * Keeps pages of other sites from using the gateway through a visitor's browser (GW4).
  *
  * Such a page either sends its own `Origin`, or points its own host name at the gateway (DNS rebinding) and
- * so sends a foreign `Host`. An IP address or `localhost` cannot be rebound, so such a `Host` is
- * always allowed.
+ * so sends a foreign `Host`. An IP address or `localhost` cannot be rebound, so it is always allowed.
  */
 import type { Settings } from "../settings.ts"
 import type { Exchange } from "./exchange.ts"
@@ -13,7 +12,9 @@ const addressOrLocalhost = /^(?:\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\]|localhost)(?::
 
 export const checkHost = ({ hosts }: Settings, { request }: Exchange): Problem | undefined => {
   const { host = "" } = request.headers
-  return addressOrLocalhost.test(host) || hosts.has(host.toLowerCase().replace(/:\d+$/, ""))
+  if (addressOrLocalhost.test(host)) return undefined
+  const hostName = host.toLowerCase().replace(/:\d+$/, "")
+  return hosts.has(hostName)
     ? undefined
     : new Problem(421, `"${host}" is not a name of this gateway; add it to the option hosts`)
 }

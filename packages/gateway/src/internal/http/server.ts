@@ -43,6 +43,7 @@ export const listen = Effect.fnUntraced(function* (
     fibersBySocket.set(socket, fibers)
     socket.once("close", () => {
       fibersBySocket.delete(socket)
+      // Iterates over a copy, because a fiber that ends removes itself from `fibers`.
       for (const fiber of fibers.slice()) fiber.interruptUnsafe()
     })
     return fibers
@@ -50,7 +51,8 @@ export const listen = Effect.fnUntraced(function* (
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
     const fibers = fibersBySocket.get(request.socket) ?? trackSocket(request.socket)
     const exchange = new Exchange(request, response, resources)
-    const isOverLimit = ++runningCount > limits.requestsMax
+    runningCount++
+    const isOverLimit = runningCount > limits.requestsMax
     const fiber = fork(dispatch(exchange, isOverLimit))
     fibers.push(fiber)
     fiber.addObserver(() => {
@@ -94,6 +96,7 @@ export const listen = Effect.fnUntraced(function* (
     // Node.js passes the last responses to their sockets at the end of this tick.
     yield* Effect.yieldNow
     server.closeAllConnections()
+    // `closeAllConnections` skips upgraded sockets.
     for (const socket of fibersBySocket.keys()) socket.destroy()
   })
   const port = yield* Effect.acquireRelease(bind(server, address), () => drain)

@@ -1,5 +1,4 @@
 /** Contract tests for writing and reading snapshots. */
-import { LogIndex } from "@distri/core/log/ReplicatedLog"
 import * as Deferred from "effect/Deferred"
 import * as Bytes from "effect/Bytes"
 import * as Effect from "effect/Effect"
@@ -20,11 +19,11 @@ export const snapshotTests = <R>({ open }: Engine<R>): ReadonlyArray<ContractTes
     const { leader } = yield* open()
     const indexes = yield* Effect.forEach(["a", "b", "c"], (word) => append(leader, word))
     assert(Option.isNone(yield* withRetry(leader.snapshots.latest)), "a new log has no snapshot")
-    const chunks = Array.from({ length: 5 }, (_, index) => new Uint8Array(200_000).fill(index))
-    yield* writeSnapshot(leader, LogIndex.make(indexes[2]!), Stream.fromIterable(chunks))
+    const chunks = Array.from({ length: 5 }, (_, byte) => new Uint8Array(200_000).fill(byte))
+    yield* writeSnapshot(leader, indexes[2]!, Stream.fromIterable(chunks))
     const olderWriteResult = yield* writeSnapshot(
       leader,
-      LogIndex.make(indexes[0]!),
+      indexes[0]!,
       Stream.make(encodeText("old"))
     )
     assertEqual(olderWriteResult.index, indexes[2], "an older snapshot does not replace the latest")
