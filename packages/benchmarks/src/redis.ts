@@ -29,6 +29,7 @@ export const connectRedis = async (port: number) => {
 const awaitReady = async (port: number): Promise<void> => {
   for (;;) {
     const client = createClient({ socket: { host: "127.0.0.1", port, reconnectStrategy: false } })
+    // Without a listener, an `error` event would throw.
     client.on("error", () => {})
     try {
       await client.connect()

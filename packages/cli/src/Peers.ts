@@ -38,6 +38,7 @@ export const invite = Command.make(
     const nodes = yield* seeds
     const line = yield* Invite.make(name, yield* readCloudKey, { nodes, validFor })
     yield* report({ name, invite: line }, line)
+    // The seeds are parsed addresses, so the filter only narrows their type.
     if (nodes.filter(Address.is).every(Address.isLoopback))
       yield* note(
         `this invite names ${nodes.join(", ")}, so it works on this machine only; set DISTRI_NODES to addresses that the device can reach`
@@ -59,7 +60,7 @@ const readStdin = Effect.map(
 export const enrol = Command.make(
   "enrol",
   {
-    words: Argument.String("INVITE").pipe(
+    inviteParts: Argument.String("INVITE").pipe(
       Argument.variadic(),
       Argument.withDescription("The line that distri invite printed. Default: standard input")
     ),
@@ -69,11 +70,11 @@ export const enrol = Command.make(
       Flag.withDescription("Enrol the peer in this folder again, after the cloud key was replaced")
     )
   },
-  Effect.fnUntraced(function* ({ again, folder, words }) {
-    if (words.length === 0 && process.stdin.isTTY)
+  Effect.fnUntraced(function* ({ again, folder, inviteParts }) {
+    if (inviteParts.length === 0 && process.stdin.isTTY)
       return yield* failCommand("give the invite: distri enrol INVITE, or distri enrol < FILE")
     // An invite has no spaces, but one that an email has wrapped arrives as several arguments.
-    const inviteText = words.join("") || (yield* readStdin)
+    const inviteText = inviteParts.join("") || (yield* readStdin)
     const home = yield* resolveHome(folder)
     const { id, name } = yield* NodePeer.enrol(inviteText, { ...home, again })
     yield* report(

@@ -8,7 +8,7 @@ export const connect = selectSizedTask(import.meta.url, {
     const people = new Loki("people.db").addCollection<Person>("people")
     people.insert([...makePeople(size)])
     people.ensureIndex("age")
-    const view = people.addDynamicView("oldest").applySimpleSort("age", true)
+    const view = people.addDynamicView("oldest").applySimpleSort("age", /* descending */ true)
     // Each update makes a random person the oldest.
     let highestAge = 100
     return () => {

@@ -4,7 +4,7 @@ import { loopSync } from "../closedLoop.ts"
 
 export const makePayload = (): Uint8Array => new Uint8Array(100).fill(7)
 
-/** Calls `propose` in a loop. The result counts entries, but its percentiles are per batch. */
+/** Calls `propose` in a loop. The result counts entries, but its percentiles time a whole `propose`. */
 export const measureProposals = async (
   load: Load,
   propose: (batch: ReadonlyArray<Uint8Array>) => void

@@ -13,7 +13,7 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { parseDate } from "./dates.ts"
 
-/** Also escapes the control characters that JSON allows, because a terminal would act on them. */
+/** Also escapes DEL, C1 controls, line separators and bidi overrides, on which a terminal would act. */
 export const stringify = (value: unknown, indent?: number): string =>
   JSON.stringify(toJson(value), undefined, indent).replaceAll(
     /[\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g,
@@ -95,10 +95,10 @@ const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value =>
   // Version 1 has the subtype of `$binary` in a second field.
   if (entries.length === 2 && "$binary" in json && "$type" in json)
     return fromJson({ $binary: { base64: json.$binary, subType: json.$type } }, path)
-  const [first, ...others] = entries
-  const convert = others.length === 0 && first !== undefined ? converters.get(first[0]) : undefined
+  // A type wrapper, such as `{"$oid": ...}`, has exactly one field.
+  const convert = entries.length === 1 ? converters.get(entries[0]![0]) : undefined
   if (convert === undefined) return Object.fromEntries(entries)
-  const value = convert(first![1])
+  const value = convert(entries[0]![1])
   if (value !== undefined) return value
   throw new Error(
     `${path.join(".")}: ${JSON.stringify(json).slice(0, 80)} is invalid or cannot be stored exactly; correct it, or write it as a string`
@@ -109,6 +109,7 @@ const significantDigits = (text: string) =>
   text
     .replace(/e.*/i, "")
     .replaceAll(/\D/g, "")
+    // The lookbehind keeps a long run of zeros from taking quadratic time.
     .replaceAll(/^0+|(?<!0)0+$/g, "")
 
 /** Parses a decimal number. Returns undefined if its digits do not survive a round trip through a double. */

@@ -27,7 +27,7 @@ export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
     return changedAtMs === atMs ? "now" : `${duration(atMs - changedAtMs)} ago`
   }
   const rows = collections.flatMap((collection) =>
-    rowWithPanel(collection.name, undefined, [
+    rowWithPanel(collection.name, /* note */ undefined, [
       cell(number(collection.documents)),
       cell(bytes(collection.bytes)),
       cell(ago(collection.changedAtMs))
@@ -81,12 +81,12 @@ class CollectionPanel implements Panel {
   /** The id of the document that is shown in full. */
   #openId: string | undefined
   #changes: ReadonlyArray<Change> = []
-  #watchState = ""
+  #watchStatusText = ""
 
   constructor(collection: string, closed: AbortSignal) {
     this.#closed = closed
     this.#query = { collection, filter: "" }
-    void this.#applyFilter("", false).then(redraw)
+    void this.#applyFilter("", /* shouldExplain */ false).then(redraw)
   }
 
   view() {
@@ -151,7 +151,10 @@ class CollectionPanel implements Panel {
         h("span", {}, summary)
       )
     )
-    return [subheading("Latest changes", this.#watchState), h("ol", { class: "changes" }, ...items)]
+    return [
+      subheading("Latest changes", this.#watchStatusText),
+      h("ol", { class: "changes" }, ...items)
+    ]
   }
 
   async #applyFilter(filter: string, shouldExplain: boolean) {
@@ -167,6 +170,7 @@ class CollectionPanel implements Panel {
     if (plan) this.#plan = describePlan(plan)
   }
 
+  /** Shows the page at the last of `cursors`. Returns undefined if the request fails. */
   async #loadPage(cursors: ReadonlyArray<string>) {
     const page = await this.#fetchJson<Page>("documents", cursors.at(-1))
     if (page) [this.#page, this.#cursors, this.#readAtMs] = [page, cursors, Date.now()]
@@ -174,7 +178,7 @@ class CollectionPanel implements Panel {
   }
 
   /** Returns undefined if the request fails, and shows why. */
-  #fetchJson<A>(route: string, cursor = "") {
+  #fetchJson<A>(route: string, cursor = firstPageCursor) {
     const { signal } = this.#filterController
     this.#error = undefined
     return requestJson<A>(route, { ...this.#query, cursor }, { signal }).catch(
@@ -186,20 +190,20 @@ class CollectionPanel implements Panel {
   }
 
   async #watch(signal: AbortSignal) {
-    this.#watchState = "connecting"
+    this.#watchStatusText = "connecting"
     while (!signal.aborted) {
       try {
         for await (const changes of eventsOf<Array<Change>>(
           await request("changes", this.#query, { signal })
         )) {
-          this.#watchState = "live"
+          this.#watchStatusText = "live"
           // While "Freeze tables" is on, changes are dropped.
           if (frozen.status) continue
           this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, changesMax)
           redraw()
         }
       } catch (error) {
-        if (!signal.aborted) this.#watchState = `interrupted: ${(error as Error).message}`
+        if (!signal.aborted) this.#watchStatusText = `interrupted: ${(error as Error).message}`
       }
       await sleep(reconnectDelayMs)
     }

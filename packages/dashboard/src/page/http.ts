@@ -10,8 +10,12 @@ export const token = {
   clear: () => sessionStorage.removeItem("token")
 }
 
-/** Ignores `init.headers`. On an error status, rejects with the `detail` of the server's response. */
-export const request = async (route: string, query: Record<string, string>, init?: RequestInit) => {
+/** On an error status, rejects with the `detail` of the server's response: for 401, as `Unauthorized`. */
+export const request = async (
+  route: string,
+  query: Record<string, string>,
+  init?: Omit<RequestInit, "headers">
+) => {
   const response = await fetch(`api/${route}?${new URLSearchParams(query)}`, {
     ...init,
     cache: "no-store",

@@ -1,4 +1,4 @@
-/** The voter's side of an election (Raft §5.2, §5.4.1). */
+/** The voter's side of an election (Raft §5.2, §5.4.1). Only tests set `injectedBugs`. */
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Vote, VoteResp } from "../Message.ts"
 import type { State } from "../State.ts"
@@ -7,6 +7,7 @@ import { becomeFollower } from "./roles.ts"
 /**
  * While its leader is alive, a voter ignores vote requests (Ongaro's dissertation, §4.2.3), so that a node
  * that missed some heartbeats cannot depose the leader. Requests for a leadership transfer are exempt.
+ * This needs `checkQuorum`, which makes a leader step down once it has lost its quorum.
  */
 export const ignoresVoteRequest = (state: State, message: Vote): boolean =>
   state.config.checkQuorum &&

@@ -24,6 +24,8 @@ import { Writer } from "./Writer.ts"
 const formatVersion = 1
 /** The tag is the byte after the format version. */
 const tagOffset = 1
+/** The writer's initial capacity, apart from entries. It grows if needed. */
+const baseCapacity = 128
 
 /** A tag is encoded as its index in this list, so add new tags at the end. */
 const tags = [
@@ -48,7 +50,7 @@ const tags = [
  */
 export const encodeMessage = (message: Message): Uint8Array => {
   const writer = new Writer(
-    128 + (message._tag === "App" ? estimateEntriesBytes(message.entries) : 0)
+    baseCapacity + (message._tag === "App" ? estimateEntriesBytes(message.entries) : 0)
   )
   writer.byte(formatVersion)
   writer.byte(tags.indexOf(message._tag))
@@ -72,6 +74,7 @@ export const decodeMessage: Decode<Message> = (
 ): Message | Malformed => {
   const isApp = bytes[tagOffset] === tags.indexOf("App")
   const reader = new Reader(isApp ? copyToSlab(bytes) : bytes)
+  // After a failure, the reader returns zeros and empty values, and `finish` returns `Malformed`.
   if (reader.byte() !== formatVersion) reader.fail("unknown version")
   const tag = tags[reader.enumIndex(tags.length)]!
   const from = reader.string()

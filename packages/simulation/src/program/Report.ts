@@ -44,5 +44,6 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly lastEvents: ReadonlyArray<string>
   /** What the clients recorded. */
   readonly history: ReadonlyArray<Operation<Input, Output>>
+  /** The faults that were scheduled for the run. */
   readonly faults: ReadonlyArray<Fault>
 }

@@ -30,7 +30,7 @@ export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Dr
     return { _tag: "LimitReached", what: "collections", max: collectionsMax }
   const definition = { uid, name, options: optionsOf(op), indexes: indexes.map(toIndexDefinition) }
   Draft.putCollection(draft, undefined, Collections.make(definition))
-  return writtenWithoutDocuments(draft)
+  return successWithZeroCounts(draft)
 }
 
 /** Replaces the definition: indexes and options that `op` omits are removed. @category combinators */
@@ -45,13 +45,13 @@ export const alter = Work.fn(function* (
   let pruned = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
     if (!requested.some(isSameAs(index))) pruned = Collections.withoutIndex(pruned, index.name)
-  let altered = yield* Work.wait(Collections.withOptions(pruned, optionsOf(op)))
+  let putOrRefusal = yield* Work.wait(Collections.withOptions(pruned, optionsOf(op)))
   for (const index of requested)
-    if (altered._tag === "Put" && !pruned.indexes.some(isSameAs(index)))
-      altered = yield* Work.wait(Collections.withIndex(altered.collection, index))
-  if (altered._tag !== "Put") return altered
-  Draft.putCollection(draft, before, altered.collection)
-  return writtenWithoutDocuments(draft)
+    if (putOrRefusal._tag === "Put" && !pruned.indexes.some(isSameAs(index)))
+      putOrRefusal = yield* Work.wait(Collections.withIndex(putOrRefusal.collection, index))
+  if (putOrRefusal._tag !== "Put") return putOrRefusal
+  Draft.putCollection(draft, before, putOrRefusal.collection)
+  return successWithZeroCounts(draft)
 })
 
 /** @category combinators */
@@ -75,17 +75,17 @@ export const createIndex = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (before.indexes.some(isSameAs(requested))) return writtenWithoutDocuments(draft)
+  if (before.indexes.some(isSameAs(requested))) return successWithZeroCounts(draft)
   const refused =
     Collections.checkNewIndex(before, requested) ??
     Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
   const unexpired = yield* Work.wait(removeAllExpired(draft, before))
-  const built = yield* Work.wait(Collections.withIndex(unexpired, requested))
-  if (built._tag !== "Put") return built
-  Draft.putCollection(draft, before, built.collection)
-  return writtenWithoutDocuments(draft)
+  const putOrRefusal = yield* Work.wait(Collections.withIndex(unexpired, requested))
+  if (putOrRefusal._tag !== "Put") return putOrRefusal
+  Draft.putCollection(draft, before, putOrRefusal.collection)
+  return successWithZeroCounts(draft)
 })
 
 /** @category combinators */
@@ -96,10 +96,10 @@ export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Dr
   if (!Collections.userIndexes(before).some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
   Draft.putCollection(draft, before, Collections.withoutIndex(before, index))
-  return writtenWithoutDocuments(draft)
+  return successWithZeroCounts(draft)
 }
 
-const writtenWithoutDocuments = (draft: Draft.Draft) => Draft.writtenResult(draft, 0, 0)
+const successWithZeroCounts = (draft: Draft.Draft) => Draft.writtenResult(draft, 0, 0)
 
 const neverStop = () => false
 

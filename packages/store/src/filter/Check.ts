@@ -19,7 +19,7 @@ export interface Check {
   readonly test: Predicate
   /** Whether an array also passes if one of its elements passes. */
   readonly testsElements: boolean
-  /** Set for range checks only. */
+  /** Set for range checks only, so that `compile.ts` can merge them into one. */
   readonly interval?: Interval
 }
 

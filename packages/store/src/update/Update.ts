@@ -13,7 +13,7 @@
  */
 import type { Operators, UpdateDocument } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
-import { step } from "../filter/Path.ts"
+import { step as resolveSegment } from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalize } from "../value/Normal.ts"
@@ -28,7 +28,11 @@ export interface Updated {
   readonly document: Document
 }
 
-/** Returns the updated document. `op` must have passed `Validate.check`. @category combinators */
+/**
+ * `op` must have passed `Validate.check`. Without `environment`, the time is 0 and the language is 1.
+ *
+ * @category combinators
+ */
 export const update = (
   document: Document,
   op: typeof UpdateDocument.Type,
@@ -44,8 +48,10 @@ export const updateInSteps = (
   const { _id } = document
   if (op.replace !== undefined)
     return { _tag: "Updated", document: { ...normalize(op.replace), _id } }
-  return Work.andThen(Changes.of(op), (changes) =>
-    changes._tag === "Branch" ? applyChanges(document, changes, environment) : changes
+  return Work.andThen(Changes.of(op), (rootOrRefusal) =>
+    rootOrRefusal._tag === "Branch"
+      ? applyChanges(document, rootOrRefusal, environment)
+      : rootOrRefusal
   )
 }
 
@@ -64,7 +70,7 @@ export const applyChanges = (
   // values are computed before the document is traversed.
   const computation = Work.reduce(changes.computed, context, (_, { compute, path }) => {
     Work.spend(Work.entryCost)
-    const current = path.segments.reduce(step, document)
+    const current = path.segments.reduce(resolveSegment, document)
     return Work.andThen(compute(current, environment, document), (result) => {
       if (result._tag === "Value") context.computedValues.set(compute, result.value)
       else context.issue ??= Issue.inField(result, path.text)

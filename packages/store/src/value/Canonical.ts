@@ -85,23 +85,24 @@ export const bytesAtMost = (value: unknown, depth = 1): number => {
   if (value === null || typeof value === "boolean") return scalarMaxBytes
   if (Number.isFinite(isDate(value) ? value.getTime() : value)) return scalarMaxBytes
   if (typeof value !== "object" || depth > depthMax) return Infinity
+  // The brackets take 2 bytes. Each element adds a comma, and each field a colon and a comma.
   let bytes = 2
   if (Array.isArray(value))
-    for (let at = 0; at < value.length && bytes <= boundMaxBytes; at += 1)
+    for (let at = 0; at < value.length && bytes <= giveUpBytes; at += 1)
       bytes += bytesAtMost(value[at], depth + 1) + 1
   else if (isPlain(value))
     for (const name in value) {
-      if (bytes > boundMaxBytes || nameIssue(name, false) !== undefined) return Infinity
+      if (bytes > giveUpBytes || nameIssue(name, false) !== undefined) return Infinity
       bytes += bytesAtMost(name) + bytesAtMost(value[name], depth + 1) + 2
     }
   else return Infinity
-  return bytes <= boundMaxBytes ? bytes : Infinity
+  return bytes <= giveUpBytes ? bytes : Infinity
 }
 
 /** Enough for any number or date. */
 const scalarMaxBytes = 32
 /** `bytesAtMost` gives up on a larger value, so that little work is wasted before `measure`. */
-const boundMaxBytes = 64 * 1024
+const giveUpBytes = 64 * 1024
 
 /** The UTF-8 size of a value's canonical JSON, or 0 if the value is invalid. @category getters */
 export const jsonBytes = (value: unknown): number => {
@@ -161,17 +162,17 @@ const writeObject = (value: object, depth: number, isFilter: boolean): Issue.Iss
 const writeFields = (value: object, depth: number, isFilter: boolean): Issue.Issue | undefined => {
   const fields = value as Record<string, unknown>
   const names = sortedNames(value)
-  let separator = openBrace
+  TextBuffer.putUnit(out, openBrace)
+  let isFirst = true
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at]!
     const member = fields[name]
     if (member === undefined) continue
-    TextBuffer.putUnit(out, separator)
-    separator = comma
+    if (!isFirst) TextBuffer.putUnit(out, comma)
+    isFirst = false
     const issue = nameIssue(name, isFilter) ?? writeMember(name, member, depth, isFilter)
     if (issue !== undefined) return Issue.inField(issue, name)
   }
-  if (separator === openBrace) TextBuffer.putUnit(out, openBrace)
   TextBuffer.putUnit(out, closeBrace)
   return
 }
@@ -209,7 +210,7 @@ const nameIssue = (name: string, isFilter: boolean): Issue.Issue | undefined => 
   if (name === "") return Issue.make("a field name that is empty")
   if (name === "__proto__") return Issue.make("a field named __proto__")
   if (isFilter)
-    // Otherwise this object would serialize like a date or bytes, and two filters would be confused.
+    // An object with such a field would serialize like a date or bytes, so two filters could share a text.
     return name === "$date" || name === "$bytes" ? Issue.make("an unknown operator") : undefined
   if (name.charCodeAt(0) === dollar) return Issue.make("a field name that begins with $")
   return name.includes(".") ? Issue.make("a field name with a dot") : undefined

@@ -19,6 +19,7 @@ export const normalize = (fields: Fields): Fields => {
     const name = names[at]!
     const value = fields[name]
     hasUndefined ||= value === undefined
+    // `=== 0` also matches -0, here and in `normalizeValue`.
     if (typeof value === "object" || value === 0) out[name] = normalizeValue(value)
   }
   if (!hasUndefined) return out
@@ -27,7 +28,6 @@ export const normalize = (fields: Fields): Fields => {
 
 /** Like `normalize`, for any value. @category constructors */
 export const normalizeValue = (value: Value): Value => {
-  // `=== 0` also matches -0.
   if (typeof value === "number") return value === 0 ? 0 : value
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map(normalizeValue)

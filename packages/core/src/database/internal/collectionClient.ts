@@ -57,8 +57,8 @@ export const make = <S extends DocumentSchema, E>(
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
     // The cast narrows `Written` to `Added`. With `never`, the errors are those that `Client` declares.
     add: (document, options) =>
-      Effect.flatMap(operations.add(document), (add) =>
-        documents.execute(add, pickWriteOptions(options))
+      Effect.flatMap(operations.add(document), (operation) =>
+        documents.execute(operation, pickWriteOptions(options))
       ) as Effect.Effect<Added<S>, never>,
     addAll: (all, options) => addAll(documents.execute, operations.add, all, options),
     get: (id, options) =>
@@ -85,15 +85,17 @@ export const make = <S extends DocumentSchema, E>(
   }
 }
 
+const loggedIdsMax = 10
+
 const warnSkipped = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
   const ids = more
-    .slice(0, 10)
+    .slice(0, loggedIdsMax)
     .map(({ id }) => `"${id}"`)
     .join(", ")
   const others =
     more.length === 0
       ? ""
-      : `\n${more.length} more on this page: ${ids}${more.length > 10 ? ", ..." : ""}`
+      : `\n${more.length} more on this page: ${ids}${more.length > loggedIdsMax ? ", ..." : ""}`
   return Effect.logWarning(`skipped a document: ${first!.message}${others}`)
 }
 
@@ -145,21 +147,20 @@ const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
         : yield* Effect.option(codec.decode({ document: before, rev }))
     return {
       ...rest,
-      ...(decodedBefore === undefined || Option.isNone(decodedBefore)
-        ? {}
-        : { before: decodedBefore.value.document }),
+      ...(decodedBefore?._tag === "Some" ? { before: decodedBefore.value.document } : {}),
       ...(decodedAfter === undefined ? {} : { after: decodedAfter.document })
     }
   })
 
+/** Returns undefined for an event that is skipped. */
 const decodeOrReport =
   <D>(decode: ReturnType<typeof decodeEvent<D>>, policy: OnUndecodable) =>
   (event: ChangeEvent): Effect.Effect<ChangeEvent<D> | undefined, DocumentDecodeError> =>
     Effect.catchTag(decode(event), "DocumentDecodeError", (error) => {
       const reported = applyPolicy(policy, [error])
       if (event.kind !== "left") return Effect.as(reported, undefined)
-      const { after: _, ...left } = event
       // `left` means that the document no longer matches the filter, which the consumer must still learn.
       // Only `after` can fail decoding, so the event is delivered without it.
-      return Effect.andThen(reported, Effect.orDie(decode(left)))
+      const { after: _, ...withoutAfter } = event
+      return Effect.andThen(reported, Effect.orDie(decode(withoutAfter)))
     })

@@ -51,7 +51,7 @@ const collectionParam = ([collection = ""]: ReadonlyArray<string>) =>
     ? Effect.fail("the first parameter is the name of the collection; it is missing")
     : Effect.succeed(collection)
 
-/** Decodes a request into `{collection, [field]: data}`. */
+/** Decodes a request into `{collection, [field]: data}`. As `never`, the result fits any payload type. */
 export const decodeCollectionAnd =
   <const Field extends string>(field: Field) =>
   (data: Uint8Array, params: ReadonlyArray<string>) =>
@@ -128,7 +128,7 @@ export const decodeExecute = (data: Uint8Array) =>
 
 /** The operation behind the `UpdateDocument` service: replaces the document of this `_id`, or adds it. */
 export const upsertOperation = (collection: string, document: Fields): UserOperation => {
-  const { _id = "" } = document
+  const { _id } = document
   return {
     _tag: "UpdateDocument",
     collection,
@@ -165,10 +165,7 @@ export const decodeGet = (data: Uint8Array, params: ReadonlyArray<string>) =>
 const encodeJson = (value: unknown) =>
   Effect.sync(() => new TextEncoder().encode(JSON.stringify(value)))
 
-/**
- * Encodes the document with its revision (`rev`, the log index of its last change), or `{}` if none was
- * found.
- */
+/** Encodes `{document, rev}`, or `{}` if no document was found. */
 export const encodeFound = ({ found }: { readonly found?: Found }) =>
   encodeJson(found === undefined ? {} : { document: Json.toJson(found.document), rev: found.rev })
 

@@ -1,7 +1,7 @@
 /**
- * Serves a live query to untyped callers (`sendData`), as a long poll: replies with a page as soon as it
- * differs from the one that the caller has. The node keeps no state between polls, so any node can serve the
- * next one.
+ * Serves a live query to untyped callers (`sendData`), as a long poll: replies with a page as soon as its
+ * documents differ from those that the caller has. The node keeps no state between polls, so any node can
+ * serve the next one.
  */
 import * as Effect from "effect/Effect"
 import * as OrderKey from "@distri/store/query/OrderKey"

@@ -16,7 +16,7 @@ export class ValueMismatch extends Data.TaggedError("ValueMismatch")<{
   readonly readerType: string
 }> {}
 
-const format = SchemaIssue.makeFormatterStandardSchemaV1()
+const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
 
 /**
  * Converts the first issue of a schema error. `part` is the first segment of the path, such as `payload` or
@@ -27,7 +27,7 @@ export const mismatchOf = (
   { issue }: Schema.SchemaError,
   received?: unknown
 ): ValueMismatch => {
-  const { message, path = [] } = format(issue).issues[0]!
+  const { message, path = [] } = formatIssue(issue).issues[0]!
   const keys = path as ReadonlyArray<PropertyKey>
   const value = keys.reduce(
     (parent, key) => (Predicate.hasProperty(parent, key) ? parent[key] : undefined),

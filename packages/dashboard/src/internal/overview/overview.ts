@@ -93,8 +93,8 @@ const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
       followed.has(node.row.name) && !isSilent(node) ? node.lastReply!.stats : []
     )
   )
-  const faultTolerance = leader?.survives ?? -1
-  return faultTolerance >= 0 ? leader : undefined
+  // `survives` is the number of further voters that may fail. It is negative once the majority is lost.
+  return leader !== undefined && leader.survives >= 0 ? leader : undefined
 }
 
 /**
@@ -129,6 +129,7 @@ const eventsOf = (
   const becameCritical = level === "critical" && previous.overview.verdict.level !== level
   if (becameCritical || divergentNodes.length > previous.divergentNodes.length)
     events.push({ atMs, level, text: summary })
+  // Newest first, also among events with the same time.
   return [...events.toReversed(), ...previous.overview.events]
     .toSorted((a, b) => b.atMs - a.atMs)
     .slice(0, eventsMax)

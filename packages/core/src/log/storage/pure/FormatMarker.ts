@@ -10,7 +10,7 @@ export const markerBytes = 12
 /** The format version that this release writes. A release must also read all earlier versions. */
 export const formatVersion = 1
 
-/** The magic number of each kind of file: "dist", "wals" and "snap" in ASCII. */
+/** The magic number of each kind of file: "dist", "wals" and "snap" in ASCII, stored big-endian. */
 export const magicNumbers = {
   identity: 0x64697374,
   segment: 0x77616c73,
