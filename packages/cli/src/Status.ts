@@ -17,23 +17,23 @@ import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags
 import { type Columns, describe, JsonFlag, plural, report, reportAll, table } from "./Output.ts"
 import { print, StandardStreams } from "./Program.ts"
 
-type Node = Stats.Stats | Unreachable
+type NodeStatus = Stats.Stats | Unreachable
 
-const orDash = (cell: (stats: Stats.Stats) => string | number) => (node: Node) =>
+const cellOrDash = (cell: (stats: Stats.Stats) => string | number) => (node: NodeStatus) =>
   hasReplied(node) ? cell(node) : "-"
 
-const commonColumns: Columns<Node> = {
+const commonColumns: Columns<NodeStatus> = {
   NODE: ({ node }) => node,
   STATE: ({ state }) => state,
-  ROLE: orDash(({ role }) => role)
+  ROLE: cellOrDash(({ role }) => role)
 }
 
 /** Says whether writes work, and names the nodes that did not reply. */
-const describeHealth = (all: ReadonlyArray<Node>): string => {
+const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
   const isLogExternal = replied.length > 0 && replied.every(Stats.hasEngine)
-  const voter = isLogExternal ? "engine server" : "voter"
+  const voterNoun = isLogExternal ? "engine server" : "voter"
   const outage = isLogExternal
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
     : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
@@ -42,14 +42,15 @@ const describeHealth = (all: ReadonlyArray<Node>): string => {
     leader === undefined || leader.survives < 0
       ? outage
       : leader.survives === 0
-        ? `Writes work, but stop if one ${voter} fails.`
-        : `Writes work, and ${plural(leader.survives, voter)} may fail.`
+        ? `Writes work, but stop if one ${voterNoun} fails.`
+        : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
     writes
   ].join("\n")
 }
 
+/** Keeps the two largest units, as in `3h 20m`. */
 const formatUptime = (ms: number) =>
   Duration.format(Duration.seconds(Math.ceil(ms / 1000)))
     .split(" ", 2)
@@ -63,13 +64,13 @@ export const nodes = Command.make(
     yield* reportAll(all, {
       ...commonColumns,
       ...(all.some(({ address, node }) => address !== node) && {
-        ADDRESS: ({ address }: Node) => address
+        ADDRESS: ({ address }: NodeStatus) => address
       }),
-      UP: orDash(({ uptimeMs }) => formatUptime(uptimeMs)),
-      VERSION: orDash(({ version }) => version),
-      DIGEST: orDash(({ digest }) => digest),
-      STORAGE: orDash(({ durability }) => durability),
-      RELEASE: orDash(({ release }) => release)
+      UP: cellOrDash(({ uptimeMs }) => formatUptime(uptimeMs)),
+      VERSION: cellOrDash(({ version }) => version),
+      DIGEST: cellOrDash(({ digest }) => digest),
+      STORAGE: cellOrDash(({ durability }) => durability),
+      RELEASE: cellOrDash(({ release }) => release)
     })
     if (!(yield* JsonFlag)) yield* print(`\n${describeHealth(all)}`)
   })
@@ -101,25 +102,28 @@ export const stats = Command.make(
 )
 
 /** Renders one screen of `top`. Rates are measured since `before`, the previous sample. */
-export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<Node>): string => {
+export const screen = (
+  before: ReadonlyArray<Stats.Stats>,
+  all: ReadonlyArray<NodeStatus>
+): string => {
   const replied = all.filter(hasReplied)
   const newestVersion = Math.max(...replied.map(({ version }) => version))
-  const perSecond = (counter: (stats: Stats.Stats) => number) =>
-    orDash((now) => Stats.rate(before, now, counter) ?? "-")
+  const rateCell = (counter: (stats: Stats.Stats) => number) =>
+    cellOrDash((now) => Stats.rate(before, now, counter) ?? "-")
   const nodeTable = table(all, {
     ...commonColumns,
-    "CALLS/S": perSecond(({ received }) => received),
-    "REFUSED/S": perSecond(({ accepted, received }) => received - accepted),
-    RUNNING: orDash(({ running }) => running),
-    QUEUED: orDash(({ queued }) => queued),
-    "LOOP P99": orDash(({ load }) => `${Math.round(load.eventLoopP99Ms)} ms`),
-    HEAP: orDash(({ load }) => `${Math.round(100 * load.heapRatio)} %`),
-    BEHIND: orDash(({ version }) => newestVersion - version)
+    "CALLS/S": rateCell(({ received }) => received),
+    "REFUSED/S": rateCell(({ accepted, received }) => received - accepted),
+    RUNNING: cellOrDash(({ running }) => running),
+    QUEUED: cellOrDash(({ queued }) => queued),
+    "LOOP P99": cellOrDash(({ load }) => `${Math.round(load.eventLoopP99Ms)} ms`),
+    HEAP: cellOrDash(({ load }) => `${Math.round(100 * load.heapRatio)} %`),
+    BEHIND: cellOrDash(({ version }) => newestVersion - version)
   })
   const calledServices = replied.flatMap(({ services }) =>
     services.filter(({ completed }) => completed > 0)
   )
-  const rows = Array.from(new Set(calledServices.map(({ name }) => name)), (name) => {
+  const serviceRows = Array.from(new Set(calledServices.map(({ name }) => name)), (name) => {
     const serviceOn = (stats: Stats.Stats) => stats.services.find((one) => one.name === name)
     const calls = (stats: Stats.Stats) => serviceOn(stats)?.completed ?? 0
     return {
@@ -129,7 +133,7 @@ export const screen = (before: ReadonlyArray<Stats.Stats>, all: ReadonlyArray<No
       p99Ms: Math.max(...replied.map((stats) => serviceOn(stats)?.p99Ms ?? 0))
     }
   }).toSorted((a, b) => b.perSecond - a.perSecond || b.total - a.total)
-  const serviceTable = table(rows, {
+  const serviceTable = table(serviceRows, {
     SERVICE: ({ name }) => name,
     "CALLS/S": (row) => (before.length === 0 ? "-" : row.perSecond),
     TOTAL: ({ total }) => total,
@@ -154,12 +158,12 @@ export const top = Command.make(
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
       const text = screen(before, all)
-      const visible = text
+      const linesThatFit = text
         .split("\n", (stdout.rows || 1000) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))
       yield* report(
         { time: new Date().toISOString(), nodes: all },
-        stdout.isTTY ? clearScreen + visible.join("\n") : text
+        stdout.isTTY ? clearScreen + linesThatFit.join("\n") : text
       )
       before = all.filter(hasReplied)
     }

@@ -1,9 +1,9 @@
 /**
- * One node of the baseline in `minimal.ts`: `node minimalNode.ts [--follower PORT ...] [--data FOLDER]`.
+ * One node of the baseline in `minimal.ts`, a child process with `[--follower PORT ...] [--data FOLDER]`.
  * The node that is given followers is the leader. Without `--data`, a node writes nothing to disk.
  *
- * A log entry is a line of JSON. The leader replicates it, then applies it and replies once two of the
- * three nodes have stored it. A follower replies with the total number of entries that it has stored.
+ * A log entry is a line with a JSON array of documents. Once two of the three nodes have stored it, the
+ * leader applies it and replies. A follower replies with the total number of entries that it has stored.
  */
 import * as fs from "node:fs"
 import type { Socket } from "node:net"
@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { dial, listen, onLines } from "../tcp.ts"
 
-const { values } = parseArgs({
+const { values: flags } = parseArgs({
   options: { follower: { type: "string", multiple: true, default: [] }, data: { type: "string" } }
 })
 
@@ -23,10 +23,10 @@ const openLogFile = (path: string): number => {
   fs.writeFileSync(path, Buffer.alloc(fileBytes), { flush: true })
   return fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC)
 }
-const fd = values.data === undefined ? undefined : openLogFile(join(values.data, "log"))
+const fd = flags.data === undefined ? undefined : openLogFile(join(flags.data, "log"))
 
 /** Returns a function that stores entries with group commit. A full file is overwritten from its start. */
-const makeAppend = (onStored: (count: number) => void) => {
+const makeAppend = (onStored: (storedCount: number) => void) => {
   const queue: Array<string> = []
   let storedCount = 0
   let offset = 0
@@ -45,8 +45,10 @@ const makeAppend = (onStored: (count: number) => void) => {
     })
   }
   return (entries: ReadonlyArray<string>) => {
-    // Entries stay queued until they are stored, so a write is in progress unless the queue was empty.
-    if (queue.push(...entries) === entries.length) writeQueued()
+    // Entries stay queued until they are stored.
+    const isWriting = queue.length > 0
+    queue.push(...entries)
+    if (!isWriting) writeQueued()
   }
 }
 
@@ -63,7 +65,7 @@ const follow = (leader: Socket) => {
   })
 }
 
-const followers = await Promise.all(values.follower.map((port) => dial(Number(port))))
+const followers = await Promise.all(flags.follower.map((port) => dial(Number(port))))
 
 const lead = (client: Socket) => {
   const uncommitted: Array<string> = []

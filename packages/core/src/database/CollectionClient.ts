@@ -76,7 +76,7 @@ export interface DecodedPage<D> extends Page<D> {
 
 /** @category models */
 export interface DecodeOptions {
-  /** Default: what `Collection.over` was given, else `skip`. */
+  /** Default: the `onUndecodable` that was passed to `Collection.over`, else `skip`. */
   readonly onUndecodable?: OnUndecodable | undefined
 }
 
@@ -198,10 +198,12 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   /**
    * Streams the collection's changes in log order. Ends only by failing.
    *
-   * An event whose document does not fit the schema is skipped (see `onUndecodable`), so the consumer keeps
-   * its previous copy of that document. A `left` event (the document no longer matches the filter) is
-   * still delivered, without `after`. `DocumentDecodeError.resume` resumes after the bad event; it is absent
-   * for `initial` events, which have no tokens. A `before` that does not fit is omitted.
+   * If the document of an event does not fit the schema, the watch by default skips the event (see
+   * `onUndecodable`), so the consumer keeps its previous copy. If that event is `left` (the document no
+   * longer matches), the watch delivers it without `after`. A `before` that does not fit is omitted.
+   *
+   * To continue after a `DocumentDecodeError`, pass its `resume` as `from`. An `initial` event has no token,
+   * so its error has no `resume`.
    */
   readonly watch: (
     options?: WatchOptions<S["Encoded"]>

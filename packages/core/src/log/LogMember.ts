@@ -85,10 +85,10 @@ export class LogMember extends Context.Service<
      */
     readonly leave: Effect.Effect<void, Unavailable>
 
-    /** Like `leave`, for a node that stops even if this fails. The leader may then still remove it later. */
+    /** Like `leave`, but a failure does not withdraw the request: the leader may remove this node later. */
     readonly leaveForShutdown: Effect.Effect<void, Unavailable>
 
-    /** On the leader, removes `node` from the members as if it had left. */
+    /** Removes `node` from the members as if it had left. Only the leader can remove another node. */
     readonly remove: (node: string) => Effect.Effect<void, Unavailable>
   }
 >()("@distri/core/log/LogMember") {}

@@ -85,8 +85,8 @@ export const Relay = Context.Reference<
 const idleMaxMs = 60_000
 
 /**
- * Serves the connection until it closes. Fails with the cause: usually a lost connection, otherwise a
- * malformed frame or a failed handshake.
+ * Serves the connection until it closes. Fails on a lost connection (the usual end), a malformed frame or a
+ * failed handshake. May succeed if a relay ends, or the deny list disconnects the caller.
  *
  * `connectionId` identifies the connection within this process.
  *
@@ -99,10 +99,10 @@ export const serve = Effect.fnUntraced(function* (
   connectionId: number
 ) {
   const { proof = local } = connection
-  const quotaReason = context.quota?.acquire(proof)
+  const overQuotaReason = context.quota?.acquire(proof)
   // `passes` marks the rejection as transient.
-  if (quotaReason !== undefined)
-    return yield* Handshake.reject(connection, { reason: quotaReason, passes: true })
+  if (overQuotaReason !== undefined)
+    return yield* Handshake.reject(connection, { reason: overQuotaReason, passes: true })
   return yield* Effect.ensuring(
     handshakeAndServe(context, connection, connectionId),
     Effect.sync(() => context.quota?.release(proof))
@@ -133,8 +133,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
       ...(proof._tag === "Nothing" && { tellsPart: true }),
       ...(ownAppliedVersion !== undefined && { seen: ownAppliedVersion })
     },
-    ({ node, seen }) => {
-      const identityOrReason = identify(proof, node)
+    ({ node: claimedNode, seen }) => {
+      const identityOrReason = identify(proof, claimedNode)
       if (typeof identityOrReason === "string") return { reason: identityOrReason }
       const name = denyListName(identityOrReason)
       return name !== undefined && denyList.has(name, appliedVersionOf(identityOrReason, seen))
@@ -180,9 +180,9 @@ const readFrames = Effect.fnUntraced(function* (
     onReport: (from, report) => onReport(from, report, inbound)
   })
 
-  // Lets the transport read a large chunk straight into the request's body, which saves a copy.
-  connection.placeLarge?.((prefix, byteLength) =>
-    requests.bufferForChunk(Wire.chunkRequestId(prefix), byteLength)
+  // Lets the transport read a large `Chunk` frame straight into the request's body, which saves a copy.
+  connection.placeLarge?.((firstPart, restBytes) =>
+    requests.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
@@ -198,6 +198,7 @@ const readFrames = Effect.fnUntraced(function* (
         })
   })
   const flushCancelled = Effect.sync(() => requests.flushCancelled())
+  // `requests` collects the cancellations in a batch of frames, and applies them when it is flushed.
   const handleAndFlush = (frames: ReadonlyArray<Uint8Array>) => {
     const followUp = handleFrames(frames)
     requests.flushCancelled()
@@ -207,7 +208,7 @@ const readFrames = Effect.fnUntraced(function* (
     lastReceivedMs = nowMs()
     return handleAndFlush(frames)
   }
-  const idleTimeout = Effect.suspend(() => {
+  const failWhenIdle = Effect.suspend(() => {
     const remainingMs = lastReceivedMs + idleMaxMs - nowMs()
     return remainingMs > 0
       ? Effect.sleep(remainingMs)
@@ -220,7 +221,7 @@ const readFrames = Effect.fnUntraced(function* (
   const serving = Effect.raceAllFirst([
     read,
     announce(connection, protocol, caller),
-    idleTimeout
+    failWhenIdle
   ]).pipe(Effect.ensuring(Effect.sync(() => requests.cancelAll())))
   yield* caller.identity._tag === "Node"
     ? Effect.ensuring(

@@ -26,10 +26,10 @@ export const duels: Schedule = (seed) => {
   const random = new Random(seed, "duels")
   const nodeCount = random.pick([3, 3, 5] as const)
   const names = nodeNames(nodeCount)
-  const intervalMs = random.pick([20, 60, 150])
-  const durationMs = 400 * intervalMs
+  const meanIntervalMs = random.pick([20, 60, 150])
+  const durationMs = 400 * meanIntervalMs
   const faults: Array<Fault> = []
-  for (let at = 500; at < durationMs; at += 2 * intervalMs * random.next()) {
+  for (let at = 500; at < durationMs; at += 2 * meanIntervalMs * random.next()) {
     faults.push(drawDuelFault(random, Math.round(at), names))
   }
   const config = { preVote: false, checkQuorum: false }
@@ -39,6 +39,7 @@ export const duels: Schedule = (seed) => {
 const drawDuelFault = (random: Random, at: number, names: ReadonlyArray<string>): Fault => {
   const node = random.pick(names)
   const roll = random.next()
+  // A `campaign` ignores `peer`, but its type requires one.
   if (roll < 0.6) return { kind: "campaign", at, node, peer: node }
   if (roll < 0.85) {
     return {

@@ -1,6 +1,6 @@
 /**
- * Cuts off a minority of the voters after all other faults have ended, in one or both directions. RA18
- * requires the majority to keep working (Ongaro's Raft thesis, §4.2.3, §6.2, §9.6).
+ * Draws a partition that cuts off a minority of the voters, in one or both directions, after all other faults
+ * have ended. RA18 requires the majority to keep working (Ongaro's Raft thesis, §4.2.3, §6.2, §9.6).
  */
 import type { Random } from "../random/Random.ts"
 import type { Cloud } from "./Cloud.ts"
@@ -32,8 +32,8 @@ export const drawMinority = (cloud: Cloud, random: Random): Minority | undefined
   const nodes: Array<Process> = []
   for (const { node } of candidates) {
     const staysConnected = (id: string) => {
-      const process = cloud.node(id)
-      return process !== undefined && process !== node && !nodes.includes(process)
+      const voter = cloud.node(id)
+      return voter !== undefined && voter !== node && !nodes.includes(voter)
     }
     if (nodes.length < sizeMax && hasQuorum(configuration, staysConnected)) nodes.push(node)
   }
@@ -54,7 +54,7 @@ const drawPartition = (
   const cut = random.pick(["split", "dropOutgoing", "dropIncoming"] as const)
   const isOneWay = cut !== "split" && cloud.config.checkQuorum && cloud.config.preVote
   // A one-way partition drops what these nodes send. A split separates them from the rest.
-  const senders =
+  const side =
     isOneWay && cut === "dropIncoming"
       ? cloud.nodes.filter((node) => !minority.includes(node))
       : minority
@@ -63,21 +63,21 @@ const drawPartition = (
     at: cloud.nowMs,
     forMs: Number.POSITIVE_INFINITY,
     shape: isOneWay ? "oneWay" : "split",
-    nodes: senders.map(({ name }) => name)
+    nodes: side.map(({ name }) => name)
   }
 }
 
-/** Checks that the majority follows one leader outside the minority. Called after ten election timeouts. */
+/** Returns a problem unless the majority follows a leader of its own. Called after ten election timeouts. */
 export const checkMajorityLeader = (cloud: Cloud, { nodes }: Minority): string | undefined => {
   const leader = leaderOf(cloud)
   if (leader === undefined) return "the majority has no leader"
   if (nodes.includes(leader)) return `${leader.id} is cut off and leads`
   const { voters } = leader.raft!.configuration
   for (const { id, raft } of cloud.nodes) {
-    const isCut = nodes.some((node) => node.id === id)
-    if (isCut && raft?.role === "leader" && cloud.config.checkQuorum)
+    const isCutOff = nodes.some((node) => node.id === id)
+    if (isCutOff && raft?.role === "leader" && cloud.config.checkQuorum)
       return `${id} is cut off and still leads`
-    if (!isCut && voters.includes(id) && raft?.leader !== leader.id)
+    if (!isCutOff && voters.includes(id) && raft?.leader !== leader.id)
       return `${id} of the majority follows ${raft?.leader ?? "no leader"}, not ${leader.id}`
   }
   return undefined

@@ -19,17 +19,30 @@ export const indexesMax = 16
 /** Paths of one index: the `keys` of its definition. @category configuration */
 export const indexKeysMax = 4
 /**
+ * Characters in the key of one index entry. An array has an entry per element and one for the whole array;
+ * the latter is exempt.
+ *
+ * @category configuration
+ */
+export const indexKeyMax = 4 * 1024
+/**
  * Entries of one document in one index. Each is a tree update that delays other commands.
  *
  * @category configuration
  */
 export const indexEntriesMax = 1000
+/** Bytes of one document's keys in one index. @category configuration */
+export const indexEntriesMaxBytes = 256 * 1024
 /**
  * Documents in a collection at `CreateIndex`. The build blocks all other commands.
  *
  * @category configuration
  */
 export const indexBuildMax = 100_000
+/** Entries of an index that is built over existing documents. @category configuration */
+export const indexBuildEntriesMax = 1_000_000
+/** Total key bytes of an index that is built over existing documents. @category configuration */
+export const indexBuildMaxBytes = 256 * 1024 * 1024
 /**
  * Documents that one write by filter changes, or that one read of a transaction returns.
  *
@@ -74,22 +87,9 @@ export const containsMax = 250
 export const pathMax = 16
 /** Documents on a page. @category configuration */
 export const pageMax = 1000
-/** @category configuration */
+/** Documents on a page if the read sets no `limit`. @category configuration */
 export const pageDefault = 100
 /** Bytes of a page: it must fit into a message. @category configuration */
 export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index, and array elements under `$sort`. @category configuration */
 export const sortMax = 10_000
-/**
- * Characters in the key of one index entry. An array has an entry per element and one for the whole array;
- * the latter is exempt.
- *
- * @category configuration
- */
-export const indexKeyMax = 4 * 1024
-/** Bytes of one document's keys in one index. @category configuration */
-export const indexEntriesMaxBytes = 256 * 1024
-/** Entries of an index that is built over existing documents. @category configuration */
-export const indexBuildEntriesMax = 1_000_000
-/** Total key bytes of an index that is built over existing documents. @category configuration */
-export const indexBuildMaxBytes = 256 * 1024 * 1024

@@ -96,13 +96,13 @@ const withinKeys = (
   const prefix = prefixValues.map(KeyText.of).join("")
   const compareToPrefix = beginsWith(prefix)
   return (key) => {
-    const side = compareToPrefix(key)
-    if (side !== 0) return side
-    const order =
+    const prefixSide = compareToPrefix(key)
+    if (prefixSide !== 0) return prefixSide
+    const side =
       bounds.length === 0 ? 0 : compareToBounds(bounds, KeyText.shallowValueAt(key, prefix.length))
-    return order === 0 && isAtOrBeforeCursor !== undefined && isAtOrBeforeCursor(key)
+    return side === 0 && isAtOrBeforeCursor !== undefined && isAtOrBeforeCursor(key)
       ? passedSide
-      : order
+      : side
   }
 }
 
@@ -112,9 +112,10 @@ const withinIds = (
 ): Tree.RangeComparator<string> | undefined => {
   if (bounds.length === 0 && afterId === undefined) return undefined
   return (id) => {
-    const order = compareToBounds(bounds, id)
-    if (order !== 0 || afterId === undefined) return order
-    return reverse ? (id >= afterId ? 1 : 0) : id <= afterId ? -1 : 0
+    const side = compareToBounds(bounds, id)
+    if (side !== 0 || afterId === undefined) return side
+    if (reverse) return id >= afterId ? 1 : 0
+    return id <= afterId ? -1 : 0
   }
 }
 
@@ -123,22 +124,26 @@ const withinIds = (
  * scans require, even if the bounds are disjoint.
  */
 const compareToBounds = (bounds: AccessPath["bounds"], value: Value): number => {
-  let order = 0
+  let isAbove = false
   for (let at = 0; at < bounds.length; at += 1) {
     const side = bounds[at]!.order(value)
     if (side < 0) return -1
-    if (side > 0) order = 1
+    if (side > 0) isAbove = true
   }
-  return order
+  return isAbove ? 1 : 0
 }
 
-/** Returns a test for whether a key of an ordered index is at or before the position `after`. */
-const makeIsAtOrBeforeCursor = (index: Index, { idSign, keys }: Sort, after: Position) => {
-  const keyPositions = keys.map(({ path }) => index.keys.indexOf(path.text))
+/** Returns a test for whether an index key is at or before the position `after`, in sort order. */
+const makeIsAtOrBeforeCursor = (
+  index: Index,
+  { idSign, keys: sortKeys }: Sort,
+  after: Position
+) => {
+  const indexColumns = sortKeys.map(({ path }) => index.keys.indexOf(path.text))
   return (key: IndexKey): boolean => {
     const { rest: id, values } = KeyText.read(key, index.keys.length)
-    for (let at = 0; at < keys.length; at += 1) {
-      const order = compare(values[keyPositions[at]!], after.values[at]) * keys[at]!.sign
+    for (let at = 0; at < sortKeys.length; at += 1) {
+      const order = compare(values[indexColumns[at]!], after.values[at]) * sortKeys[at]!.sign
       if (order !== 0) return order < 0
     }
     return idSign > 0 ? id <= after.id : id >= after.id

@@ -55,9 +55,10 @@ export interface Put {
  */
 export interface Delta {
   readonly _tag: "Growth"
+  /** 1 for a new document, 0 for a replaced one. */
   readonly documents: number
   readonly bytes: number
-  /** One for each index. */
+  /** One for each index, in the order of `Collection.indexes`. */
   readonly indexChanges: ReadonlyArray<Indexes.IndexChange>
 }
 
@@ -93,12 +94,12 @@ export const restore = Work.fn(function* (
   const documents = yield* Work.wait(Tree.build(byText, yield* Work.wait(entries)))
   const indexes: Array<Index> = []
   for (const definition of withExpiryIndex(spec.indexes, spec.options)) {
-    const index = yield* Work.wait(
+    const indexOrRefusal = yield* Work.wait(
       Indexes.build(definition, spec.name, documents, Indexes.unbounded)
     )
-    if ("_tag" in index) return index
-    indexes.push(index)
-    bytes += index.bytes
+    if ("_tag" in indexOrRefusal) return indexOrRefusal
+    indexes.push(indexOrRefusal)
+    bytes += indexOrRefusal.bytes
   }
   return putResult({
     ...make(spec),
@@ -271,8 +272,8 @@ export const checkNewIndex = (
 }
 
 /** Returns a refusal if there are too many documents to build an index. @category predicates */
-export const checkBuildSize = (documents: number): OperationRefused | undefined =>
-  documents > Limits.indexBuildMax
+export const checkBuildSize = (documentCount: number): OperationRefused | undefined =>
+  documentCount > Limits.indexBuildMax
     ? limitReached("documents in a collection that is given an index", Limits.indexBuildMax)
     : undefined
 
@@ -284,11 +285,13 @@ export const withIndex = Work.fn(function* (
   const { documents, indexes, name } = collection
   const refused = checkNewIndex(collection, definition) ?? checkBuildSize(documents.size)
   if (refused !== undefined) return refused
-  const index = yield* Work.wait(Indexes.build(definition, name, documents, buildLimits))
-  if ("_tag" in index) return index
-  const bytes = collection.bytes + index.bytes
+  const indexOrRefusal = yield* Work.wait(Indexes.build(definition, name, documents, buildLimits))
+  if ("_tag" in indexOrRefusal) return indexOrRefusal
+  const bytes = collection.bytes + indexOrRefusal.bytes
   const full = checkCapacity(collection, documents.size, bytes)
-  return full ?? putResult({ ...collection, indexes: sortByName([...indexes, index]), bytes })
+  return (
+    full ?? putResult({ ...collection, indexes: sortByName([...indexes, indexOrRefusal]), bytes })
+  )
 })
 
 /**
@@ -367,11 +370,11 @@ const withExpiryIndex = (
 
 const checkCapacity = (
   { name, options }: Collection,
-  documents: number,
+  documentCount: number,
   bytes: number
 ): OperationRefused | undefined => {
   const { bytesMax = Infinity, documentsMax = Infinity } = options
-  if (documents > documentsMax)
+  if (documentCount > documentsMax)
     return { _tag: "CollectionFull", collection: name, what: "documents", max: documentsMax }
   if (bytes > bytesMax)
     return { _tag: "CollectionFull", collection: name, what: "bytes", max: bytesMax }

@@ -4,7 +4,7 @@
  * If the request certainly did not start, the call tries another node at once, at no cost to the retry budget
  * (`RetryBudget.ts`). If the request may have started, the call is retried only if its service is idempotent,
  * and each such retry after the first draws on the budget (CL14, CL15). If two nodes were lost while handling
- * a call, no third node is tried: the handler may be crashing them. The database's services are exempt.
+ * a call, no third node is tried: the handler may be crashing them. See `initial` for the one exception.
  *
  * The caller supplies the time, the random number and the budget.
  */
@@ -58,21 +58,21 @@ export interface State {
   readonly incompatible: ReadonlySet<NodeId>
   /** The number of `Wait` decisions so far, which sets the backoff. */
   readonly backoffs: number
-  /** The number of retries after an attempt that may have started. */
+  /** The number of resends: retries after an attempt that may have started. */
   readonly resends: number
   /** The number of nodes that were lost while handling the call. */
   readonly lostNodes: number
   /** The call ends as `Ambiguous` when `lostNodes` reaches this number. */
   readonly lostNodesMax: number
-  /** The shortest delay that an overloaded node asked for, or 0 if none did. */
+  /** The shortest delay that an overloaded node has asked for since the last `Wait`, or 0 if none has. */
   readonly retryAfterMs: number
 }
 
 const noNodes: ReadonlySet<NodeId> = new Set()
 
 /**
- * `isDatabase`: the database's services are trusted not to crash a node, so such a call is retried however
- * many nodes are lost.
+ * The state before a call's first attempt. The database's services (`isDatabase`) are trusted not to crash a
+ * node, so their calls have no limit on lost nodes.
  */
 export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => ({
   repeat,
@@ -86,10 +86,10 @@ export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => (
 })
 
 /**
- * Whether the next attempt is abandoned if its node sends nothing for 3 s (CL26).
+ * Whether the call may abandon its next attempt if the node stops responding (CL26).
  *
- * A call does this at most once. Placement avoids nodes that have been silent for 3 s. So if the retry also
- * goes to such a node, there is no other, and it is better to wait.
+ * A resend is never abandoned. Placement avoids silent nodes, so if the resend goes to one too, there is no
+ * other, and it is better to wait.
  */
 export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0
@@ -157,7 +157,7 @@ export const step = (
 
 /** The shorter of two delays, where 0 means "not set". */
 const shorterDelay = (one: number, other: number): number =>
-  one === 0 || other === 0 ? one + other : Math.min(one, other)
+  one === 0 ? other : other === 0 ? one : Math.min(one, other)
 
 /** The delay that a node asked for plus up to 50% jitter, or else exponential backoff with full jitter. */
 const waitMs = (state: State, random: number): number =>

@@ -6,15 +6,11 @@
  * ```
  * identity                    the cloud, node and incarnation that own the folder
  * <first record>.wal          segments of the write-ahead log
- * snapshot-<name>.snap        complete snapshots; `.part` while being written
+ * snapshot-<reference>.snap   complete snapshots; `.part` while being written
  * restore.backup              the backup that a new cloud starts from; ignored once the folder has a log
  * initializing                exists while a restore has stored its snapshot but not its first record
  * damaged-<n>/                the files of a damaged log, kept for inspection
  * ```
- *
- * A batch is one write that Raft asks for. A batch with `mustSync` is durable when `write` returns. Any
- * other batch only advances the commit index, which may safely lag, so it becomes durable with the next
- * batch that has `mustSync`.
  *
  * **Gotchas**
  *
@@ -56,6 +52,9 @@ export interface Options {
   readonly injectedBugs?: InjectedBugs | undefined
 }
 
+const segmentDefaultBytes = 64 * 1024 * 1024
+const segmentMaxBytes = 1024 * 1024 * 1024
+
 /** The file in the data folder that a new cloud is restored from. @category configuration */
 export const backupName = "restore.backup"
 
@@ -86,7 +85,7 @@ export const layer = (
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { directory, injectedBugs = {} } = options
-  const segmentBytes = Math.min(options.segmentBytes ?? 64 * 1024 * 1024, 1024 * 1024 * 1024)
+  const segmentBytes = Math.min(options.segmentBytes ?? segmentDefaultBytes, segmentMaxBytes)
   const folder = { disk: injectDiskBugs(yield* Disk, injectedBugs), directory }
   // `names` lists the folder's files. `recovered` is undefined if the folder has no log yet.
   const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)

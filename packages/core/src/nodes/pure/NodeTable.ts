@@ -2,9 +2,9 @@
  * Keeps the newest report (UpdateInfo) of each node. A node's status follows from how long it has been
  * silent: the age of that report, or of a later heartbeat.
  *
- * Reports are ordered by (incarnation, seq); each restart of a node is a new incarnation, identified by its
- * start time, and `seq` numbers the reports within it. The age of a report is the time since its arrival, by
- * the receiver's monotonic clock, plus its age when it was forwarded.
+ * Reports are ordered by (incarnation, seq). Unlike in the log, every restart of a node is a new incarnation,
+ * identified by its start time; `seq` numbers the reports within it. The age of a report is the time since
+ * its arrival, by the receiver's monotonic clock, plus its age when it was forwarded.
  *
  * ```
  *   up ──3 s silent, or connection was lost───> suspect ──10 s silent──> down ──10 min──> forgotten
@@ -72,7 +72,7 @@ export type Event =
       readonly nowMs: number
     }
 
-/** Notify subscribers that these nodes have a new report or status, or were removed. @category models */
+/** Asks the caller to publish that these nodes have changed or were removed. @category models */
 export interface Command {
   readonly _tag: "Publish"
   readonly changed: ReadonlyArray<NodeId>
@@ -81,7 +81,7 @@ export interface Command {
 interface Entry extends NodeView {
   /** The seq of the report that brought `collections`; -1 before the first. */
   readonly collectionsSeq: number
-  /** When the connection to the node last broke. The node is not `up` until `heardAtMs` is later. */
+  /** When the connection last broke, or `-Infinity`. The node is not `up` until `heardAtMs` is later. */
   readonly disconnectedAtMs: number
 }
 
@@ -162,6 +162,7 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.disconnectedAtMs))
 }
 
+/** `status` is a placeholder, which `withEntry` corrects. */
 const makeEntry = (info: UpdateInfo, heardAtMs: number, disconnectedAtMs: number): Entry =>
   withCollections(
     { info, heardAtMs, disconnectedAtMs, collections: [], collectionsSeq: -1, status: "up" },

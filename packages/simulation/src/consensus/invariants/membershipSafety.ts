@@ -36,14 +36,14 @@ export const membershipSafety: Invariant = {
         }
         return undefined
       }
-      const { configuration: oldConfig, lastIndex, applied } = previous
+      const { configuration: oldConfig, lastIndex: lastBefore, applied: appliedBefore } = previous
       previous.configuration = configuration
       previous.lastIndex = log.lastIndex
       previous.applied = log.applied
       // If one event applies several changes, the configurations between them are not visible here.
       const problem =
-        (raft.role === "leader" ? checkOnePendingChange(raft, lastIndex) : undefined) ??
-        (oldConfig !== configuration && countAppliedChanges(log, applied) === 1
+        (raft.role === "leader" ? checkOnePendingChange(raft, lastBefore) : undefined) ??
+        (oldConfig !== configuration && countAppliedChanges(log, appliedBefore) === 1
           ? checkQuorumOverlap(oldConfig, configuration)
           : undefined)
       return problem === undefined ? undefined : `${name}: ${problem}`
@@ -80,7 +80,8 @@ const checkQuorumOverlap = (
   // A configuration without voters has no majority to overlap with.
   if (oldConfig.voters.length === 0) return undefined
   if (newConfig.voters.length === 0) return "the last voter is gone"
-  // A joint quorum needs a majority of both halves, so one pair of halves that overlap is enough.
+  // A joint quorum needs a majority of both halves, so one pair of halves that overlap is enough. Unless a
+  // configuration is joint, its `votersOutgoing` is empty.
   const oldHalves = [oldConfig.voters, oldConfig.votersOutgoing]
   const newHalves = [newConfig.voters, newConfig.votersOutgoing]
   const overlaps = oldHalves.some((left) => newHalves.some((right) => alwaysOverlap(left, right)))
@@ -89,9 +90,9 @@ const checkQuorumOverlap = (
     : `majorities of ${oldConfig.voters.join(", ")} and of ${newConfig.voters.join(", ")} may not overlap`
 }
 
-/** Two majorities must overlap if their sizes add up to more than the union of the voters. */
+/** Two majorities must overlap if their sizes add up to more than the number of distinct voters. */
 const alwaysOverlap = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean => {
   if (left.length === 0 || right.length === 0) return false
-  const union = left.length + right.filter((id) => !left.includes(id)).length
-  return majority(left.length) + majority(right.length) > union
+  const unionSize = left.length + right.filter((id) => !left.includes(id)).length
+  return majority(left.length) + majority(right.length) > unionSize
 }

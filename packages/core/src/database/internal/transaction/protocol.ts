@@ -34,7 +34,7 @@ const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
  * Requests an advisory lock on documents (`collection/id`) or whole collections (`collection/`). Empty `keys`
- * release the lock. A request without `transaction` only waits for the existing reservations.
+ * release the lock. Without `transaction`, the id of the holder, the request only waits for existing locks.
  */
 export const Reservation = Schema.Struct({
   transaction: Schema.optionalKey(Name),
@@ -49,9 +49,9 @@ export const keysOf = ({ read, write }: PreviewRequest): ReadonlyArray<string> =
   const operations = write?._tag === "Batch" ? write.operations : [write]
   return operations.flatMap((operation) => {
     if (operation?._tag === "UpdateDocument") return [keyOf(operation.collection, operation.id)]
-    return operation?._tag === "UpdateDocuments"
-      ? [keyOf(operation.collection, operation.filter["_id"])]
-      : []
+    if (operation?._tag === "UpdateDocuments")
+      return [keyOf(operation.collection, operation.filter["_id"])]
+    return []
   })
 }
 
@@ -76,8 +76,8 @@ export interface TransactionHost<E = never> {
 /** What a transaction needs in order to run: a host, and `execute` for the commit. */
 export interface Backend<E = never> extends TransactionHost<E>, Pick<Documents<E>, "execute"> {
   /**
-   * Waits for the existing reservations of `keys`. A preview waits only for the reservations on its own node,
-   * but the leader queues them, so a node uses this to wait on the leader too. Absent on a client.
+   * Waits for the leader's existing reservations of `keys`. A node makes its reservations on the leader if it
+   * can, whereas a preview waits only for those on the node that runs it. Absent on a client.
    */
   readonly awaitReserved?: (keys: ReadonlyArray<string>) => Effect.Effect<unknown>
 }

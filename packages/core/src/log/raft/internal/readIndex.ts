@@ -1,6 +1,6 @@
 /**
- * Batches linearizable reads into rounds of Raft's ReadIndex protocol, in which the leader confirms its
- * commit index with a quorum. Rounds are numbered in order; the number is called a token.
+ * Batches linearizable reads into rounds of Raft's ReadIndex protocol, in which a quorum confirms that the
+ * leader still leads. A round yields the commit index that its reads wait for. Its number is called a token.
  *
  * A read that arrives during a round waits for the next one: the running round may have started before a
  * write that the read must see (RL5).
@@ -12,7 +12,7 @@ import type { InjectedBugs } from "../InjectedBugs.ts"
 export type Outcome = LogIndex | Unavailable
 
 interface PendingRead {
-  readonly addedMs: number
+  readonly addedAtMs: number
   /** The first round that starts after the read arrived. That round or any later one can serve the read. */
   readonly minToken: number
   readonly reply: (result: Outcome) => void
@@ -27,7 +27,7 @@ export class ReadIndex {
   // Sets make cancellation cheap: thousands of reads may be cancelled in a row.
   readonly #runningReads = new Set<PendingRead>()
   readonly #queuedReads = new Set<PendingRead>()
-  #roundStartedMs = 0
+  #roundStartedAtMs = 0
   #lastToken: number
   readonly #injectedBugs: InjectedBugs
 
@@ -43,9 +43,14 @@ export class ReadIndex {
   /** Adds a read to the next round. Returns a cancel function. */
   add(nowMs: number, reply: (result: Outcome) => void): () => void {
     // A deliberate bug, which only tests enable.
-    const joins = this.#injectedBugs.joinRunningRound === true && this.#runningReads.size > 0
-    const read: PendingRead = { addedMs: nowMs, minToken: this.#lastToken + (joins ? 0 : 1), reply }
-    ;(joins ? this.#runningReads : this.#queuedReads).add(read)
+    const joinsRunningRound =
+      this.#injectedBugs.joinRunningRound === true && this.#runningReads.size > 0
+    const read: PendingRead = {
+      addedAtMs: nowMs,
+      minToken: this.#lastToken + (joinsRunningRound ? 0 : 1),
+      reply
+    }
+    ;(joinsRunningRound ? this.#runningReads : this.#queuedReads).add(read)
     return () => {
       this.#runningReads.delete(read)
       this.#queuedReads.delete(read)
@@ -54,13 +59,15 @@ export class ReadIndex {
 
   /** Starts a round if one is due, and returns its token. */
   startRoundIfDue(nowMs: number): number | undefined {
-    const isIdle = this.#runningReads.size === 0
-    if (!isIdle && nowMs - this.#roundStartedMs < roundTimeoutMs) return undefined
-    if (isIdle && this.#queuedReads.size === 0) return undefined
+    const isDue =
+      this.#runningReads.size === 0
+        ? this.#queuedReads.size > 0
+        : nowMs - this.#roundStartedAtMs >= roundTimeoutMs
+    if (!isDue) return undefined
     // The new round also serves the reads whose round is lost or slow.
     for (const read of this.#queuedReads) this.#runningReads.add(read)
     this.#queuedReads.clear()
-    this.#roundStartedMs = nowMs
+    this.#roundStartedAtMs = nowMs
     this.#lastToken += 1
     return this.#lastToken
   }
@@ -75,9 +82,13 @@ export class ReadIndex {
   /** Fails the reads that have timed out. */
   expire(nowMs: number, reason: Unavailable["reason"]): void {
     if (this.#runningReads.size + this.#queuedReads.size === 0) return
-    this.#resolve(({ addedMs }) => nowMs - addedMs >= readTimeoutMs, new Unavailable({ reason }))
+    this.#resolve(
+      ({ addedAtMs }) => nowMs - addedAtMs >= readTimeoutMs,
+      new Unavailable({ reason })
+    )
   }
 
+  /** Fails all pending reads. */
   close(reason: Unavailable["reason"]): void {
     this.#resolve(() => true, new Unavailable({ reason }))
   }

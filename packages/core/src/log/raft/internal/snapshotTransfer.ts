@@ -48,8 +48,8 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
    * have deleted earlier ones.
    */
   let storedReference = restored.reference
-  let activeOffer: Snap | undefined
-  let lastChunkMs = 0
+  let offerInDownload: Snap | undefined
+  let lastChunkAtMs = 0
 
   const download = (offer: Snap) =>
     Effect.gen(function* () {
@@ -58,12 +58,13 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
         `this node is far behind; downloading a snapshot of ${bytes} bytes at index ${index} from ${offer.from}`
       )
       const chunks = Stream.tap(options.fetch(offer), () =>
-        Effect.sync(() => (lastChunkMs = nowMs()))
+        Effect.sync(() => (lastChunkAtMs = nowMs()))
       )
       yield* storage.snapshots.write(reference, chunks, { bytes, digest })
       storedReference = reference
       onComplete(offer)
     }).pipe(
+      // `halt.guard` below stops the node on this defect.
       Effect.catchTag("StorageFailed", Effect.die),
       // No retry is needed: the leader repeats the offer after the transfer has been idle for a while.
       Effect.catch(({ message }) =>
@@ -71,7 +72,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
       ),
       Effect.ensuring(
         Effect.sync(() => {
-          if (activeOffer === offer) activeOffer = undefined
+          if (offerInDownload === offer) offerInDownload = undefined
         })
       ),
       mutex.withPermit,
@@ -82,10 +83,10 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
     const { reference } = offer.snapshot
     // The empty snapshot that a cloud starts with has the reference "", and no data to download.
     if (reference === "" || reference === storedReference) return true
-    const isStalled = activeOffer !== undefined && nowMs() - lastChunkMs >= stalledAfterMs
-    if (activeOffer === undefined || (isStalled && activeOffer.term < offer.term)) {
-      activeOffer = offer
-      lastChunkMs = nowMs()
+    const isStalled = offerInDownload !== undefined && nowMs() - lastChunkAtMs >= stalledAfterMs
+    if (offerInDownload === undefined || (isStalled && offerInDownload.term < offer.term)) {
+      offerInDownload = offer
+      lastChunkAtMs = nowMs()
       forkReplacingPrevious(download(offer))
     }
     return false
@@ -94,7 +95,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
 
 interface Transfer {
   readonly index: LogIndex
-  lastChunkMs: number
+  lastChunkAtMs: number
 }
 
 /** A transfer fails if no chunk is fetched for this long. Raft then offers the snapshot again. */
@@ -105,7 +106,7 @@ export class OutgoingTransfers {
   readonly #byPeer = new Map<IncarnationId, Transfer>()
 
   begin(peer: IncarnationId, index: LogIndex, nowMs: number): void {
-    this.#byPeer.set(peer, { index, lastChunkMs: nowMs })
+    this.#byPeer.set(peer, { index, lastChunkAtMs: nowMs })
   }
 
   /** The lowest snapshot index in transfer, or `Infinity`. The receiver will need the entries after it. */
@@ -115,21 +116,21 @@ export class OutgoingTransfers {
 
   recordProgress(peer: IncarnationId, nowMs: number): void {
     const transfer = this.#byPeer.get(peer)
-    if (transfer !== undefined) transfer.lastChunkMs = nowMs
+    if (transfer !== undefined) transfer.lastChunkAtMs = nowMs
   }
 
   /** Removes and returns the idle transfers. Also discards those that Raft no longer waits for. */
   expire(
     nowMs: number,
-    progress: ReadonlyArray<ProgressView>
+    raftProgress: ReadonlyArray<ProgressView>
   ): ReadonlyArray<{ readonly peer: IncarnationId; readonly index: LogIndex }> {
     if (this.#byPeer.size === 0) return []
     for (const peer of this.#byPeer.keys()) {
-      const isAwaited = progress.some(({ id, state }) => id === peer && state === "snapshot")
+      const isAwaited = raftProgress.some(({ id, state }) => id === peer && state === "snapshot")
       if (!isAwaited) this.#byPeer.delete(peer)
     }
     const idle = Array.from(this.#byPeer)
-      .filter(([, { lastChunkMs }]) => nowMs - lastChunkMs >= idleMaxMs)
+      .filter(([, { lastChunkAtMs }]) => nowMs - lastChunkAtMs >= idleMaxMs)
       .map(([peer, { index }]) => ({ peer, index }))
     for (const { peer } of idle) this.#byPeer.delete(peer)
     return idle
