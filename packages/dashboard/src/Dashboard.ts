@@ -32,8 +32,8 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
   /** Default `127.0.0.1:7300`. Port 0 takes a free port. */
   readonly listen?: string | undefined
   /**
-   * The secret that the login asks for: at least 16 random characters. Required if the cloud has a key (it
-   * authenticates its connections), if `listen` is not a loopback address, or if `hosts` is set.
+   * The secret that the login asks for: at least 16 random characters. Required if the cloud has a cloud
+   * key, if `listen` is not a loopback address, or if `hosts` is set.
    */
   readonly token?: string | undefined
   /** Lets the page call the application's services. Default false: the page is read-only. */
@@ -50,7 +50,10 @@ export class Dashboard extends Context.Service<
     readonly url: string
   }
 >()("@distri/dashboard/Dashboard, which Dashboard.layer(options) provides") {
-  /** Listens until the layer is released. The page shows what the provided `Client` may read. */
+  /**
+   * Listens until the layer is released. The page shows what the provided `Client` may read. If a
+   * `Supervisor` is provided too, the page can inject faults, even without `allowCalls`.
+   */
   static readonly layer = (
     options: DashboardOptions = {}
   ): Layer.Layer<
@@ -78,7 +81,8 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   const address = yield* Effect.fromResult(Address.parse(listen))
   const isExposed = !Address.isLoopback(address) || hosts.length > 0
   const hasCloudKey = (yield* Transport).isProven === true
-  const issue = findTokenIssue(token?.trim(), isExposed, hasCloudKey)
+  const trimmedToken = token?.trim()
+  const issue = findTokenIssue(trimmedToken, isExposed, hasCloudKey)
   if (issue !== undefined)
     return yield* new ListenFailed({
       address,
@@ -99,10 +103,11 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     listen,
     hosts,
     tls,
-    authenticate: token === undefined ? "anyone" : tokenAuthenticator(token.trim()),
+    authenticate: trimmedToken === undefined ? "anyone" : tokenAuthenticator(trimmedToken),
     drainTimeout: "2 seconds",
     limits: { bodyBytesMax: 16 * 1024 * 1024, streamsMax: 64, requestsMax: 512 }
   }).pipe(
+    // The HTTP server is the gateway's, so its error text names the gateway.
     Effect.catchTag("ListenFailed", ({ detail, reason }) =>
       Effect.fail(
         new ListenFailed({ address, reason, detail: detail.replace("gateway", "dashboard") })

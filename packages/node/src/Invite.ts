@@ -59,27 +59,26 @@ export const make = Effect.fnUntraced(function* (
   }: { readonly nodes: ReadonlyArray<string>; readonly validFor?: Duration.Input }
 ) {
   if (!isClientName(name)) return yield* new KeyFile.ClientNameRefused({ name })
-  const claims = Schema.encodeSync(Claims)({
+  const claimsJson = Schema.encodeSync(Claims)({
     id: crypto.randomBytes(16).toString("hex"),
     name,
+    // `validFor` may be infinite, which JSON cannot represent.
     expiresMs: Math.min(
       (yield* Clock.currentTimeMillis) + millisOf(validFor),
       Number.MAX_SAFE_INTEGER
     ),
     nodes: yield* Effect.fromResult(Address.list(nodes.join(",")))
   })
-  const { raw } = new crypto.X509Certificate(KeyFile.authority(signer))
+  const certificateDer = new crypto.X509Certificate(KeyFile.authority(signer)).raw
   const signedPart = [
     prefix,
-    Buffer.from(claims).toString("base64url"),
-    raw.toString("base64url")
+    Buffer.from(claimsJson).toString("base64url"),
+    certificateDer.toString("base64url")
   ].join(".")
   return `${signedPart}.${crypto.sign(null, Buffer.from(signedPart), signer).toString("base64url")}`
 })
 
-/**
- * An Ed25519 signature has 86 characters in base64url, so the invite's end is found even if words follow.
- */
+/** An Ed25519 signature has 86 characters in base64url, so the match ends there even if words follow. */
 const pattern = new RegExp(`(${prefix}\\.([\\w-]+)\\.([\\w-]+))\\.([\\w-]{86})`)
 
 /** Extracts the invite from `text`, even if an email has wrapped it, quoted it or put words around it. */

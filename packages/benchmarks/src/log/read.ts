@@ -34,7 +34,7 @@ export const connect: Contender["connect"] = async (port) => {
   )
 }
 
-/** The number of warm-up requests, equal to `warmUpOperations` in `log.ts`. */
+/** Equal to `warmUpOperations` of the read benchmarks in `log.ts`. */
 const warmUpRequests = 20_000
 const warmUpConcurrency = 64
 

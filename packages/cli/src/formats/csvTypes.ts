@@ -1,8 +1,9 @@
 /**
  * Infers the type of a CSV column from all of its cells. Also escapes text that looks like a formula.
  *
- * Every parser is tried on each cell, and the column gets the parser that accepts all cells. The user has to
- * decide (CM6) if two parsers disagree, as on 1.234 or 01/02/2026, or if one accepts most cells but not all.
+ * Every parser is tried on each cell, and the column gets the parser that accepts all cells. If one accepts
+ * most cells but not all, or if two disagree (as on 01/02/2026) and `resolve` finds no hint, the user has to
+ * decide (CM6).
  */
 import { equals } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
@@ -28,14 +29,17 @@ export interface Locale {
   readonly timeZone?: DateTime.TimeZone | undefined
 }
 
-/** Text that needs escaping: a spreadsheet formula, or `ObjectId(...)`, which an import would unwrap. */
-const formulaStart = /^'*(?:[=+\-@\t\r]|ObjectId\()/
+/**
+ * A spreadsheet formula, or `ObjectId(...)`, which an import would unwrap. Also such text after apostrophes,
+ * so that unescaping restores the original.
+ */
+const needsEscape = /^'*(?:[=+\-@\t\r]|ObjectId\()/
 
 /** Keeps a spreadsheet from running text as a formula (CM7). */
-export const escapeFormula = (text: string) => (formulaStart.test(text) ? `'${text}` : text)
+export const escapeFormula = (text: string) => (needsEscape.test(text) ? `'${text}` : text)
 
 export const unescapeFormula = (text: string) =>
-  text.startsWith("'") && formulaStart.test(text) ? text.slice(1) : text
+  text.startsWith("'") && needsEscape.test(text) ? text.slice(1) : text
 
 const objectId = /^ObjectId\("?([\da-f]{24})"?\)$/
 
@@ -88,7 +92,10 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
   }
 })
 
-/** The parsers to try: those of the declared type, or else all. `resolve` relies on `point` coming first. */
+/**
+ * The parsers to try: those of the declared type, which then accept more spellings, or else all. `resolve`
+ * relies on `point` coming first.
+ */
 export const parsersFor = (
   { dateOrder, decimal, timeZone }: Locale,
   declared?: Type
@@ -154,7 +161,8 @@ export class ColumnProfile {
       if (value === undefined) candidate.firstFailure ??= cell
       else {
         candidate.parsedCount += 1
-        if (!equals((firstValue ??= value), value)) this.#ambiguousCell ??= cell
+        firstValue ??= value
+        if (!equals(firstValue, value)) this.#ambiguousCell ??= cell
       }
     }
     if (firstValue === undefined && (numericId.test(cell.text) || longInteger.test(cell.text)))
@@ -177,16 +185,17 @@ export class ColumnProfile {
    */
   resolve(impliedFlags: ReadonlySet<string | undefined>, delimiter: string): Parser | string {
     const { fittingParsers } = this
-    const locate = ({ line, text }: Cell) =>
+    const describeCell = ({ line, text }: Cell) =>
       `line ${line}, column "${this.#name}": "${text.slice(0, 60)}"`
     if (fittingParsers.length > 1 && this.#ambiguousCell !== undefined) {
       const implied = fittingParsers.filter(({ flag }) => impliedFlags.has(flag))
       if (implied.length === 1) return implied[0]!
-      if (delimiter !== ";" && Number.isFinite(Number(this.#ambiguousCell.text)))
-        return fittingParsers[0]!
-      return `${locate(this.#ambiguousCell)} is ambiguous; add ${fittingParsers.map(({ flag }) => flag).join(" or ")}`
+      const fitsDecimalPoint = Number.isFinite(Number(this.#ambiguousCell.text))
+      if (fitsDecimalPoint && delimiter !== ";") return fittingParsers[0]!
+      return `${describeCell(this.#ambiguousCell)} is ambiguous; add ${fittingParsers.map(({ flag }) => flag).join(" or ")}`
     }
     const [best] = this.#candidates.toSorted((a, b) => b.parsedCount - a.parsedCount)
+    // Either a parser accepts every cell, or the column is empty.
     if (best?.firstFailure === undefined) return fittingParsers[0] ?? stringParser
     const isText =
       this.#declared === undefined &&
@@ -199,6 +208,6 @@ export class ColumnProfile {
         ({ flag, parse }) => flag === parser.flag && parse(firstFailure.text) !== undefined
       )
     const fix = fitsIfDeclared ? `convert it with --type FIELD=${parser.type}` : "correct it"
-    return `${locate(firstFailure)} does not fit the column's type, ${parser.type}; ${fix}, treat it as empty with --empty TEXT, or keep the column as text with --type FIELD=string`
+    return `${describeCell(firstFailure)} does not fit the column's type, ${parser.type}; ${fix}, treat it as empty with --empty TEXT, or keep the column as text with --type FIELD=string`
   }
 }

@@ -15,7 +15,7 @@ export const columns = [
   { metric: "heap", title: "Heap", format: percent, combine: max }
 ] as const
 
-const rowsMax = 12
+const collapsedRowsMax = 12
 /** The minimum top of each sparkline's scale. */
 const scaleMin = { requests: 10, loopMs: 20 }
 const severity = { ok: 0, warning: 1, unknown: 2, critical: 3 }
@@ -25,17 +25,17 @@ let isExpanded = false
 let order = { title: "Node", sortKeys: new Map<string, number>() }
 
 const hasSparkline = (metric: Metric) => metric === "requests" || metric === "loopMs"
-/** Decides which notable nodes keep a row in the collapsed table: voters first, then others by severity. */
+/** If the collapsed table cannot hold all `isNotable` nodes, voters come first, then others by severity. */
 const priority = ({ level, state }: NodeRow) =>
   state === "leader" || state === "voter" ? severity.critical + 1 : severity[level]
 const sortKeyOf = ({ name }: NodeRow) => order.sortKeys.get(name) ?? 0
 
 export const nodesSection = ({ intervalMs, nodes }: Status) => {
-  const isLarge = nodes.length > rowsMax
+  const isCollapsible = nodes.length > collapsedRowsMax
   const notable = nodes
     .filter(({ isNotable }) => isNotable)
     .toSorted((a, b) => priority(b) - priority(a))
-  const shown = new Set(isLarge && !isExpanded ? notable.slice(0, rowsMax) : nodes)
+  const shown = new Set(isCollapsible && !isExpanded ? notable.slice(0, collapsedRowsMax) : nodes)
   const rows = nodes
     .filter((node) => shown.has(node))
     .toSorted((a, b) => sortKeyOf(b) - sortKeyOf(a))
@@ -54,7 +54,7 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
     "nodes",
     "Nodes",
     `lines: the last ${duration(historyLength * intervalMs)}, up to ${number(scales.requests)} requests/s and ${scales.loopMs} ms`,
-    isLarge &&
+    isCollapsible &&
       button(
         isExpanded ? "Show fewer" : `Show all ${nodes.length}`,
         () => (isExpanded = !isExpanded)
@@ -95,7 +95,7 @@ const headings = (nodes: ReadonlyArray<NodeRow>) => {
 const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
   const { address, history, level, metrics, name, overLimit, state } = node
   const reasons = node.refusalReasons.join(", ")
-  const marks = (metric: Metric) => (metric === "requests" ? history.refused : [])
+  const refusalMarks = (metric: Metric) => (metric === "requests" ? history.refused : [])
   return h(
     "tr",
     { key: name, "data-level": level },
@@ -108,14 +108,15 @@ const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
         format(metrics[metric]),
         metric === "refused" && reasons && h("small", {}, reasons)
       ),
-      hasSparkline(metric) && sparkline(title, history[metric], scales[metric], marks(metric))
+      hasSparkline(metric) &&
+        sparkline(title, history[metric], scales[metric], refusalMarks(metric))
     ])
   )
 }
 
 /** One row for the hidden nodes. Each metric uses its column's `combine`; sparklines show the maximum. */
 const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
-  const unhealthy = nodes.filter(({ level }) => level !== "ok").length
+  const unhealthyCount = nodes.filter(({ level }) => level !== "ok").length
   const length = max(nodes.map(({ history }) => history.requests.length))!
   // Histories differ in length, so they are aligned at their newest sample.
   const highest = (name: keyof NodeRow["history"]) =>
@@ -126,8 +127,8 @@ const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
   return {
     name: `${nodes.length} more`,
     address: "",
-    level: unhealthy > 0 ? "warning" : "ok",
-    state: unhealthy > 0 ? `${unhealthy} with problems` : "all ready",
+    level: unhealthyCount > 0 ? "warning" : "ok",
+    state: unhealthyCount > 0 ? `${unhealthyCount} with problems` : "all ready",
     isNotable: false,
     metrics: Object.fromEntries(
       columns.map(({ combine, metric }) => [

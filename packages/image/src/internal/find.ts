@@ -24,7 +24,7 @@ export const fileMaxBytes = 128 * 1024 * 1024
 /** The memory that is reserved for decoding a picture (`admission.ts`). */
 const reservedBytesPerPixel = 4
 const samplesPerPixel = 3
-/** The header takes one bit of each of its samples. Its field `bits` gives that number for the body. */
+/** The body's bits per sample vary: they are in the header's field `bits`. */
 const headerBitsPerSample = 1
 const deflateRatioMax = 1032
 const losslessFormats = ["png", "webp"]
@@ -33,9 +33,10 @@ export const extractBody = Effect.fnUntraced(function* (
   file: Uint8Array,
   reserve: Reserve
 ): Effect.fn.Return<SealedBody, ImageError> {
-  const size = yield* inspect(file)
-  yield* reserve(reservedBytesPerPixel * CoverSize.countPixels(size))
-  const sampleCount = CoverSize.countPixels(size) * samplesPerPixel
+  const size = yield* checkPicture(file)
+  const pixelCount = CoverSize.countPixels(size)
+  yield* reserve(reservedBytesPerPixel * pixelCount)
+  const sampleCount = pixelCount * samplesPerPixel
   const firstSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
   const headerOrError = EnvelopeHeader.read(
     yield* Sliced.run(
@@ -60,24 +61,24 @@ export const extractBody = Effect.fnUntraced(function* (
  * Checks that the picture is lossless RGB, and returns its size. Accepts an alpha channel and a greater bit
  * depth, which an image editor may have added.
  */
-const inspect = Effect.fnUntraced(function* (
+const checkPicture = Effect.fnUntraced(function* (
   file: Uint8Array
 ): Effect.fn.Return<CoverSize.Size, ImageError> {
   const format = formatOf(file)
   if (!losslessFormats.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
-  // Reading the metadata decodes no pixels. Their limit is checked below, to fail with `NotDistri`.
+  // Reading the metadata decodes no pixels. The pixel limit is checked below, to fail with `NotDistri`.
   const metadata = yield* Vips.run(
     () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
     () => new ImageDamaged()
   )
-  const pixels = CoverSize.countPixels(metadata)
+  const pixelCount = CoverSize.countPixels(metadata)
   const canHoldBody =
     metadata.format === format &&
     metadata.channels >= 3 &&
-    pixels <= CoverSize.pixelsMax &&
-    pixels * samplesPerPixel >= CoverSize.headerSamples
+    pixelCount <= CoverSize.pixelsMax &&
+    pixelCount * samplesPerPixel >= CoverSize.headerSamples
   if (!canHoldBody) return yield* new NotDistri()
-  if (format === "png" && pixels * samplesPerPixel > file.length * deflateRatioMax) {
+  if (format === "png" && pixelCount * samplesPerPixel > file.length * deflateRatioMax) {
     return yield* new ImageDamaged()
   }
   return metadata

@@ -1,5 +1,6 @@
 /**
- * Elects a leader among the nodes, with a lease in a compare-and-set register of `streams.ts` (JS4).
+ * Elects a leader among the nodes, with a lease in a compare-and-set register of `streams.ts`. NATS orders
+ * the log; this leader writes the snapshots and compacts the log (JS4).
  *
  * Every node reads the lease once a second. The leader renews it, and stores the log's commit index and fault
  * tolerance in it, for the other nodes. A node takes over a lease that it has seen unchanged for `leaseMs`,
@@ -28,9 +29,6 @@ const Lease = Schema.Struct({
   faultTolerance: Schema.Int
 })
 
-/** `EngineStatus` reports an outage as a negative fault tolerance. */
-const outage = -1
-
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 export const start = Effect.fnUntraced(function* (
@@ -38,7 +36,11 @@ export const start = Effect.fnUntraced(function* (
   state: LogState,
   { address, node }: EngineNode["Service"]
 ) {
-  let lease: typeof Lease.Type = { term: 0, commit: 0, faultTolerance: outage }
+  let lease: typeof Lease.Type = {
+    term: 0,
+    commit: 0,
+    faultTolerance: Monitor.outageFaultTolerance
+  }
   const { get, swap } = register(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
   const lock = yield* Semaphore.make(1)
@@ -62,10 +64,10 @@ export const start = Effect.fnUntraced(function* (
     if (hasResigned || hasLostEntries || !(isFree || isHolder())) return
     const faultTolerance = yield* monitor.inspect
     const term = lease.term + (isHolder() ? 0 : 1)
-    const renewed = { holder: { node, address }, term, commit: state.commitIndex, faultTolerance }
+    const next = { holder: { node, address }, term, commit: state.commitIndex, faultTolerance }
     const beforeSwapMs = yield* nowMs
-    yield* swap(seen.revision, renewed)
-    lease = renewed
+    yield* swap(seen.revision, next)
+    lease = next
     renewedAtMs = beforeSwapMs
   }).pipe(
     // The compare-and-set lost to another write.
@@ -82,6 +84,7 @@ export const start = Effect.fnUntraced(function* (
   const resign = Effect.gen(function* () {
     if (hasResigned) return
     hasResigned = true
+    // After a renewal `seen.revision` is stale, and another node may have taken over since.
     if (isHolder()) yield* read
     if (!isHolder()) return
     lease = { ...lease, holder: undefined }
@@ -99,7 +102,7 @@ export const start = Effect.fnUntraced(function* (
       leader: lease.holder,
       term: lease.term,
       commit: state.commitIndex,
-      faultTolerance: monitor.isFailing() ? outage : lease.faultTolerance
+      faultTolerance: monitor.isFailing() ? Monitor.outageFaultTolerance : lease.faultTolerance
     }))
   }
 })

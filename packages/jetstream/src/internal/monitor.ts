@@ -15,11 +15,11 @@ const compactAtRatio = 0.75
 /** A NATS server that the stream's leader has not heard from for this long counts as failed. */
 const silenceMaxNanos = 3e9
 
-/** The fault tolerance of a stream that is unavailable. */
-const unavailable = -1
+/** `EngineStatus` reports an outage as a negative fault tolerance. */
+export const outageFaultTolerance = -1
 
 export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) => {
-  let failures = 0
+  let consecutiveFailures = 0
   let lastIssue: string | undefined
   /** Logs the issue if it is new. `undefined` clears it, so that a recurrence is logged again. */
   const setIssue = Effect.fnUntraced(function* (issue: string | undefined) {
@@ -33,7 +33,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     if (metadata?.["id"] !== id) {
       // The stream was replaced, so its entries are lost. This makes all further calls of the log fail.
       state.regress(`the log ${id}`, `a new stream ${log.name}`)
-      return unavailable
+      return outageFaultTolerance
     }
     yield* Effect.matchEffect(requireSettings(info.config, log), {
       onSuccess: () => setIssue(undefined),
@@ -46,25 +46,26 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     return faultToleranceOf(info)
   }).pipe(
     Effect.catch(({ message }) =>
-      Effect.as(setIssue(`cannot reach the stream ${log.name}: ${message}`), unavailable)
+      Effect.as(setIssue(`cannot reach the stream ${log.name}: ${message}`), outageFaultTolerance)
     )
   )
 
   return {
     /** Checks the log stream, and returns how many more servers may fail: negative if it is unavailable. */
     inspect,
-    isFailing: () => failures > 0,
+    isFailing: () => consecutiveFailures > 0,
     onSuccess: Effect.fnUntraced(function* () {
-      if (failures > 0) yield* Effect.logInfo(`NATS at ${nats.getServer()} serves the log again`)
-      failures = 0
+      if (consecutiveFailures > 0)
+        yield* Effect.logInfo(`NATS at ${nats.getServer()} serves the log again`)
+      consecutiveFailures = 0
     }),
     onFailure: Effect.fnUntraced(function* ({ message }: NatsError) {
-      failures += 1
-      if (failures === 1)
+      consecutiveFailures += 1
+      if (consecutiveFailures === 1)
         yield* Effect.logWarning(
           `NATS does not serve the log ${log.name} (${message}); retrying. If this lasts, check that a majority of the NATS servers is running`
         )
-      if (failures % failuresPerReconnect === 0)
+      if (consecutiveFailures % failuresPerReconnect === 0)
         yield* Effect.ignore(attempt(() => nats.reconnect()))
     })
   }
@@ -72,10 +73,11 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
 
 /** The number of live followers beyond those that the leader needs for a majority. */
 const faultToleranceOf = ({ cluster, config }: StreamInfo) => {
-  if (config.num_replicas > 1 && !cluster?.leader) return unavailable
-  const followers = (cluster?.replicas ?? []).filter(
+  if (config.num_replicas > 1 && !cluster?.leader) return outageFaultTolerance
+  // A silence of 0 is taken to mean that the leader has not heard from the follower yet.
+  const liveFollowers = (cluster?.replicas ?? []).filter(
     ({ active: silenceNanos, offline }) =>
       !offline && silenceNanos > 0 && silenceNanos < silenceMaxNanos
   )
-  return followers.length - Math.floor(config.num_replicas / 2)
+  return liveFollowers.length - Math.floor(config.num_replicas / 2)
 }

@@ -24,7 +24,7 @@ export class Visited {
   private nextStateId = 0
   private cacheWords = 0
 
-  /** The default of `cacheWordsMax` is about 256 MiB. */
+  /** `cacheWordsMax` limits the size of the cache, in 16-bit words. The default is 256 MiB. */
   constructor(requiredCount: number, optionalCount: number, cacheWordsMax = 1 << 27) {
     this.cacheWordsMax = cacheWordsMax
     this.requiredWords = (requiredCount + 15) >> 4
@@ -37,12 +37,12 @@ export class Visited {
     return (this.requiredWords << 4) + n
   }
 
-  /** Returns an id for a state key, stable until the cache is cleared. Ids are never reused. */
-  stateId(key: unknown): number {
-    let id = this.stateIds.get(key)
+  /** Returns an id for a `Model.key`, stable until the cache is cleared. Ids are never reused. */
+  stateId(stateKey: unknown): number {
+    let id = this.stateIds.get(stateKey)
     if (id === undefined) {
       id = this.nextStateId++
-      this.stateIds.set(key, id)
+      this.stateIds.set(stateKey, id)
     }
     return id
   }
@@ -65,7 +65,7 @@ export class Visited {
 
   /** Caches the current set of placed operations with a state. Returns false if the pair is not new. */
   add(stateId: number): boolean {
-    const key = this.key(stateId)
+    const key = this.encodeKey(stateId)
     const sizeBefore = this.keys.size
     this.keys.add(key)
     if (this.keys.size === sizeBefore) return false
@@ -80,7 +80,7 @@ export class Visited {
   }
 
   /** Two words of `stateId`, two of `lowWord`, the words from `lowWord` to `highWord`, the optional words. */
-  private key(stateId: number): string {
+  private encodeKey(stateId: number): string {
     const { keyBuffer, placedBits } = this
     keyBuffer[0] = stateId
     keyBuffer[1] = stateId >>> 16

@@ -57,22 +57,22 @@ export class StateMachine implements StateMachineView {
   private historyHash = 0
   private registers: Array<number> = []
   private sessions = new Map<number, Session>()
-  /** One digest per index, from that of the last installed snapshot (`firstDigestIndex`). */
+  /** One digest per index, starting at `firstDigestIndex`: the index of the last installed snapshot. */
   private digests: Array<number> = []
   private firstDigestIndex: LogIndex = 0
 
-  constructor(contents: SnapshotData) {
-    this.install(contents)
+  constructor(snapshot: SnapshotData) {
+    this.install(snapshot)
   }
 
-  install(contents: SnapshotData): void {
-    this.appliedIndex = contents.appliedIndex
-    this.historyHash = contents.historyHash
-    this.registers = [...contents.registers]
-    this.sessions = new Map(contents.sessions)
+  install(snapshot: SnapshotData): void {
+    this.appliedIndex = snapshot.appliedIndex
+    this.historyHash = snapshot.historyHash
+    this.registers = [...snapshot.registers]
+    this.sessions = new Map(snapshot.sessions)
     this.digest = computeDigest(this.historyHash, this.registers)
     this.digests = [this.digest]
-    this.firstDigestIndex = contents.appliedIndex
+    this.firstDigestIndex = snapshot.appliedIndex
   }
 
   snapshot(): SnapshotData {
@@ -107,12 +107,11 @@ export class StateMachine implements StateMachineView {
   }
 
   private execute(command: Command): ApplyResult {
-    const { session, seq, key, value } = command
+    const { kind, session, seq, key, value, expected } = command
     const previous = this.sessions.get(session)
     if (previous !== undefined && seq <= previous.seq) {
       return seq === previous.seq ? { tookEffect: false, result: previous.result } : noEffect
     }
-    const { kind, expected } = command
     const succeeds = kind !== "compareAndSet" || this.registers[key] === expected
     // A filler command only adds load.
     if (succeeds && kind !== "filler") this.registers[key] = value
@@ -149,4 +148,5 @@ const computeDigest = (historyHash: number, registers: ReadonlyArray<number>): n
   return digest >>> 0
 }
 
+/** One step of FNV-1a. */
 const mix = (hash: number, bits: number): number => Math.imul(hash ^ bits, 0x01000193)

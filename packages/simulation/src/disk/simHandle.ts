@@ -25,7 +25,7 @@ export const open = (
         : Effect.sync(() => file.write(offset, bytes))
     })
   // A failed sync loses the written sectors: reads still return them, but no later sync persists them.
-  const runSync = (persist: () => void, lose: () => void) =>
+  const syncWithHooks = (persist: () => void, lose: () => void) =>
     Effect.suspend(() => runWithHooks(process, "sync", file.path, () => Effect.sync(persist), lose))
   return {
     size: Effect.suspend(() =>
@@ -34,7 +34,7 @@ export const open = (
     readAt: (offset, length) =>
       runWithHooks(process, "readAt", file.path, () => Effect.succeed(file.read(offset, length))),
     writeAt,
-    sync: runSync(
+    sync: syncWithHooks(
       () => file.sync(),
       () => file.loseWaiting()
     ),
@@ -42,7 +42,7 @@ export const open = (
     writeDurably: (offset, bytes) =>
       Effect.andThen(
         writeAt(offset, bytes),
-        runSync(
+        syncWithHooks(
           () => file.syncWrite(offset, bytes.length),
           () => file.loseWrite(offset, bytes.length)
         )

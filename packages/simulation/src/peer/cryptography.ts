@@ -101,12 +101,15 @@ type Key =
   | KeyAgreement.PrivateKey
   | KeyAgreement.PublicKey
 
+const rawBytesOf = (key: Key) =>
+  Signature.isPrivateKey(key) || Signature.isPublicKey(key)
+    ? Signature.toBytes(key)
+    : KeyAgreement.toBytes(key)
+
 /** Converts a raw key for `node:crypto`, by prepending the fixed DER header of its format. */
 const importKey = Effect.fnUntraced(function* (key: Key) {
   const oidSuffix = oidSuffixes[key.algorithm.name] ?? (yield* dieUnsupported(key.algorithm.name))
-  const bytes = yield* Signature.isPrivateKey(key) || Signature.isPublicKey(key)
-    ? Signature.toBytes(key)
-    : KeyAgreement.toBytes(key)
+  const bytes = yield* rawBytesOf(key)
   const der = (headerHex: string) =>
     ({ key: Buffer.concat([Buffer.from(headerHex, "hex"), bytes]), format: "der" }) as const
   return Signature.isPrivateKey(key) || KeyAgreement.isPrivateKey(key)
@@ -117,6 +120,7 @@ const importKey = Effect.fnUntraced(function* (key: Key) {
     : crypto.createPublicKey({ ...der(`302a300506032b65${oidSuffix}032100`), type: "spki" })
 })
 
+/** The member `x` of a JSON Web Key is the raw public key (RFC 8037). */
 const publicKeyBytesOf = (key: Key) =>
   Effect.map(importKey(key), (keyObject) =>
     Buffer.from(keyObject.export({ format: "jwk" }).x!, "base64url")

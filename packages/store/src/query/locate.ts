@@ -29,7 +29,7 @@ export interface Located {
   readonly prepared: Prepared
 }
 
-/** @category constructors */
+/** Compiles the query unless it is `Prepared`, and looks up its collection. @category constructors */
 export const locate = (state: State, query: Query | Prepared): Located | ReadRefused => {
   const prepared = "_tag" in query ? query : prepare(query)
   if (prepared._tag !== "Prepared") return prepared

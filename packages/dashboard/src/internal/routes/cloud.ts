@@ -48,6 +48,7 @@ export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean)
     const reply = yield* sendData(yield* exchange.readBody(), service).pipe(
       Effect.catchTags({
         ServiceNotFound: ({ message }) => Effect.fail(new Problem(404, message)),
+        // `sendData` fails with this error if the service takes or returns a stream.
         VersionMismatch: ({ message }) =>
           Effect.fail(badRequest(`${message}; "distri call" can call a service with streams`))
       })
@@ -65,16 +66,16 @@ export const faultRoute = ({ perform, status }: Supervisor["Service"]): Route =>
   permissions: [],
   handle: Effect.fnUntraced(function* (exchange) {
     const query = yield* decodeFault(exchange)
-    const target = status().processes.find(({ name }) => name === query.node)
-    const action = target?.actions.find((offered) => offered === query.action)
-    if (target === undefined || action === undefined)
+    const nodeProcess = status().processes.find(({ name }) => name === query.node)
+    const action = nodeProcess?.actions.find((offered) => offered === query.action)
+    if (nodeProcess === undefined || action === undefined)
       return yield* Effect.fail(
         new Problem(
           409,
-          `cannot ${query.action} ${query.node}: it is ${target?.state ?? "unknown"}`
+          `cannot ${query.action} ${query.node}: it is ${nodeProcess?.state ?? "unknown"}`
         )
       )
-    yield* Effect.uninterruptible(perform(target.name, action))
+    yield* Effect.uninterruptible(perform(nodeProcess.name, action))
     yield* exchange.sendJson(JSON.stringify(status()))
   })
 })

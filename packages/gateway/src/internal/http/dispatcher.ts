@@ -1,6 +1,6 @@
 /**
- * The pipeline of an HTTP request: routing, the Host and Origin checks, authentication, body decoding,
- * authorization, and the handler.
+ * The pipeline of an HTTP request: routing, the Host and Origin checks, the CORS preflight, the limit on
+ * concurrent requests, authentication, body decoding, authorization, and the handler.
  */
 import * as Cause from "effect/Cause"
 import { SecureRandom } from "effect/crypto/SecureRandom"
@@ -22,15 +22,15 @@ export const make = Effect.fnUntraced(function* (
   fallback: ((exchange: Exchange) => Effect.Effect<void, Problem>) | undefined,
   settings: Settings
 ) {
-  const observe = yield* makeTelemetryMiddleware
+  const withTelemetry = yield* makeTelemetryMiddleware
   const random = yield* SecureRandom
-  const byPath = new Map(
+  const routesByPath = new Map(
     routes.map(({ path }) => [path, routes.filter((route) => route.path === path)])
   )
   /** Tries the exact path, then the path without its trailing slash, or with `{id}` as its last segment. */
   const routesAt = (path: string) =>
-    byPath.get(path) ??
-    byPath.get(
+    routesByPath.get(path) ??
+    routesByPath.get(
       path.endsWith("/") ? path.slice(0, -1) : `${path.slice(0, path.lastIndexOf("/"))}/{id}`
     )
 
@@ -49,39 +49,41 @@ export const make = Effect.fnUntraced(function* (
     if (isOverLimit && !route?.isUnlimited) return failAtLimit("requestsMax")
     if (route !== undefined) return runRoute(settings.auth, route, exchange)
     const { path, request } = exchange
-    const allow = routesAt(path)
+    const allowedMethods = routesAt(path)
       ?.map(({ method }) => method)
       .join(", ")
-    if (allow === undefined) return fallback?.(exchange) ?? Effect.fail(notFound(path))
+    if (allowedMethods === undefined) return fallback?.(exchange) ?? Effect.fail(notFound(path))
     return Effect.fail(
-      new Problem(405, `${path} takes ${allow}, not ${request.method}`, { headers: { allow } })
+      new Problem(405, `${path} takes ${allowedMethods}, not ${request.method}`, {
+        headers: { allow: allowedMethods }
+      })
     )
   }
 
   const causeToProblem = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
     const failure = cause.reasons.find(Cause.isFailReason)
     if (failure !== undefined) return toProblem(failure.error)
-    const reference = (yield* random.uuidV4()).slice(0, 8)
-    yield* Effect.logError(`the gateway failed to serve a request (${reference})`, cause)
-    return new Problem(500, `the gateway failed; its log has the cause under ${reference}`)
+    const errorId = (yield* random.uuidV4()).slice(0, 8)
+    yield* Effect.logError(`the gateway failed to serve a request (${errorId})`, cause)
+    return new Problem(500, `the gateway failed; its log has the cause under ${errorId}`)
   })
 
   const dispatch: Dispatch = (exchange, isOverLimit) => {
     const { method } = exchange.request
     const routeMethod = method === "HEAD" ? "GET" : method
     const route = routesAt(exchange.path)?.find((route) => route.method === routeMethod)
-    const answered = Effect.catchCause(
+    const respond = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
       (cause) => Effect.flatMap(causeToProblem(cause), (problem) => exchange.sendProblem(problem))
     )
-    return observe(exchange, route, answered)
+    return withTelemetry(exchange, route, respond)
   }
   return dispatch
 })
 
 /**
  * Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload.
- * A route without `permissions` is public.
+ * A route without `permissions` is public, and its handler gets no payload.
  */
 const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
   if (permissions === undefined) return handle(exchange, undefined)

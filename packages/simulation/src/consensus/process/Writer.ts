@@ -1,8 +1,8 @@
 /**
  * Persists the batches (Raft's atomic disk writes) of a simulated node with group commit: batches that arrive
- * during a sync wait for the next sync. A batch's `afterPersist` messages are sent only once it is durable
- * (RA11). A batch without `mustSync` is confirmed (reported to Raft as durable) at once if all earlier
- * batches are confirmed.
+ * during a sync wait for the next sync. After its sync, a batch is confirmed: its `afterPersist` messages are
+ * sent (RA11), and Raft gets the event `Persisted`. If all earlier batches are confirmed, a batch without
+ * `mustSync` is confirmed at once, and stays unsynced until a later batch starts a sync.
  */
 import type { Batch } from "@distri/raft/Output"
 import type { Process } from "../Process.ts"
@@ -45,15 +45,15 @@ export class Writer {
     const { process } = this
     if (process.crashIfDue("beforeSync")) return
     this.isSyncing = false
-    const syncedBatches: Array<Batch> = []
+    const batchesToConfirm: Array<Batch> = []
     for (let remaining = count; remaining > 0; remaining--) {
       const batch = process.disk.syncOne()
       process.cloud.emit({ _tag: "Synced", node: process, batch })
-      if (batch.batch > this.lastConfirmedBatch) syncedBatches.push(batch)
+      if (batch.batch > this.lastConfirmedBatch) batchesToConfirm.push(batch)
     }
     if (process.crashIfDue("afterSync")) return
-    if (process.cloud.profile.mergesBatches) this.confirmMerged(syncedBatches)
-    else for (const batch of syncedBatches) if (!this.confirm(batch)) return
+    if (process.cloud.profile.mergesBatches) this.confirmMerged(batchesToConfirm)
+    else for (const batch of batchesToConfirm) if (!this.confirm(batch)) return
     if (this.lastWrittenBatch > this.lastConfirmedBatch) this.startSync()
   }
 

@@ -16,7 +16,7 @@ export const pathOf = ({ directory }: Folder, name: string): string => `${direct
 /** A segment (one file of the write-ahead log) is named after the sequence number of its first record. */
 export const segmentName = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
 
-/** `reference` is the name by which the log refers to the snapshot. */
+/** `reference` is the snapshot's id. */
 export const snapshotName = (reference: string): string => `snapshot-${reference}.snap`
 
 /**
@@ -57,8 +57,9 @@ export const replaceFile = Effect.fnUntraced(function* (
   name: string,
   bytes: Uint8Array
 ) {
-  const tempPath = pathOf(folder, `${name}.part`)
-  yield* removeFile(folder, `${name}.part`)
+  const tempName = `${name}.part`
+  const tempPath = pathOf(folder, tempName)
+  yield* removeFile(folder, tempName)
   yield* Effect.scoped(
     Effect.gen(function* () {
       const file = yield* folder.disk.open(tempPath, "create")
