@@ -29,7 +29,7 @@ export const cpuByProcess: ReadonlyArray<Metric> = [
   { name: "broker", compute: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 
-/** The parts of `cpu`, for contenders of up to three nodes. A lone node is shown in the leader's column. */
+/** CPU time per operation of the client and up to three nodes. A lone node counts as the leader. */
 export const cpuByNode: ReadonlyArray<Metric> = [
   clientCpu,
   ...["leader", "2nd node", "3rd node"].map((name, index) => ({
@@ -44,5 +44,8 @@ export const cpuByNode: ReadonlyArray<Metric> = [
  */
 export const nodesCpuUs = ({ leader, server }: MeasuredRun): ReadonlyArray<number> =>
   Object.entries(server.cpuUsByProgram)
-    .toSorted(([a, aUs], [b, bUs]) => Number(b === leader) - Number(a === leader) || bUs - aUs)
+    .toSorted(
+      ([aName, aUs], [bName, bUs]) =>
+        Number(bName === leader) - Number(aName === leader) || bUs - aUs
+    )
     .map(([, us]) => us)

@@ -13,7 +13,7 @@ export const memoryBudgets = (heapBytes = Infinity) => {
   return {
     /**
      * The database's state. Less than half of the heap, because a node that installs a snapshot from the
-     * leader keeps its old state until the new one is complete.
+     * leader keeps its old state until the new one is complete. A very small heap gives it a sixteenth.
      */
     database: Math.max(0.4 * (heapBytes - baselineHeapBytes), heapDividedBy(16)),
     /** Recent changes to documents, from which a watch (a change stream) can resume. */

@@ -38,6 +38,14 @@ export const actionsByState: Readonly<Record<ProcessState, ReadonlyArray<Action>
   cut: ["reconnect"]
 }
 
+const stateAndSignalByAction = {
+  kill: ["killed", "SIGKILL"],
+  pause: ["paused", "SIGSTOP"],
+  resume: ["running", "SIGCONT"],
+  cut: ["cut", undefined],
+  reconnect: ["running", undefined]
+} as const
+
 const restartGraceMs = 30_000
 
 export class LocalCloud {
@@ -55,13 +63,14 @@ export class LocalCloud {
 
   stop(node: LocalNode, graceMs: number): Effect.Effect<unknown> {
     return Effect.suspend(() => {
+      // A paused process cannot handle the SIGTERM that `stop` sends.
       if (node.state === "paused") node.process!.signal("SIGCONT")
       node.state = "stopping"
       return node.process?.stop(graceMs) ?? Effect.void
     })
   }
 
-  /** Returns without waiting until the node is ready. */
+  /** Stops the node's process, if it has one, and starts a new one. Does not wait until it is ready. */
   restart(node: LocalNode): Effect.Effect<unknown> {
     const { addresses, dataFolder, log, main, scope } = this.#options
     const env = {
@@ -81,15 +90,7 @@ export class LocalCloud {
 
   perform(node: LocalNode, action: Action): Effect.Effect<unknown> {
     if (action === "start") return this.restart(node)
-    const [state, signal] = (
-      {
-        kill: ["killed", "SIGKILL"],
-        pause: ["paused", "SIGSTOP"],
-        resume: ["running", "SIGCONT"],
-        cut: ["cut", undefined],
-        reconnect: ["running", undefined]
-      } as const
-    )[action]
+    const [state, signal] = stateAndSignalByAction[action]
     return Effect.sync(() => {
       if (signal) node.process?.signal(signal)
       this.#setState(node, state)
@@ -117,15 +118,18 @@ export class LocalCloud {
   /** Marks the node as running once it is ready, and as failed if `child` exits unexpectedly. */
   #monitor(node: LocalNode, child: ProgramProcess) {
     const { awaitReady, log } = this.#options
-    const warn = Effect.sync(() => {
+    const warnIfSlow = Effect.sync(() => {
       node.problem = `${node.name} is not ready at ${node.address} yet. Does the program pass "await DistriNode.settings()" to CloudNode.layer?`
       log("dev", node.problem)
     }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
-    const ready = Effect.map(Effect.raceFirst(awaitReady(node.address), warn), () => {
-      if (node.process === child && node.state === "starting") this.#setState(node, "running")
-    })
+    const markRunningWhenReady = Effect.map(
+      Effect.raceFirst(awaitReady(node.address), warnIfSlow),
+      () => {
+        if (node.process === child && node.state === "starting") this.#setState(node, "running")
+      }
+    )
     return Effect.map(
-      Effect.raceFirst(child.exited, Effect.andThen(ready, Effect.never)),
+      Effect.raceFirst(child.exited, Effect.andThen(markRunningWhenReady, Effect.never)),
       (status) => {
         if (node.process !== child || node.state === "stopping" || node.state === "killed") return
         const summary = `${node.name} exited (${status}). It starts again when the program changes.`

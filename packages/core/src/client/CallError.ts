@@ -75,9 +75,9 @@ export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceErr
  *
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
- * - Ran and failed: `ServiceError` for a declared error, `ServiceFailed` for a defect.
+ * - Ran and failed: `ServiceError` for a typed error in a call by name, `ServiceFailed` for a defect.
  * - May have run: `UnknownOutcome`.
- * - `DeadlineExceeded` and `VersionMismatch` report whether the call started.
+ * - `DeadlineExceeded` and `VersionMismatch` report in `started` whether the handler may have run.
  *
  * @category models
  * @since 0.1.0

@@ -49,6 +49,8 @@ export interface DeleteAllOptions {
  * Each write takes effect atomically, so concurrent writes do not lose each other's changes. An update fails
  * with `InvalidDocument` if it would make a document violate the schema.
  *
+ * `E` is the additional error type of the underlying `Documents`. `When` is the type of `returning`.
+ *
  * @category models
  */
 export interface CollectionWrites<S extends DocumentSchema, E> {
@@ -124,6 +126,7 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
     options?: SelectOptions<S["Encoded"]> & WriteOptions
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, WriteError | DocumentDecodeError | E>
 
+  /** Builds writes for a batch, without executing them. */
   readonly operations: Operations<S>
 }
 
@@ -141,7 +144,7 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
  * })
  * ```
  *
- * An operation fails with `InvalidDocument` if its values do not fit the schema.
+ * Building an operation fails with `InvalidDocument` if its values do not fit the schema.
  *
  * @category models
  * @since 0.1.0

@@ -3,7 +3,8 @@
  *
  * "By name" below describes an untyped call of a service by its name. Its data is JSON and its first
  * parameter is usually the collection: `sendDataWithParams(json, "AddDocument", ["catalog"])`. Replies are
- * JSON; a date is `{"$date": ms}` and bytes are `{"$bytes": base64}`.
+ * JSON; a date is `{"$date": ms}` and bytes are `{"$bytes": base64}`. A service's option `bytes` converts
+ * such calls.
  *
  * Typed callers use `Client.collection` and `Client.documents`, which call these services.
  *
@@ -119,7 +120,7 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
 }) {}
 
 /**
- * Deletes every match; `{}` matches all. By name: data is the filter.
+ * Deletes every match, up to `limit`; `{}` matches all. By name: data is the filter.
  *
  * @category protocols
  * @since 0.1.0
@@ -293,19 +294,19 @@ export class DatabaseServices extends RpcGroup.make(
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
       const database = hideSystemCollections(yield* Database)
-      const { documents, getAll, getNow, poll } = database
+      const { documents, getAll, getNow, poll: pollWatch } = database
       const { execute, executeAll, openSession } = makeWriteHandlers(database)
 
-      const executeForId = (operation: UserOperation) =>
+      const executeReturningId = (operation: UserOperation) =>
         Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
       return DatabaseServices.of({
         ...makeHandlersV2(database),
         ...(yield* makeQueryHandlers(database)),
         CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
         DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
-        AddDocument: (payload) => executeForId({ _tag: "AddDocument", ...payload }),
+        AddDocument: (payload) => executeReturningId({ _tag: "AddDocument", ...payload }),
         UpdateDocument: ({ collection, document }) =>
-          executeForId(JsonApi.upsertOperation(collection, document)),
+          executeReturningId(JsonApi.upsertOperation(collection, document)),
         DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
         OpenSession: openSession,
         ExecuteAll: executeAll,
@@ -335,7 +336,8 @@ export class DatabaseServices extends RpcGroup.make(
         // `describe` is optional in `Documents`, but `hideSystemCollections` always defines it.
         "distri/DescribeCollection": ({ collection }) =>
           serveRead((timeoutOption) => documents.describe!(collection, timeoutOption)),
-        Watch: (request) => Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable)
+        Watch: (request) =>
+          Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
       })
     })
   )

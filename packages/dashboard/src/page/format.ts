@@ -19,9 +19,12 @@ export const bytes = (count: number) => {
   return count < 1e6 ? `${number(count / 1e3)} kB` : `${(count / 1e6).toFixed(1)} MB`
 }
 
+const minuteMs = 60_000
+const hourMs = 60 * minuteMs
+
 export const duration = (ms: number) => {
-  if (ms < 240_000) return `${Math.round(ms / 1000)} s`
-  return ms < 7_200_000 ? `${number(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
+  if (ms < 4 * minuteMs) return `${Math.round(ms / 1000)} s`
+  return ms < 2 * hourMs ? `${number(ms / minuteMs)} min` : `${number(ms / hourMs)} h`
 }
 
 /** The local time of day, as HH:MM:SS. */

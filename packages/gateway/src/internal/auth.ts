@@ -48,10 +48,10 @@ export const make = ({
           return user
         }),
   denialReason: (user, permission) => {
-    const isAllowed: unknown = authorize(user, permission)
+    const decision: unknown = authorize(user, permission)
     // A promise or an effect is truthy, and must not grant access by accident.
-    if (isAllowed && isAllowed !== true) throw new TypeError("authorize must return true or false")
-    return isAllowed ? undefined : `this user may not ${permission.action} ${permission.name}`
+    if (decision && decision !== true) throw new TypeError("authorize must return true or false")
+    return decision ? undefined : `this user may not ${permission.action} ${permission.name}`
   }
 })
 

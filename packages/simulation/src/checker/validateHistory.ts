@@ -6,22 +6,22 @@ export const validateHistory = (
   history: ReadonlyArray<Operation<unknown, unknown>>
 ): string | undefined => {
   for (const { client, called, returned } of history) {
-    // The condition is negated so that NaN is rejected too.
-    if (!(called > -Infinity && called < Infinity && returned >= called)) {
+    const isInterval = Number.isFinite(called) && returned >= called
+    if (!isInterval) {
       return `an operation of client ${client} is called at ${called} and returns at ${returned}`
     }
   }
   const sorted = history.toSorted(
     (left, right) => left.called - right.called || (left.returned < right.returned ? -1 : 1)
   )
-  const busyUntil = new Map<string, number>()
+  const lastReturnByClient = new Map<string, number>()
   for (const { client, called, returned } of sorted) {
-    const lastReturn = busyUntil.get(client) ?? -Infinity
+    const lastReturn = lastReturnByClient.get(client) ?? -Infinity
     if (called < lastReturn) {
       return `client ${client} calls at ${called}, before its last call returned at ${lastReturn}`
     }
     // If the client gave up, `returned` is Infinity. It may call again while that operation is pending.
-    if (returned < Infinity) busyUntil.set(client, returned)
+    if (returned < Infinity) lastReturnByClient.set(client, returned)
   }
   return undefined
 }

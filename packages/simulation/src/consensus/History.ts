@@ -10,8 +10,9 @@ import type { LogIndex } from "@distri/raft/LogIndex"
  */
 export interface Operation {
   readonly client: number
-  /** Each client has one session. `seq` numbers its writes from 1, and is 0 for reads. */
+  /** Each client has one session. */
   readonly session: number
+  /** 0 for a read. The other operations of a session are numbered from 1. */
   readonly seq: number
   readonly kind: "write" | "compareAndSet" | "read"
   readonly key: number
@@ -28,14 +29,14 @@ export interface Operation {
   returnedAt: number | undefined
   /** For a read, the value. For a compareAndSet, 1 on success and 0 otherwise. For a write, 1. */
   result: number | undefined
-  /** The log index of a write, or the index at which a read was served. */
+  /** The index of the operation's log entry. For a read, the index at which it was served. */
   index: LogIndex | undefined
 }
 
 /** Records operations. Calls and replies are numbered consecutively, so no two are simultaneous. */
 export class History {
   readonly operations: Array<Operation> = []
-  /** The highest log index of a write whose client has received the reply. */
+  /** The highest log index of a write or compareAndSet whose client has received the reply. */
   acknowledgedIndex: LogIndex = 0
   private nextTimestamp = 0
 

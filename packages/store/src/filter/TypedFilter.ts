@@ -32,8 +32,8 @@ export type FilterOf<Doc> = {
 }
 
 /**
- * A condition on a field of type `V`: an object of operators, or a value that the field must equal or, if
- * it is an array, contain.
+ * A condition on a field of type `V`: an object of operators, or a value that the field must equal. An
+ * array field also matches if it contains the value.
  *
  * @category models
  * @since 0.1.0
@@ -55,6 +55,7 @@ export type OperatorsOf<V> = {
   readonly $gte?: RangeOperand<V | ElementOf<V>>
   readonly $lt?: RangeOperand<V | ElementOf<V>>
   readonly $lte?: RangeOperand<V | ElementOf<V>>
+  /** Matches a string that begins with the operand. */
   readonly $prefix?: TextOperand<V>
   /** Like `$prefix`, but ignores case and accents. */
   readonly $startsWith?: TextOperand<V>
@@ -62,7 +63,7 @@ export type OperatorsOf<V> = {
   readonly $contains?: TextOperand<V>
   readonly $all?: ReadonlyArray<Operand<V>>
   readonly $size?: [Extract<V, List>] extends [never] ? never : number
-  readonly $elemMatch?: ElementTest<ElementOf<V>>
+  readonly $elemMatch?: ElemMatchOperand<ElementOf<V>>
   readonly $exists?: boolean
   readonly $type?: TypeName | ReadonlyArray<TypeName>
   readonly $not?: OperatorsOf<V>
@@ -117,7 +118,7 @@ type RangeOperand<V> = V extends number
       ? boolean
       : Extract<V, Date | Uint8Array>
 
-type ElementTest<Item> = [Item] extends [never]
+type ElemMatchOperand<Item> = [Item] extends [never]
   ? never
   : | OperatorsOf<Item>
     | ([Exclude<Item, Leaf | List>] extends [never] ? never : FilterOf<Exclude<Item, Leaf | List>>)

@@ -37,6 +37,7 @@ export class BatchScheduler {
   readonly #flush: () => void
   readonly #hasPending: () => boolean
   readonly #requests = new Set<Fiber.Fiber<unknown, unknown>>()
+  /** True while an `onExit` runs that `track` will follow with a flush. */
   #willFlushAfterExit = false
 
   constructor(flush: () => void, hasPending: () => boolean) {
@@ -65,9 +66,9 @@ export class BatchScheduler {
     const isAsync = request.pollUnsafe() === undefined
     request.addObserver((exit) => {
       this.#requests.delete(request)
-      const isOnlyOperation =
+      const wasOnlyOperation =
         this.#requests.size === 0 && operations.length === 1 && !this.#hasPending()
-      this.#willFlushAfterExit = isOnlyOperation && isAsync
+      this.#willFlushAfterExit = wasOnlyOperation && isAsync
       onExit(exit)
       if (!this.#willFlushAfterExit) return
       this.#willFlushAfterExit = false

@@ -41,6 +41,7 @@ export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles
     referenced: state ? retainedSnapshots(state) : [],
     pending: []
   }
+  /** Gives concurrent writes of one snapshot separate temporary files. */
   let tempFileCount = 0
 
   const updateRetention = Effect.fnUntraced(function* (next: SnapshotRetention) {
@@ -134,7 +135,7 @@ export const findCorruption = (folder: Folder, expected: StoredSnapshot) => {
   )
 }
 
-/** Returns undefined if the file is damaged. */
+/** Returns undefined if the footer is invalid or does not match the file's size. Checks no chunk. */
 const readFooter = Effect.fnUntraced(function* (file: DiskFile) {
   const size = yield* file.size
   const at = Math.max(0, size - Layout.footerBytes)
@@ -154,7 +155,8 @@ const readChunks = (file: DiskFile, reference: string, dataSize: number, offset:
       if (!Layout.isChunkIntact(chunk, index, length)) {
         return yield* failCorrupt(reference, `chunk ${index}`)
       }
-      const data = chunk.subarray(Layout.checksumBytes + from - index * Layout.chunkBytes)
+      const skippedBytes = from - index * Layout.chunkBytes
+      const data = chunk.subarray(Layout.checksumBytes + skippedBytes)
       return [[data], Option.some(from + data.length)] as const
     })
   )
@@ -192,7 +194,7 @@ const writeFile = <E>(
     const footer = yield* writeChunks(file, data)
     yield* verifySnapshot(footer, expected)
     yield* Effect.uninterruptible(
-      Effect.mapError(syncAndRename(folder, file, name, tempName), toWriteError)
+      Effect.mapError(syncAndRename(folder, file, tempName, name), toWriteError)
     )
     return footer
   }).pipe(
@@ -203,31 +205,32 @@ const writeFile = <E>(
 const syncAndRename = Effect.fnUntraced(function* (
   folder: Folder,
   file: DiskFile,
-  name: string,
-  tempName: string
+  tempName: string,
+  name: string
 ) {
   yield* file.sync
   yield* folder.disk.rename(pathOf(folder, tempName), pathOf(folder, name))
   yield* folder.disk.syncDirectory(folder.directory)
 })
 
+/** Writes the chunks and then the footer, which it returns. */
 const writeChunks = Effect.fnUntraced(function* <E>(
   file: DiskFile,
   data: Stream.Stream<Uint8Array, E>
 ) {
   const hash = Sha256.make()
   const chunk = new Uint8Array(Layout.checksumBytes + Layout.chunkBytes)
-  let chunkOffset = Layout.checksumBytes
+  let filledBytes = Layout.checksumBytes
   let chunksWritten = 0
   let fileOffset = 0
 
   const flush = Effect.fnUntraced(function* () {
-    const contents = chunk.subarray(0, chunkOffset)
+    const contents = chunk.subarray(0, filledBytes)
     Layout.writeChunkChecksum(contents, chunksWritten)
     yield* file.writeAt(fileOffset, contents)
-    fileOffset += chunkOffset
+    fileOffset += filledBytes
     chunksWritten += 1
-    chunkOffset = Layout.checksumBytes
+    filledBytes = Layout.checksumBytes
     if (chunksWritten % unsyncedChunksMax === 0) yield* file.sync
   }, Effect.mapError(toWriteError))
 
@@ -236,15 +239,15 @@ const writeChunks = Effect.fnUntraced(function* <E>(
     Effect.fnUntraced(function* (bytes: Uint8Array) {
       hash.update(bytes)
       for (let from = 0; from < bytes.length;) {
-        const length = Math.min(bytes.length - from, chunk.length - chunkOffset)
-        chunk.set(bytes.subarray(from, from + length), chunkOffset)
-        chunkOffset += length
+        const length = Math.min(bytes.length - from, chunk.length - filledBytes)
+        chunk.set(bytes.subarray(from, from + length), filledBytes)
+        filledBytes += length
         from += length
-        if (chunkOffset === chunk.length) yield* flush()
+        if (filledBytes === chunk.length) yield* flush()
       }
     })
   )
-  if (chunkOffset > Layout.checksumBytes) yield* flush()
+  if (filledBytes > Layout.checksumBytes) yield* flush()
   const footer = {
     bytes: fileOffset - Layout.checksumBytes * chunksWritten,
     digest: Layout.hex(hash.digest())

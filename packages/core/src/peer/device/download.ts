@@ -62,7 +62,7 @@ export const download = Effect.fnUntraced(function* (
       Stream.mapError((error) =>
         error._tag === "ContentDamaged"
           ? error
-          : ({ _tag: "TransferFailed", peerConnection, reason: error.message } as const)
+          : ({ _tag: "TransferFailed", peer: peerConnection.name, reason: error.message } as const)
       ),
       Stream.runForEach(({ bytes, offset }) =>
         Effect.map(partialFile.writeAt(offset, bytes), () => report(offset + bytes.length))
@@ -83,13 +83,14 @@ export const download = Effect.fnUntraced(function* (
       emptyAttempts = (yield* partialFile.size) > from ? 0 : emptyAttempts + 1
       if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
-          peer: failure.peerConnection.name,
+          peer: failure.peer,
           tried: [{ way: route, why: failure.reason }]
         })
     }
   })
 
-  // If the owner reports damage, the file stays incomplete, and `cache.fill` finds that its hash is wrong.
+  // If the owner reports damage or sends a chunk of the wrong length, the file stays incomplete, and
+  // `cache.fill` finds that its hash is wrong.
   const tryDownload = cache.fill(terms, (partialFile) =>
     Effect.catchTag(downloadRemainder(partialFile), "ContentDamaged", () => Effect.void)
   )
@@ -129,7 +130,7 @@ const streamChunks = (
     const length = Math.min(chunkBytes, terms.bytes - offset)
     return Effect.succeed(length > 0 ? ([{ offset, length }, offset + length] as const) : undefined)
   })
-  // Failures are emitted in order too, so that the chunks before a failed one are kept.
+  // `Effect.exit` makes a failure wait for its turn, so that the chunks before a failed one are kept.
   return Stream.flattenEffect(
     Stream.mapEffect(ranges, (range) => Effect.exit(fetchChunk(range)), {
       concurrency: chunksInFlight

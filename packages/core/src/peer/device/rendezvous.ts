@@ -4,8 +4,8 @@
  *
  * Each peer dials all addresses of the other, so a direct connection needs only one of them to be
  * reachable. If there is no connection after a second, both dial the relay, a node that forwards their
- * frames. On every route, the other end's key is verified before any data is sent (PT1). The dialling end
- * then sends `session`, the random id by which the listener finds the matching attempt.
+ * frames. On every route, the other end's key is verified before any data is sent (PT1). On a direct route,
+ * the dialling end then sends `session`, the random id by which the listener finds the matching attempt.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function* ({
   direct = true,
   listen = "0.0.0.0:0"
 }: PeerOptions) {
-  const transport = yield* PeerTransport
+  const peerTransport = yield* PeerTransport
   const nodeTransport = yield* Transport
   const listenAddress = yield* Effect.fromResult(Address.parse(listen))
   const pendingAttempts = new Map<string, ConnectAttempt>()
@@ -52,17 +52,17 @@ export const make = Effect.fnUntraced(function* ({
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
     connection.limitNext?.(sessionFrameBytesMax)
-    const [session, accepted] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
+    const [session, afterSession] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
     if (attempt !== undefined)
-      yield* attempt.onConnection(yield* verifyPeer(accepted, attempt), "direct")
+      yield* attempt.onConnection(yield* verifyPeer(afterSession, attempt), "direct")
   })
   const listOwnAddresses = direct
     ? yield* startListener(listenAddress, advertise, accept)
     : () => []
 
   const dial = Effect.fnUntraced(function* (attempt: ConnectAttempt, address: Address.Address) {
-    const connection = yield* verifyPeer(yield* transport.dial(address), attempt)
+    const connection = yield* verifyPeer(yield* peerTransport.dial(address), attempt)
     yield* connection.send(utf8(attempt.session))
     yield* attempt.onConnection(connection, "direct")
   }, Effect.scoped)
@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function* ({
   const dialRelay = Effect.fnUntraced(function* (attempt: ConnectAttempt, relay: Address.Address) {
     const openTunnel = Effect.flatMap(
       joinRelay(nodeTransport, relay, attempt.session),
-      (relayConnection) => transport.tunnel(relayConnection, attempt.side)
+      (relayConnection) => peerTransport.tunnel(relayConnection, attempt.side)
     )
     yield* attempt.onConnection(
       yield* verifyPeer(yield* Effect.timeout(openTunnel, openTimeout), attempt),
@@ -104,8 +104,9 @@ export const make = Effect.fnUntraced(function* ({
       addresses: remoteAddresses,
       relay
     }: Pick<ConnectRequest, "addresses" | "relay">): Effect.Effect<PeerUnreachable["tried"]> => {
+      const mayConnectDirectly = direct && remoteAddresses.length > 0
       const dialRelayUnlessConnected = Effect.timeoutOrElse(connected.await, {
-        duration: direct && remoteAddresses.length > 0 ? relayDelay : 0,
+        duration: mayConnectDirectly ? relayDelay : 0,
         orElse: () => dialRelay(attempt, relay)
       })
       const routes = [
@@ -127,7 +128,7 @@ const startListener = Effect.fnUntraced(function* (
   advertise: PeerOptions["advertise"],
   accept: (connection: Connection) => Effect.Effect<void, Error>
 ) {
-  const transport = yield* PeerTransport
+  const peerTransport = yield* PeerTransport
   const advertised = yield* Effect.fromResult(Address.seeds(advertise ?? []))
   const undiallable = advertised.find(
     (address) => !isRoutable(address) && !Address.isLoopback(address)
@@ -137,10 +138,10 @@ const startListener = Effect.fnUntraced(function* (
       text: undiallable,
       issue: "peers dial only the IP address of a machine"
     })
-  const listener = yield* transport.listen(listenAddress)
+  const listener = yield* peerTransport.listen(listenAddress)
   yield* Effect.forkScoped(listener.run(accept))
   return () =>
-    (advertise === undefined ? transport.addressesOf(listener.address) : advertised).slice(
+    (advertise === undefined ? peerTransport.addressesOf(listener.address) : advertised).slice(
       0,
       addressesMax
     )

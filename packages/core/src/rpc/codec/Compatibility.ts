@@ -131,12 +131,12 @@ class Comparison {
       all: mismatchAt("all", descriptions),
       some: mismatchAt("some", descriptions)
     }
-    const readers = membersOf(this.#reader, readerIndex)
-    // A result that starts with `atThisPath.all` means that the two members are unrelated types.
+    const readerMembers = membersOf(this.#reader, readerIndex)
+    // If the first mismatch of two members is `atThisPath.all`, they are unrelated types.
     const perMember = membersOf(this.#writer, writerIndex).map(
-      (member) =>
-        readers
-          .map((reader) => this.#compareMembers(member, reader, atThisPath))
+      (writerMember) =>
+        readerMembers
+          .map((readerMember) => this.#compareMembers(writerMember, readerMember, atThisPath))
           .toSorted((one, other) => worstRank(one) - worstRank(other))
           .find((mismatches) => mismatches[0] !== atThisPath.all) ?? [atThisPath.all]
     )
@@ -173,10 +173,10 @@ class Comparison {
     )
     // The reader parses the string (`decoded`), but the writer may send any text.
     const mayFailToParse = readerType.decoded !== undefined && writerType.decoded === undefined
-    const compareIfBothHave = (part: "decoded" | "keys") =>
-      writerType[part] === undefined || readerType[part] === undefined
+    const compareIfBothHave = (child: "decoded" | "keys") =>
+      writerType[child] === undefined || readerType[child] === undefined
         ? []
-        : this.#compareTypes(writerType[part], readerType[part]).map(capAtSome)
+        : this.#compareTypes(writerType[child], readerType[child]).map(capAtSome)
     return [
       ...(areChecksImplied && !mayFailToParse ? [] : [atThisPath.some]),
       ...compareIfBothHave("decoded"),
@@ -216,25 +216,29 @@ class Comparison {
   }
 
   #compareField(
-    writer: Field | undefined,
-    reader: Field | undefined,
-    mayDrop: boolean
+    writerField: Field | undefined,
+    readerField: Field | undefined,
+    readerDropsUnknownFields: boolean
   ): Mismatches {
-    const atThisPath = (severity: Severity) =>
+    const fieldMismatch = (severity: Severity) =>
       mismatchAt(severity, {
-        writerType: describeField(this.#writer, writer),
-        readerType: describeField(this.#reader, reader)
+        writerType: describeField(this.#writer, writerField),
+        readerType: describeField(this.#reader, readerField)
       })
-    if (writer === undefined) return reader?.isOptional === false ? [atThisPath("all")] : []
-    if (reader === undefined)
-      return [atThisPath(mayDrop ? "ignored" : writer.isOptional ? "some" : "all")]
-    const mismatches = this.#compareTypes(writer.type, reader.type)
-    if (!writer.isOptional) return mismatches
-    if (reader.isOptional) return mismatches.map(capAtSome)
-    // The writer may omit a required field. If any value can pass, only that is reported at the field's path.
+    if (writerField === undefined)
+      return readerField?.isOptional === false ? [fieldMismatch("all")] : []
+    if (readerField === undefined) {
+      if (readerDropsUnknownFields) return [fieldMismatch("ignored")]
+      return [fieldMismatch(writerField.isOptional ? "some" : "all")]
+    }
+    const mismatches = this.#compareTypes(writerField.type, readerField.type)
+    if (!writerField.isOptional) return mismatches
+    if (readerField.isOptional) return mismatches.map(capAtSome)
+    // The writer may omit a field that the reader requires. Unless the types always fail, that mismatch
+    // replaces the others at the field's own path.
     return alwaysFails(mismatches)
       ? mismatches
-      : [atThisPath("some"), ...mismatches.filter(({ path }) => path !== "")]
+      : [fieldMismatch("some"), ...mismatches.filter(({ path }) => path !== "")]
   }
 }
 
@@ -276,6 +280,7 @@ const membersOf = ({ types }: Shape, index: number): ReadonlyArray<Type> => {
 /** The kinds that arrive unchanged if the reader's type is `unknown`. */
 const jsonKinds = ["unknown", "string", "number", "boolean", "null"]
 
+/** `name` is that of a bound, such as `minimum` or `maxLength`. */
 const isLowerBound = (name: string) => /min/i.test(name)
 
 /** Whether every value that passes the writer's check also passes the reader's. */

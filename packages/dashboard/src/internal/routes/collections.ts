@@ -105,7 +105,8 @@ const stringify = (value: Value) =>
 /** Parses a filter in which dates may be written as `stringify` writes them. */
 const parseFilter = Effect.fnUntraced(
   function* (text: string) {
-    // Inside a JSON string the quotes would be escaped, so this matches only fields.
+    // The pattern cannot match inside a JSON string, where the quotes would be escaped. An invalid date
+    // becomes null, which `fromJson` rejects.
     const withMillis = text.replaceAll(
       /\{\s*"\$date"\s*:\s*"([^"]*)"/g,
       (_, date: string) => `{"$date":${parseDate(date)?.getTime() ?? null}`
@@ -123,7 +124,7 @@ const parseFilter = Effect.fnUntraced(
 
 const show = (value: Value | undefined) => (value === undefined ? "none" : stringify(value))
 
-/** Lists the fields that differ, as in `age: 30 → 31`. Given one side, lists its values: `age: 30`. */
+/** Lists the changed fields, as in `age: 30 → 31`. For an added or deleted document: `age: 30`. */
 const summarize = (before: Fields | undefined, after: Fields | undefined) =>
   Object.keys({ ...before, ...after })
     .flatMap((name) => {

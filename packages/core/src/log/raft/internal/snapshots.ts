@@ -35,8 +35,8 @@ export class Snapshots {
   get latest(): SnapshotMeta | undefined {
     const { snapshot } = this.#options.log
     const isWritten = snapshot.reference !== "" && snapshot.reference !== placeholderReference
-    const isNewer = isWritten && snapshot.index > (this.#lastWritten?.index ?? 0)
-    return isNewer ? snapshot : this.#lastWritten
+    const isNewer = snapshot.index > (this.#lastWritten?.index ?? 0)
+    return isWritten && isNewer ? snapshot : this.#lastWritten
   }
 
   /** Records that the storage holds `snapshot`. */
@@ -74,8 +74,11 @@ export class Snapshots {
    */
   tryOffer({ snapshot: { index, reference }, to }: Snap): boolean {
     const { nowMs, onSnapshotNeeded, transfers } = this.#options
-    if (reference === placeholderReference) onSnapshotNeeded()
-    else transfers.begin(to, index, nowMs())
-    return reference !== placeholderReference
+    if (reference === placeholderReference) {
+      onSnapshotNeeded()
+      return false
+    }
+    transfers.begin(to, index, nowMs())
+    return true
   }
 }
