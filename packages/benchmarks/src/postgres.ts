@@ -9,7 +9,7 @@ import postgres from "postgres"
 import { freePort } from "./freePorts.ts"
 import * as Programs from "./programs.ts"
 
-const connectionsMax = 64
+const poolSize = 64
 const installHint = "apt-get install postgresql"
 
 /** Starts the server, and resolves with its port once it accepts connections. */
@@ -17,21 +17,21 @@ export const servePostgres = async (storage: Programs.Storage): Promise<number> 
   const binFolder = findBinFolder()
   const user = serverUser()
   const folder = Programs.makeTempFolder("postgres", storage, user)
-  const options = { ...user, cwd: folder }
+  const spawnOptions = { ...user, cwd: folder }
   const initdbArgs = ["-D", folder, "-A", "trust", "-U", "benchmark", "-E", "UTF8"]
-  execFileSync(join(binFolder, "initdb"), initdbArgs, { ...options, stdio: "ignore" })
+  execFileSync(join(binFolder, "initdb"), initdbArgs, { ...spawnOptions, stdio: "ignore" })
   const port = await freePort()
   const settings = {
     listen_addresses: "127.0.0.1",
     unix_socket_directories: "",
-    max_connections: String(connectionsMax + 10),
+    max_connections: String(poolSize + 10),
     shared_buffers: "512MB",
     max_wal_size: "8GB",
     ...(storage === "memory" && { fsync: "off" })
   }
   const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
   await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
-    ...options,
+    ...spawnOptions,
     installHint,
     // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
     stopSignal: "SIGINT"
@@ -42,8 +42,8 @@ export const servePostgres = async (storage: Programs.Storage): Promise<number> 
 
 export const version = () => Programs.versionOf(join(findBinFolder(), "postgres"))
 
-/** Opens a pool with a connection per caller: group commit only combines commits of different connections. */
-export const connectPostgres = (port: number, max = connectionsMax) =>
+/** Opens a pool of up to `max` connections. Group commit only combines commits of different connections. */
+export const connectPostgres = (port: number, max = poolSize) =>
   postgres({ host: "127.0.0.1", port, user: "benchmark", database: "postgres", max })
 
 const awaitReady = async (port: number): Promise<void> => {

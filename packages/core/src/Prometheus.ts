@@ -32,7 +32,8 @@ const prometheusName = ({
 }: Metric.Metric.Metadata<unknown, unknown>): string => {
   const total = type === "Counter" || type === "Frequency" ? "_total" : ""
   const unit = unitSuffixes.get(attributes?.["unit"] ?? "") ?? ""
-  return withoutSuffix(withoutSuffix(id.replaceAll(".", "_"), total), unit) + unit + total
+  const baseName = withoutSuffix(withoutSuffix(id.replaceAll(".", "_"), total), unit)
+  return baseName + unit + total
 }
 
 const withoutSuffix = (name: string, suffix: string) =>

@@ -46,6 +46,7 @@ export interface AppResp extends Header {
  */
 export interface Heartbeat extends Header {
   readonly _tag: "Heartbeat"
+  /** The leader's commit index, capped at the last index that the follower has acknowledged. */
   readonly commit: LogIndex
   readonly read: number
 }

@@ -45,6 +45,7 @@ export interface Batch {
 /**
  * Why a proposal or a read was rejected. Nothing was stored.
  *
+ * - `Overloaded`: the leader has too many uncommitted bytes, or too many waiting reads.
  * - `Transferring`: a leadership transfer is in progress.
  * - `ConfChangePending`: an earlier membership change may not be applied yet (RA10).
  * - `InvalidChange`: the membership change cannot be applied to the current configuration.

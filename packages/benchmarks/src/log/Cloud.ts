@@ -40,7 +40,7 @@ export const start = async (
   )
 }
 
-/** Resolves when the node is ready. To restart a stopped node, pass its options again. */
+/** Resolves when the node reports over IPC that it is ready. To restart a node, pass it as `options`. */
 export const startNode = async (
   options: Omit<Node, "process">,
   program = defaultProgram
@@ -60,7 +60,6 @@ export const startNode = async (
   })
   const ready = once(child, "message")
   await Promise.race([earlyExit, ready])
-  earlyExit.catch(() => {})
   return { ...options, process: child }
 }
 

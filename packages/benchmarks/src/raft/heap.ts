@@ -15,11 +15,9 @@ const { values } = parseArgs({
     entries: { type: "string", default: "500000" }
   }
 })
-const [nodes, batchSize, entries] = [values.nodes, values.batch, values.entries].map(Number) as [
-  number,
-  number,
-  number
-]
+const nodes = Number(values.nodes)
+const batchSize = Number(values.batch)
+const entries = Number(values.entries)
 
 const cluster = new Cluster({ nodes })
 const data = makePayload()
@@ -42,7 +40,6 @@ await session.post("HeapProfiler.startSampling", {
 proposeEntries(entries)
 const { profile } = await session.post("HeapProfiler.stopSampling")
 
-const bytesByFunction = new Map<string, number>()
 interface ProfileNode {
   readonly callFrame: {
     readonly functionName: string
@@ -52,6 +49,7 @@ interface ProfileNode {
   readonly selfSize: number
   readonly children: ReadonlyArray<ProfileNode>
 }
+const bytesByFunction = new Map<string, number>()
 const walk = ({ callFrame, selfSize, children }: ProfileNode) => {
   const file = callFrame.url.split("/").slice(-2).join("/")
   const label = `${callFrame.functionName || "(anonymous)"} ${file}:${callFrame.lineNumber + 1}`

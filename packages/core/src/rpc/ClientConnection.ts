@@ -66,8 +66,8 @@ export interface Request {
   /** Whether the request counts toward the node's per-connection limits. If so, it is queued at the limit. */
   readonly countsTowardLimits: boolean
   /**
-   * Called after the node has been silent for 3 s. If it returns true, the request fails so that it can be
-   * retried on another node. If undefined, the request waits as long as the connection is open.
+   * Called after the node has been silent for 3 s. If it returns true, the connection calls `onLost`, which
+   * must cancel the request. If undefined, the request waits as long as the connection is open.
    */
   readonly canRetryElsewhere: (() => boolean) | undefined
   /** Builds the head at the moment the request is sent. */
@@ -102,15 +102,15 @@ export interface ClientConnection {
   /** True if the node's reports (UpdateInfo) list only the services that this process may call. */
   readonly filtersServices: boolean
   /**
-   * Sends a request and returns its id. If the connection is closed, returns `undefined` and calls no
-   * callback.
+   * Sends or queues a request, and returns its id. If the connection is closed, returns `undefined` and calls
+   * no callback.
    */
   readonly send: (request: Request) => number | undefined
   /** Abandons a request, and notifies the node if the request was already sent. */
   readonly cancel: (id: number) => void
   /** Sends Raft messages to the node. Delivery is not acknowledged. */
   readonly sendRaft: (messages: Uint8Array) => Effect.Effect<void, RequestLost>
-  /** Synchronous `sendRaft`. Returns false if the send buffer is full or the connection is closed. */
+  /** Synchronous `sendRaft`. Returns false if the transport cannot take the frame at once. */
   readonly trySendRaft: (messages: Uint8Array) => boolean
   /** Sends the local node's status report. Delivery is not acknowledged. */
   readonly sendReport: (report: UpdateInfo) => Effect.Effect<void, RequestLost>
@@ -203,7 +203,7 @@ type OnReport = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect
 type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
 /**
  * Sends a frame without blocking. The frame consists of the first `headBytes` of `head`, followed by `body`.
- * If the send buffer is full, a forked fiber sends the frame later.
+ * If the transport cannot take the frame at once, a forked fiber sends it.
  */
 type Push = (head: Uint8Array, body?: Uint8Array, headBytes?: number) => void
 
@@ -245,8 +245,8 @@ const startConnection = Effect.fnUntraced(function* (
     upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
   })
   // Lets the transport read a chunk of a large reply directly into that reply's buffer.
-  connection.placeLarge?.((first, bytes) =>
-    pending.bufferForChunk(Wire.chunkRequestId(first), bytes)
+  connection.placeLarge?.((firstPart, restBytes) =>
+    pending.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 
   const closed = yield* Deferred.make<void>()
@@ -272,7 +272,7 @@ const startConnection = Effect.fnUntraced(function* (
 
   const filtersServices = remoteHello.tellsPart === true
   const client = make({ connection, closed, node, pending, protocol, push, filtersServices })
-  // No request has id 0, so this frame only resets the node's idle timeout.
+  // No request has id 0, so interrupting it only resets the node's idle timeout.
   const sendKeepalive = () => push(Wire.encodeInterrupt(0))
   yield* Effect.raceAllFirst([
     Keepalive.closeWhenSilent(client, sendKeepalive, () => lastReceivedMs, nowMs, connection.close),
@@ -325,15 +325,16 @@ const make = ({
     },
     sendReport: (report) =>
       sendIfOpen(() => {
-        const { body, head } = Wire.encodeNode(report, 0)
+        const ageMs = 0
+        const { body, head } = Wire.encodeNode(report, ageMs)
         return connection.send(head, body)
       }),
     sendHeartbeat: sendIfOpen(() => connection.send(Wire.encodeAlive())),
     probe: (service) =>
       sendIfOpen(() => {
-        const [id, probe] = pending.probe()
+        const [id, reply] = pending.probe()
         return Effect.ignore(connection.send(Wire.encodeProbe(id, service))).pipe(
-          Effect.andThen(Deferred.await(probe)),
+          Effect.andThen(Deferred.await(reply)),
           Effect.ensuring(Effect.sync(() => pending.cancelProbe(id)))
         )
       })

@@ -14,11 +14,12 @@ import * as Certificate from "./certificate.ts"
 export interface Credentials {
   readonly context: tls.SecureContext
   /** The public keys of the trusted CAs. */
-  readonly authorities: ReadonlyArray<crypto.KeyObject>
+  readonly caKeys: ReadonlyArray<crypto.KeyObject>
 }
 
 export const nodeUri = "distri:node"
 
+/** A cloud key issues a new node certificate. A client key already contains its certificate. */
 export const make = (key: KeyFile.Key): Credentials => {
   const { authorities, certificate, privateKey } =
     key._tag === "Cloud" ? issueNodeCertificate(key) : key
@@ -33,7 +34,7 @@ export const fromAuthorities = (
   caPems: ReadonlyArray<string>,
   identity: Pick<tls.SecureContextOptions, "cert" | "key"> = {}
 ): Credentials => ({
-  authorities: caPems.map((pem) => new crypto.X509Certificate(pem).publicKey),
+  caKeys: caPems.map((pem) => new crypto.X509Certificate(pem).publicKey),
   context: tls.createSecureContext({
     ...identity,
     ca: [...caPems],
@@ -47,7 +48,7 @@ const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
   const { privateKey } = crypto.generateKeyPairSync("ed25519")
   const [activeCa, ...otherCas] = signers
   const nodeOptions = { subject: privateKey, signer: activeCa, uri: nodeUri, isAuthority: false }
-  // During a key rotation, the other CA cross-signs the active one, because a client key that was issued
+  // During a key rotation, the other CAs cross-sign the active one, because a client key that was issued
   // before the rotation trusts only the old CA.
   const crossSigned = otherCas.map((signer) =>
     Certificate.make({ subject: activeCa, signer, uri: "distri:cloud", isAuthority: true })
@@ -61,7 +62,7 @@ const issueNodeCertificate = ({ signers }: KeyFile.CloudKey) => {
 
 /** Returns the identity in the remote certificate. The handshake has already proved possession of its key. */
 export const proofOf = (
-  { authorities: caKeys }: Credentials,
+  { caKeys }: Credentials,
   certificate: crypto.X509Certificate | undefined
 ): Proof => {
   if (certificate === undefined || !caKeys.some((key) => certificate.verify(key)))

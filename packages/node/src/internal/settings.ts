@@ -47,6 +47,12 @@ export interface Settings {
 
 const defaultNodes = "127.0.0.1:7400"
 
+const readNodes = Effect.gen(function* () {
+  const { DISTRI_NODES = defaultNodes } = yield* Environment
+  const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
+  return yield* Effect.forEach(nodes, (node) => checkDialable("DISTRI_NODES", node))
+})
+
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
   const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF } = yield* Environment
@@ -76,17 +82,12 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
 })
 
 /** The settings of a client: all nodes are seeds, the addresses that it dials first. */
-export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.suspend(
-  () => Effect.map(readNodes, (seeds) => ({ seeds }))
+export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.map(
+  readNodes,
+  (seeds) => ({ seeds })
 )
 
 const settingError = (variable: string, issue: string) => new SettingRefused({ variable, issue })
-
-const readNodes = Effect.gen(function* () {
-  const { DISTRI_NODES = defaultNodes } = yield* Environment
-  const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
-  return yield* Effect.forEach(nodes, (node) => checkDialable("DISTRI_NODES", node))
-})
 
 const parseSelf = (text: string) =>
   Effect.flatMap(orSettingError("DISTRI_SELF", Address.parse(text)), (self) =>
@@ -140,6 +141,7 @@ const isSameHost = (host: string, localHostname: string) => {
   )
 }
 
+/** False if the lookup fails. */
 const resolvesToThisMachine = Effect.fnUntraced(function* (node: Address.Address) {
   const lookup = yield* Lookup
   const { addresses } = yield* LocalMachine

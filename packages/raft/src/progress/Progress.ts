@@ -35,22 +35,23 @@ export class Progress implements ProgressView {
   state: "probe" | "replicate" | "snapshot" = "probe"
   /** The index of the snapshot in flight, or 0. */
   pendingSnapshot: LogIndex = 0
-  /** The follower has responded since the quorum was last checked. */
-  recentActive: boolean
   /**
-   * A probe is in flight, or the window is full. A heartbeat response clears the flag, in case the messages
-   * were lost.
+   * The follower has responded since the quorum was last checked. A member added during a term starts as
+   * active, or a quorum check could fail before it can respond.
+   */
+  recentActive = true
+  /**
+   * A probe is in flight, the window is full, or a snapshot transfer has just ended. A heartbeat response
+   * clears the flag, in case the messages were lost.
    */
   isFlowPaused = false
   isLearner: boolean
   readonly inflights: Inflights
 
-  /** A member added during a term starts as active, or a quorum check could fail before it can respond. */
   constructor(id: IncarnationId, isLearner: boolean, next: LogIndex, limits: InflightLimits) {
     this.id = id
     this.isLearner = isLearner
     this.next = next
-    this.recentActive = true
     this.inflights = new Inflights(limits.inflightMax, limits.inflightMaxBytes)
   }
 
@@ -68,7 +69,7 @@ export class Progress implements ProgressView {
     this.recentActive = false
   }
 
-  /** If a snapshot was sent, assumes that it arrived and probes from the next index. */
+  /** Probes after `match`, or after `pendingSnapshot` if that is higher, assuming that it has arrived. */
   becomeProbe(): void {
     this.next = Math.max(this.match, this.pendingSnapshot) + 1
     this.#become("probe")

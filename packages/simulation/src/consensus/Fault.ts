@@ -38,7 +38,7 @@ export interface Partition extends TemporaryFault {
   readonly nodes: ReadonlyArray<string>
 }
 
-/** Degrades the whole network: more loss, duplication, delay and reordering. */
+/** Degrades the whole network. Its ratios and its delay are added to those of the run's `Profile`. */
 export interface Storm extends TemporaryFault {
   readonly kind: "storm"
   readonly lossRatio: number
@@ -92,7 +92,7 @@ export interface SlowApply extends TemporaryFault {
 export interface InjectedEvent extends ScheduledFault {
   readonly kind: "transfer" | "campaign" | "forgetLeader" | "unreachable"
   readonly node: string
-  /** The target of a leadership `transfer`, or the node that is reported as `unreachable`. */
+  /** The target of a `transfer`, or the node that is reported as `unreachable`. Other kinds do not use it. */
   readonly peer: string
 }
 

@@ -33,12 +33,12 @@ export class Network<Message> {
   private readonly timers: EventHeap
   private readonly profile: Profile
   private readonly deliver: (to: number, message: Message) => void
-  private lossRatio = 0
-  private duplicateRatio = 0
+  private lossRatio: number
+  private duplicateRatio: number
   /** How much active `storm` faults add to the maximum delay of every link. */
   private stormExtraMs = 0
   /** The fraction of messages that are delayed by up to `Profile.stragglerMs`. */
-  private stragglerRatio = 0
+  private stragglerRatio: number
 
   constructor(
     seed: number,
@@ -126,9 +126,9 @@ export class Network<Message> {
   private drawDelayMs(link: Link): number {
     const { delayMinMs: baseMs, delayMaxMs: usualJitterMs, stragglerMs } = this.profile
     const isStraggler = link.random.chance(this.stragglerRatio)
-    const jitterMs =
+    const jitterMaxMs =
       (isStraggler ? stragglerMs : usualJitterMs) + this.stormExtraMs + link.slowLinkExtraMs
-    return baseMs + link.random.next() * jitterMs
+    return baseMs + link.random.next() * jitterMaxMs
   }
 
   private scheduleDelivery(atMs: number, to: number, message: Message): void {

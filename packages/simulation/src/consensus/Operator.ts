@@ -1,7 +1,7 @@
 /**
  * Simulates a human operator who changes the cluster's membership. It works on one plan at a time, proposing
  * steps to the current leader until the plan is complete or times out. Members that lost their disks are
- * replaced first. It skips changes that would leave no quorum of voters that still have their disks, because
+ * removed first. It skips changes that would leave no quorum of voters that still have their disks, because
  * no protocol survives that.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
@@ -72,7 +72,7 @@ export class Operator {
     }
   }
 
-  /** Called when all faults end. Drops all plans. Changes that are already in the log still complete. */
+  /** Starts the liveness phase, and drops all plans. Changes that are already in the log still complete. */
   heal(): void {
     this.plans = []
     this.isLivenessPhase = true
@@ -98,8 +98,8 @@ export class Operator {
     if (leader === undefined) return
     const { configuration } = leader.raft!
     if (configuration.votersOutgoing.length > 0) {
-      // The configuration is joint, and a change without steps leaves it. With `autoLeave` the leader
-      // proposes that change itself, but the operator sometimes does so as well.
+      // A change without steps ends this joint configuration. With `autoLeave` the leader proposes that
+      // change itself, but the operator sometimes does so as well.
       if (!configuration.autoLeave || this.random.chance(0.1)) this.propose(leader, "Auto", [])
       return
     }
@@ -119,8 +119,8 @@ export class Operator {
     for (const { node } of plan.targets) provision(node)
     const { configuration } = leader.raft!
     if (!this.keepsQuorum(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
-    const mayBeJoint = steps.length > 1 || this.random.chance(0.1)
-    const transition = mayBeJoint
+    const drawsTransition = steps.length > 1 || this.random.chance(0.1)
+    const transition = drawsTransition
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
       : "Auto"
     this.propose(leader, transition, steps)
@@ -153,6 +153,7 @@ export class Operator {
     configuration: Configuration,
     lostId: IncarnationId
   ): void {
+    // An id has the form "name/incarnation".
     const nodeName = lostId.split("/")[0]!
     const node = this.cloud.nodeByName(nodeName)!
     if (configuration.voters.includes(lostId)) this.planRejoin(node)
@@ -194,6 +195,7 @@ export class Operator {
     return (
       checksLag &&
       steps.some(({ kind, node }) => {
+        // A node that is not a member yet has no progress, and is not waited for.
         const match = progress.find(({ id }) => id === node)?.match ?? log.lastIndex
         return kind === "AddVoter" && match + catchUpLagMax < log.lastIndex
       })

@@ -58,6 +58,7 @@ export function assert(condition: boolean, expectation: string): asserts conditi
   if (!condition) throw new ContractViolation(expectation)
 }
 
+/** Compares the values as JSON text, so the order of keys matters. */
 export const assertEqual = (actual: unknown, expected: unknown, expectation: string): void => {
   const [actualJson, expectedJson] = [JSON.stringify(actual), JSON.stringify(expected)]
   assert(

@@ -51,7 +51,7 @@ export const faults = <Faults extends FaultPlan | ReadonlyArray<Fault>>(
 ): Faults => planOrList
 
 /**
- * Lists the seeds to run: the `pinned` regression seeds, then as many consecutive seeds as `fresh` says,
+ * Lists the seeds to run, each once: the `pinned` regression seeds, then `fresh` (a count) consecutive seeds,
  * starting at `from` (default 1). The list is deterministic; change `from` to explore other seeds.
  *
  * @category constructors
@@ -104,7 +104,8 @@ const addViolation = (report: Report<any, any>, rule: string, detail: string): R
 
 /**
  * A failed run and its shrunk version: the same failure with as few faults, machines and operations as
- * shrinking could reach. `smallest` is undefined if the cause was outside the simulation.
+ * shrinking could reach. `smallest` is undefined if the run was nondeterministic (SIM1), was woken from
+ * outside the simulation, or did not fail again.
  *
  * @category models
  * @since 0.1.0
@@ -160,9 +161,8 @@ export const search = <Input, Output, Extra = never>(
         seed,
         ...(interleaveOverride === undefined ? {} : { interleave: interleaveOverride })
       }
-      const report = yield* index % determinismCheckInterval === 0
-        ? runTwice(runOptions)
-        : run(runOptions)
+      const checksDeterminism = index % determinismCheckInterval === 0
+      const report = yield* checksDeterminism ? runTwice(runOptions) : run(runOptions)
       if (report.violations.length === 0) continue
       const text = describeFailure(report, replayCommand)
       const smallest = shrinkRun(runOptions, report, shrinkRunsMax)
@@ -173,7 +173,8 @@ export const search = <Input, Output, Extra = never>(
   })
 
 /**
- * Like `run`, but runs the seed twice and reports a violation of determinism (SIM1) if the hashes differ.
+ * Like `run`, but runs the seed twice. If the first run passes and the hashes differ, reports a violation of
+ * determinism (SIM1).
  *
  * @category constructors
  * @since 0.1.0

@@ -39,13 +39,6 @@ const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
 }
 
 /**
- * One call of `simulate` cannot detect a violation of these rules. A fiber that is woken from outside the
- * simulation ("Stray") shows only after the call has returned, and nondeterminism (SIM1) only in a second
- * run.
- */
-const unshrinkableRules = ["Stray", "SIM1"]
-
-/**
  * Searches upwards from 1 round, because short runs are fast. Bisection would not work: a run that passes
  * does not show that all shorter runs pass.
  */
@@ -74,6 +67,13 @@ const shrinkers: ReadonlyArray<Shrinker<FailingRun>> = [
 ]
 
 /**
+ * One call of `simulate` cannot detect a violation of these rules. A fiber that is woken from outside the
+ * simulation ("Stray") shows only after the call has returned, and nondeterminism (SIM1) only in a second
+ * run.
+ */
+const unshrinkableRules = ["Stray", "SIM1"]
+
+/**
  * Shrinks the run that produced `report`, in at most `runsMax` runs. Undefined if the run passed, its first
  * violation is of one of the `unshrinkableRules`, or the failure does not reproduce.
  */
@@ -87,7 +87,7 @@ export const shrinkRun = (
   const failing: FailingRun = {
     ...options,
     faults: faultsOf(options),
-    // Replace "unlimited" with the actual count, which can be lowered.
+    // If the run had no limit on rounds, its actual count becomes the limit, which can be lowered.
     rounds: options.rounds ?? Math.max(1, report.rounds)
   }
   let lastFailure = report
@@ -97,6 +97,7 @@ export const shrinkRun = (
     if (violatesSameRule) lastFailure = candidateReport
     return violatesSameRule
   }
+  // This check counts as one of the runs.
   if (!stillFails(failing)) return undefined
   const { smallest, runs } = shrink(failing, shrinkers, stillFails, runsMax - 1)
   return { options: smallest, report: lastFailure, runs: runs + 1 }

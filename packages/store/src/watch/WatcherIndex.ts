@@ -24,33 +24,34 @@ export const keysOf = (node: Expression): ReadonlyArray<Key> => {
   if (node._tag !== "Field") return []
   const { path, test } = node
   const values = test._tag === "Eq" ? [test.value] : test._tag === "In" ? test.values : []
-  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isPrimitive)
+  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isIndexable)
   return isKey ? [{ path, values }] : []
 }
 
 /** Longer `$in` lists are not indexed, because each value needs its own set of watchers. */
 const valuesMax = 16
 
-const isPrimitive = (value: Value) => typeof value !== "object"
+/** Excludes objects and arrays, and also null, which matches a document that lacks the path. */
+const isIndexable = (value: Value) => typeof value !== "object"
 
 /** @category models */
 export class WatcherIndex<W> {
-  readonly #keys = new Map<W, Key | undefined>()
+  readonly #keyByWatcher = new Map<W, Key | undefined>()
   readonly #unkeyed = new Set<W>()
   readonly #paths = new Map<string, { path: Path; byValue: Map<unknown, Set<W>> }>()
 
   get size(): number {
-    return this.#keys.size
+    return this.#keyByWatcher.size
   }
 
   all(): ReadonlyArray<W> {
-    return Array.from(this.#keys.keys())
+    return Array.from(this.#keyByWatcher.keys())
   }
 
-  /** Indexes the watcher under the key that the fewest other watchers share. */
+  /** Indexes the watcher under the key whose first value the fewest other watchers share. */
   add(watcher: W, keys: ReadonlyArray<Key>): void {
     const [key] = keys.toSorted((a, b) => this.#countWatchers(a) - this.#countWatchers(b))
-    this.#keys.set(watcher, key)
+    this.#keyByWatcher.set(watcher, key)
     if (key === undefined) return void this.#unkeyed.add(watcher)
     const { path, values } = key
     const byValue = this.#paths.get(path.text)?.byValue ?? new Map<unknown, Set<W>>()
@@ -61,8 +62,8 @@ export class WatcherIndex<W> {
 
   /** False if the watcher was not there. */
   delete(watcher: W): boolean {
-    const key = this.#keys.get(watcher)
-    this.#keys.delete(watcher)
+    const key = this.#keyByWatcher.get(watcher)
+    this.#keyByWatcher.delete(watcher)
     if (key === undefined) return this.#unkeyed.delete(watcher)
     const { byValue } = this.#paths.get(key.path.text)!
     for (const value of key.values) {
@@ -81,11 +82,12 @@ export class WatcherIndex<W> {
       (found, { byValue, path }) => {
         // Resolving a path can traverse the whole document. `Work.ts` explains the cost and the pauses.
         Work.spend(bytes)
-        const sets = new Set<Set<W> | undefined>()
+        const watcherSets = new Set<Set<W> | undefined>()
         for (const reached of valuesAt(document, path))
           for (const value of Array.isArray(reached) ? reached : [reached])
-            sets.add(byValue.get(value))
-        for (const watchers of sets) for (const watcher of watchers ?? []) found.push(watcher)
+            watcherSets.add(byValue.get(value))
+        for (const watchers of watcherSets)
+          for (const watcher of watchers ?? []) found.push(watcher)
         return found
       }
     )

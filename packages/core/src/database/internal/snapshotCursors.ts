@@ -33,7 +33,7 @@ const defaultEviction = {
 
 interface PinnedState {
   readonly state: State
-  /** The value of `replacedBytes` when the state was pinned. */
+  /** The value of `replacedBytes` when the state was pinned. The growth since then is its stale bytes. */
   readonly replacedBytesAtPin: number
   readonly cursorIds: Set<string>
   usedAtMs: number
@@ -48,7 +48,7 @@ interface OpenCursor {
 export interface SnapshotCursors {
   /** Pins `state` for the cursor `id`. Returns false if there is no room. */
   readonly open: (id: string, state: State, nowMs: number) => boolean
-  /** Returns the cursor's state and resets its idle timer, unless the cursor has expired. */
+  /** Returns the cursor's state and resets its idle timer. Undefined if it is closed or has expired. */
   readonly get: (id: string, nowMs: number) => State | undefined
   readonly close: (id: string) => void
   /** Closes expired cursors. */
@@ -66,8 +66,8 @@ export interface SnapshotCursors {
  * Cursors on the same state share it. Evicting a state closes its cursors. A state is evicted:
  *
  * - when its stale bytes (the documents replaced or deleted since it was pinned) exceed `staleBytesMax`;
- * - to make room for a new cursor, but only after `evictAfterMs` without a read. An active reader would
- *   restart, and evict the next state in turn.
+ * - to make room for a new cursor, but only after `evictAfterMs` without a read. If a state in use were
+ *   evicted, its reader would open a new cursor, which would evict the next state.
  */
 export const make = (staleBytesMax: number, eviction = defaultEviction): SnapshotCursors => {
   const cursors = new Map<string, OpenCursor>()
@@ -95,10 +95,11 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
   }
   const evictStale = () => {
     evictAtBytes = Infinity
-    for (const { cursorIds, replacedBytesAtPin } of states.values())
-      if (replacedBytes <= replacedBytesAtPin + staleBytesMax)
-        evictAtBytes = Math.min(evictAtBytes, replacedBytesAtPin + staleBytesMax)
+    for (const { cursorIds, replacedBytesAtPin } of states.values()) {
+      const limitBytes = replacedBytesAtPin + staleBytesMax
+      if (replacedBytes <= limitBytes) evictAtBytes = Math.min(evictAtBytes, limitBytes)
       else for (const id of cursorIds) close(id)
+    }
   }
   /** Evicts idle states if needed. Returns whether another cursor on `state` fits. */
   const makeRoom = (state: State, nowMs: number): boolean => {
@@ -117,7 +118,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
     sweep,
     open: (id: string, state: State, nowMs: number): boolean => {
       if (!makeRoom(state, nowMs)) return false
-      const pinned = states.get(state) ?? pinState(state, replacedBytes, nowMs)
+      const pinned = states.get(state) ?? makePinnedState(state, replacedBytes, nowMs)
       evictAtBytes = Math.min(evictAtBytes, pinned.replacedBytesAtPin + staleBytesMax)
       pinned.cursorIds.add(id)
       touch(pinned, nowMs)
@@ -145,7 +146,11 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
   }
 }
 
-const pinState = (state: State, replacedBytesAtPin: number, usedAtMs: number): PinnedState => ({
+const makePinnedState = (
+  state: State,
+  replacedBytesAtPin: number,
+  usedAtMs: number
+): PinnedState => ({
   state,
   replacedBytesAtPin,
   cursorIds: new Set(),

@@ -14,7 +14,7 @@ export interface InjectedBugs {
   readonly skipRangeChecks?: boolean
   /** Serves a linearizable read from local state, without asking the leader for its commit index (RL5). */
   readonly readLocally?: boolean
-  /** Lets a read join a leadership check (`internal/readIndex.ts`) that has already started (RL5). */
+  /** Lets a read join a ReadIndex round (`internal/readIndex.ts`) that has already started (RL5). */
   readonly joinRunningRound?: boolean
 }
 

@@ -35,7 +35,9 @@ export const interpreted: StructLayoutFactory = (properties) => ({
   write: (writer, value) => {
     requireObject(value)
     for (const { canBeUndefined, isOptional, layout, name } of properties) {
-      const isPresent = !(isOptional || canBeUndefined) || name in (value as Values)
+      // If presence is not checked, a missing property reads as `undefined`, which its layout rejects.
+      const checksPresence = isOptional || canBeUndefined
+      const isPresent = !checksPresence || name in (value as Values)
       if (isOptional) writer.boolean(isPresent)
       else if (!isPresent) fail()
       if (isPresent) layout.write(writer, (value as Values)[name])

@@ -34,7 +34,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
       ? auth.denialReason(user, { action, name })
       : `the gateway does not expose the collection "${name.slice(0, 64)}"`
 
-  /** A request carries independent writes, each with its own result, so a denial has to be a `WriteError`. */
+  /** A request carries independent writes, each with its own result, so a denial fails only one write. */
   const authorize = (...permission: Parameters<typeof denialReason>) => {
     const issue = denialReason(...permission)
     return issue === undefined
@@ -43,9 +43,10 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   }
 
   const checkOne = Effect.fnUntraced(function* (operation: Operation, user: User) {
+    // An operation without a collection is denied, like one on a collection that is not exposed.
     const name = "collection" in operation ? operation.collection : ""
     yield* authorize(user, "write", name)
-    // The result of any other write can reveal the contents of a stored document.
+    // Except for an add, the result of a write can reveal the contents of a stored document.
     if (operation._tag !== "AddDocument") yield* authorize(user, "read", name)
     return yield* exposed.get(name)!.rebuild(operation)
   })
@@ -62,12 +63,12 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
    * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
    * conflict, so the gateway makes one attempt. It must send the batch unchanged, because the hashes of the
    * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
-   * commits if the outcome is still the same.
+   * commits only if the batch still writes the same documents.
    */
   const commit = Effect.fnUntraced(function* (batch: typeof Batch.Type, options: CallOptions) {
     // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
     const preview = yield* Effect.result(client.call(Preview, { write: batch, isReserved: true }))
-    const { hash = hashOfNoOutcome, written = [] } =
+    const { hash = conflictingHash, written = [] } =
       preview._tag === "Success" ? preview.success : {}
     const invalidWrite = written.find(
       ({ collection, document }) =>
@@ -76,7 +77,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     // The batch is sent even if the dry run failed or is invalid: a retry of a committed batch must get its
     // stored result. Any other batch is then refused, for its own fault or as a conflict (`InvalidCommand`).
     const execution = client.documents.execute(
-      { ...batch, previewed: invalidWrite ? hashOfNoOutcome : hash },
+      { ...batch, previewed: invalidWrite ? conflictingHash : hash },
       options
     )
     if (invalidWrite === undefined) return yield* execution
@@ -96,7 +97,8 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   return { denialReason, authorize, check, write }
 }
 
-const hashOfNoOutcome = 0
+/** As `previewed`, makes a batch conflict, because its real writes have another hash. */
+const conflictingHash = 0
 
 /**
  * Returns a function that validates one operation against the schema. It builds an add or an update anew with
@@ -110,7 +112,8 @@ const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
   return (
     operation: Operation
   ): Effect.Effect<SingleOperation, InvalidCommand | InvalidDocument> => {
-    // An update is passed as both the operators and the options: the typed API picks each field by name.
+    // The typed API takes the operators and the options as two arguments, and picks their fields by name. So
+    // the operation itself serves as both.
     const fields = operation as never
     switch (operation._tag) {
       case "AddDocument":

@@ -12,6 +12,7 @@ import { Slab } from "@distri/raft/wire/Slab"
 
 /** @category models */
 export interface Frame {
+  /** The log id. */
   readonly log: string
   readonly messages: ReadonlyArray<Message>
 }
@@ -21,11 +22,11 @@ const messageLengthBytes = 4
 
 /** Packs `messages` in order into frames of at most `maxBytes`. A larger message gets its own frame. */
 export const encode = (
-  log: string,
+  logId: string,
   messages: ReadonlyArray<Message>,
   maxBytes: number
 ): ReadonlyArray<Uint8Array> => {
-  const idBytes = encodeLogId(log)
+  const idBytes = encodeLogId(logId)
   const frames: Array<Uint8Array> = []
   const headerLength = idLengthBytes + idBytes.length
   let encodedMessages: Array<Uint8Array> = []
@@ -46,8 +47,8 @@ export const encode = (
 }
 
 /** A frame without messages, used as a ping. */
-export const empty = (log: string): Uint8Array => {
-  const idBytes = encodeLogId(log)
+export const empty = (logId: string): Uint8Array => {
+  const idBytes = encodeLogId(logId)
   return buildFrame(idBytes, [], idLengthBytes + idBytes.length)
 }
 
@@ -55,10 +56,10 @@ export const empty = (log: string): Uint8Array => {
 const slab = new Slab()
 
 /** Caches the last encoded log id, because all frames of a node carry the same one. */
-let idCache = { log: "", idBytes: new Uint8Array() }
+let idCache = { logId: "", idBytes: new Uint8Array() }
 
-const encodeLogId = (log: string): Uint8Array => {
-  if (log !== idCache.log) idCache = { log, idBytes: new TextEncoder().encode(log) }
+const encodeLogId = (logId: string): Uint8Array => {
+  if (logId !== idCache.logId) idCache = { logId, idBytes: new TextEncoder().encode(logId) }
   return idCache.idBytes
 }
 
@@ -66,7 +67,7 @@ const decodeLogId = (idBytes: Uint8Array): string => {
   let isCached = idBytes.length === idCache.idBytes.length
   for (let position = 0; isCached && position < idBytes.length; position += 1)
     isCached = idBytes[position] === idCache.idBytes[position]
-  return isCached ? idCache.log : new TextDecoder().decode(idBytes)
+  return isCached ? idCache.logId : new TextDecoder().decode(idBytes)
 }
 
 const buildFrame = (
