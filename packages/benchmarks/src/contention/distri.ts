@@ -18,6 +18,7 @@ class Jobs extends Collection.make("jobs", {
   indexes: [{ name: "due", keys: ["due"] }]
 }) {}
 
+const lampsOnSale = 10
 const minusOne = { inc: { stock: -1 } }
 const inStock = { stock: { $gte: 1 } }
 
@@ -31,18 +32,18 @@ export const connect: Contender["connect"] = async (port) => {
   await Effect.runPromise(Effect.all([products.create, jobs.create]))
   const decrement = () => products.update("lamp", minusOne, { if: inStock })
 
-  /** In each run, `inFlight` buyers compete for 10 lamps. `buy` returns how many one buyer got: 0 or 1. */
+  /** In each run, `inFlight` buyers compete for the lamps. `buy` returns how many one buyer got: 0 or 1. */
   const makeSale =
     <E>(buy: Effect.Effect<number, E>) =>
     async ({ inFlight }: Load): Promise<Run> => {
-      await setStock(10)
+      await setStock(lampsOnSale)
       const startMs = performance.now()
       const bought = await Effect.runPromise(
         Effect.replicateEffect(buy, inFlight, { concurrency: "unbounded" })
       )
       const seconds = (performance.now() - startMs) / 1000
       const sold = bought.reduce((sum, count) => sum + count)
-      if (sold !== 10) throw new Error(`${sold} of 10 lamps were sold`)
+      if (sold !== lampsOnSale) throw new Error(`${sold} of ${lampsOnSale} lamps were sold`)
       return { operations: inFlight, seconds, p50Us: NaN, p99Us: NaN }
     }
 
@@ -55,6 +56,7 @@ export const connect: Contender["connect"] = async (port) => {
       await Effect.runPromise(
         jobs.addAll(Array.from({ length: jobCount }, () => ({ due: new Date(0) })))
       )
+      // Takes the job with the earliest `due`, and sets `due` to one minute from now.
       const dequeue = () =>
         jobs.findOneAndUpdate({}, { currentDate: { due: "1 minute" } }, { sort: [["due", 1]] })
       return loopEffect(Effect.flatMap(Effect.suspend(dequeue), (job) => Effect.fromOption(job)))

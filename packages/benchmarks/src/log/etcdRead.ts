@@ -15,13 +15,15 @@ export const serve = () => serveWithStorage("memory")
 const fillConcurrency = 100
 
 export const connect: Contender["connect"] = async (port) => {
-  const session = await openSession(port)
+  const http2Session = await openSession(port)
   const people = makePeople(replicatedCount)
   for (let offset = 0; offset < replicatedCount; offset += fillConcurrency)
     await Promise.all(
       people
         .slice(offset, offset + fillConcurrency)
-        .map((person) => put(session, person._id, JSON.stringify(person)))
+        .map((person) => put(http2Session, person._id, JSON.stringify(person)))
     )
-  return loopPromise(async () => JSON.parse(await get(session, idOf(randomBelow(replicatedCount)))))
+  return loopPromise(async () =>
+    JSON.parse(await get(http2Session, idOf(randomBelow(replicatedCount))))
+  )
 }

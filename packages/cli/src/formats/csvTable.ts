@@ -11,7 +11,7 @@ export interface Row {
   readonly line: number
 }
 
-const sampleSize = 50
+const sampleRows = 50
 
 /**
  * Detects the delimiter (from `prefix`, the beginning of `text`) and the header, unless `flags` sets them.
@@ -34,12 +34,13 @@ export const openTable = Effect.fnUntraced(function* (
   const allRows = Stream.takeWhile(parseRows(text, delimiter), ({ line }) => line <= lastLine)
   const sample = yield* allRows.pipe(
     Stream.filter(({ line }) => line >= (headerLine ?? 1)),
-    Stream.take(sampleSize),
+    Stream.take(sampleRows),
     Stream.runCollect
   )
   const header = headerLine === undefined ? findHeader(sample) : sample[0]
   if (header === undefined)
     return yield* failCommand("the input has no header; --header-line N says where it is")
+  // A single cell that equals the header may be data.
   const repeatsHeader = ({ cells }: Row) =>
     cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
   const rows = Stream.filter(
@@ -63,7 +64,7 @@ const detectDelimiter = (prefix: string): string => {
   const declared = /^"?sep=(.)/.exec(prefix)?.[1]
   if (declared !== undefined) return declared
   // Quoted cells are removed first, because they may contain any delimiter.
-  const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleSize)
+  const lines = prefix.replaceAll(/"[^"]*("|$)/g, "").split(/[\r\n]+/, sampleRows)
   const score = (delimiter: string) => {
     const widths = lines.map((line) => line.split(delimiter).length).filter((width) => width > 1)
     return Math.max(0, ...widths.map((width) => widths.filter((other) => other === width).length))
@@ -98,12 +99,13 @@ export const countFilledCells = ({ cells }: Row) =>
 
 /** Skips the preamble: comments, single cells above a wider table, and narrower rows above an empty row. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
-  if (sample[0]?.cells.includes("_id")) return sample[0]
+  const isDistriExport = sample[0]?.cells.includes("_id") === true
+  if (isDistriExport) return sample[0]
   const widths = sample.map(countFilledCells)
   const tableWidth = Math.max(...widths)
-  const lastEmptyRow = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
+  const lastEmptyAt = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
   const isPreamble = (row: Row) =>
     countFilledCells(row) < tableWidth &&
     (countFilledCells(row) <= 1 || row.cells[0]!.startsWith("# "))
-  return sample.slice(lastEmptyRow + 1).find((row) => !isPreamble(row))
+  return sample.slice(lastEmptyAt + 1).find((row) => !isPreamble(row))
 }

@@ -4,8 +4,9 @@
  *
  * A new client receives the report of every node. After that, this node sends its own report every 2 seconds,
  * or only a heartbeat (`Alive`) if the report is unchanged. Other nodes do the same on their own connections.
- * A change that affects placement is sent immediately, whichever node it concerns: a new node, a new `state`
- * (which a node reports itself) or a new `status` (which says whether this node still hears from it).
+ * If a change to any node affects placement, subscribers immediately receive the reports that they lack,
+ * except those of nodes that are down. Such changes include a new node, a new `state` (which a node reports
+ * itself) and a new `status` (whether this node still hears from it; the status itself is not sent).
  *
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
@@ -72,7 +73,10 @@ export const make = Effect.fnUntraced(function* (
   mayCall: (service: string, caller: Principal) => boolean = () => true
 ) {
   const { nodes } = yield* NodeTable
-  const { updateOwnReport, refresh, sendReports } = yield* makeSender(ownNode, mayCall)
+  const { updateOwnReport, sendOwnReportOrHeartbeat, sendReports } = yield* makeSender(
+    ownNode,
+    mayCall
+  )
   const buckets = Array.from({ length: bucketCount }, () => new Set<Subscriber>())
   let currentBucket = 0
   let previousViews: Views = new Map()
@@ -103,7 +107,7 @@ export const make = Effect.fnUntraced(function* (
       currentBucket = (currentBucket + bucketsAhead) % bucketCount
       const bucket = buckets[currentBucket]!
       if (bucket.size > 0) updateOwnReport()
-      for (const subscriber of bucket) refresh(subscriber)
+      for (const subscriber of bucket) sendOwnReportOrHeartbeat(subscriber)
     })
   }).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
 
@@ -123,7 +127,7 @@ export const make = Effect.fnUntraced(function* (
         isBusy: false,
         hasSkippedReport: false
       }
-      // The current bucket is next due in about one full round.
+      // The fallback is the current bucket: it is due last, and this subscriber gets its reports now.
       const bucket =
         buckets.find(({ size }) => size > 0 && size < bucketSizeMin) ?? buckets[currentBucket]!
       bucket.add(subscriber)
@@ -191,7 +195,10 @@ const makeSender = Effect.fnUntraced(function* (
     if (status === "down" || sent === report) return false
     if (subscriber.isNode && !isOwn && sent !== undefined && hasSameRouting(sent, report))
       return false
-    if (subscriber.isBusy) return (subscriber.hasSkippedReport = true)
+    if (subscriber.isBusy) {
+      subscriber.hasSkippedReport = true
+      return true
+    }
     subscriber.sent.set(report.node, report)
     // The view's `heardAtMs` may be older than `lastHeardAtMs`: a heartbeat alone does not update the view.
     const ageMs = Math.max(0, nowMs() - (lastHeardAtMs?.(info.node) ?? heardAtMs))
@@ -205,13 +212,13 @@ const makeSender = Effect.fnUntraced(function* (
     for (const view of subscriber.isNode ? forNodes(views) : views.values())
       sendReport(subscriber, view)
   }
-  const refresh = (subscriber: Subscriber) => {
+  const sendOwnReportOrHeartbeat = (subscriber: Subscriber) => {
     const view = SubscriptionRef.getUnsafe(nodes).get(ownNode)
     if (view === undefined || sendReport(subscriber, view)) return
     if (subscriber.supportsHeartbeat && !subscriber.isBusy) send(subscriber, heartbeatFrame)
   }
 
-  return { updateOwnReport, refresh, sendReports }
+  return { updateOwnReport, sendOwnReportOrHeartbeat, sendReports }
 })
 
 /**

@@ -71,6 +71,7 @@ export const fromSocket = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ByteSocket, Socket.SocketError, Scope.Scope> {
   const runFork = Effect.runForkWith(yield* Effect.context<never>())
   const pull = yield* Socket.readerBytes(socket)
+  // The writer has its own scope, because closing that scope half-closes the socket.
   const writeScope = yield* Scope.fork(yield* Effect.scope)
   const writer = yield* Scope.provide(socket.writer, writeScope)
 
@@ -90,7 +91,7 @@ export const fromSocket = Effect.fnUntraced(function* (
     Effect.forkScoped({ startImmediately: true })
   )
 
-  const onWriteDone = (exit: Exit.Exit<void, Socket.SocketError>) => {
+  const emitIfFailed = (exit: Exit.Exit<void, Socket.SocketError>) => {
     if (Exit.isFailure(exit)) emitEndOrError(events, Cause.squash(exit.cause) as Socket.SocketError)
   }
   return {
@@ -108,15 +109,15 @@ export const fromSocket = Effect.fnUntraced(function* (
     },
     write: (buffers) => {
       const writeFiber = runFork(writer.writeAll(buffers))
-      const exit = writeFiber.pollUnsafe()
-      if (exit === undefined) {
+      const immediateExit = writeFiber.pollUnsafe()
+      if (immediateExit === undefined) {
         writeFiber.addObserver((exit) => {
-          onWriteDone(exit)
+          emitIfFailed(exit)
           events.onDrain()
         })
         return false
       }
-      onWriteDone(exit)
+      emitIfFailed(immediateExit)
       return true
     },
     end: () => void runFork(Scope.close(writeScope, Exit.void)),

@@ -16,12 +16,12 @@ import { Duplex } from "node:stream"
 import type { Credentials } from "./credentials.ts"
 import * as TlsSockets from "./tlsSockets.ts"
 
-export const make = Effect.fnUntraced(function* (credentials: () => Credentials) {
+export const make = Effect.fnUntraced(function* (getCredentials: () => Credentials) {
   const limits = yield* TransportLimits.current
   const { dial, listen } = yield* TlsSockets.makeTransport(
-    credentials,
+    getCredentials,
     "peer",
-    "it is not a peer of this cloud"
+    /* keyMismatchMessage */ "it is not a peer of this cloud"
   )
   return PeerTransport.of({
     dial,
@@ -30,7 +30,7 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
     tunnel: (relayConnection, side) => {
       const { remote } = relayConnection
       const socket = toDuplex(relayConnection).pipe(
-        Effect.flatMap((stream) => TlsSockets.secureStream(stream, credentials(), side)),
+        Effect.flatMap((stream) => TlsSockets.secureStream(stream, getCredentials(), side)),
         Effect.mapError(
           ({ message }) => new ConnectionLost({ remote, reason: "Broken", detail: message })
         )
@@ -40,10 +40,10 @@ export const make = Effect.fnUntraced(function* (credentials: () => Credentials)
   })
 })
 
-/** The addresses at which `listener` is reachable, IPv4 first. Not cached: a laptop changes networks. */
-const addressesOf = (listener: Address.Address): ReadonlyArray<Address.Address> => {
-  const { host, port } = Address.parts(listener)
-  if (host !== "0.0.0.0" && host !== "::") return [listener]
+/** Expands a wildcard to this machine's addresses, IPv4 first. Not cached: a laptop changes networks. */
+const addressesOf = (listenAddress: Address.Address): ReadonlyArray<Address.Address> => {
+  const { host, port } = Address.parts(listenAddress)
+  if (host !== "0.0.0.0" && host !== "::") return [listenAddress]
   const interfaceAddresses = Object.values(os.networkInterfaces())
     .flatMap((addresses = []) => addresses)
     // Only link-local IPv6 addresses have a non-zero `scopeid`.
@@ -68,7 +68,7 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
     read: () => void readRequested.openUnsafe(),
     writev: (writes, done) => {
       const bytes = Buffer.concat(writes.map(({ chunk }) => chunk))
-      const frames = Wire.chunks(bytes, 0)
+      const frames = Wire.chunks(bytes, /* from */ 0)
       const sendFrames = Effect.forEach(frames, (frame) => relayConnection.send(frame))
       fork(Effect.match(sendFrames, { onSuccess: () => done(), onFailure: done }))
     }

@@ -37,7 +37,8 @@ const reset = (state: State, term: Term): void => {
 const rejectPendingReads = (state: State): void => {
   if (state.reads.size > 0) {
     for (const read of state.reads.pendingReads) {
-      if (read.from === state.id) state.outbox.refuse(read.token, undefined, "NotLeader")
+      if (read.from === state.id)
+        state.outbox.refuse(read.token, /* leader */ undefined, "NotLeader")
     }
   }
   state.reads = new ReadQueue()

@@ -60,7 +60,9 @@ export const layerNode: Layer.Layer<TransportAndCryptography, never, Transport |
   Layer.mergeAll(
     Layer.effect(
       Transport,
-      Effect.map(Transport, (unauthenticated) => withProof(unauthenticated, { _tag: "Node" }))
+      Effect.map(Transport, (unauthenticated) =>
+        withProofExchange(unauthenticated, { _tag: "Node" })
+      )
     ),
     Layer.succeed(CloudKeys, {
       sealing: [deriveSecret("cloud")],
@@ -96,7 +98,7 @@ export const layerKeys = (
         renewed: () => Effect.void
       }
       const proof: Proof = { _tag: "Client", id: signerOf(yield* cardOf(keys)), name }
-      const transport = withProof(yield* Transport, proof)
+      const transport = withProofExchange(yield* Transport, proof)
       return Context.make(Transport, transport).pipe(
         Context.add(PeerKeys, keys),
         Context.add(PeerTransport, {
@@ -127,7 +129,7 @@ export const layer = <Rpcs extends Rpc.Any = never>(
     Layer.provide(layerKeys(options.name, options.cluster))
   )
 
-const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
+const withProofExchange = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   Transport.of({
     isProven: true,
     dial: (address) =>
@@ -148,8 +150,10 @@ const withProof = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   })
 
 /**
- * Exchanges proofs. `connection.receive` can return several frames, and this function keeps only the first.
- * None is lost, because the sides take turns: the caller sends first, here and in the protocol that follows.
+ * Sends `localProof`, and returns the connection with the proof of its other end.
+ *
+ * `connection.receive` can return several frames, and this function keeps only the first. None is lost,
+ * because the sides take turns: the caller sends first, here and in the protocol that follows.
  */
 const exchangeProofs = (connection: Connection, localProof: Proof, side: "caller" | "callee") => {
   const send = connection.send(new TextEncoder().encode(JSON.stringify(localProof)))

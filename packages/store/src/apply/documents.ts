@@ -3,7 +3,7 @@
  * write needs its id or one of its unique keys, the write removes the expired document first.
  *
  * A `Draft` is the working copy of the state while one log entry is applied. `Work` is a computation that can
- * pause (see `Work.ts`). Refusals are returned as values: a check such as `_tag !== "Growth"` names the tag
+ * pause (see `Work.ts`). Refusals are returned as values: a check such as `_tag !== "Stored"` names the tag
  * of success, and passes a refusal on.
  */
 import type { AddDocument, DeleteDocument, Update, UpdateDocument } from "../command/Command.ts"
@@ -58,7 +58,8 @@ export const update = (
 }
 
 /**
- * Updates `document` and stores the result. `before` is its stored form, or undefined for a new document.
+ * Updates `document` and stores the result. `before` is its stored form. If `before` is undefined, the update
+ * is an upsert that inserts, and `document` holds the initial fields.
  *
  * @category combinators
  */
@@ -90,7 +91,7 @@ export const updateStored = Work.fn(function* (
     collection,
     updated.document,
     draft.state.index,
-    // The result of `applyChanges` is already normalized.
+    // Only a replacement needs normalizing: the result of `applyChanges` is already normalized.
     op.replace && normalize
   )
   if (candidate._tag !== "Stored") return candidate
@@ -120,7 +121,7 @@ export const remove = (
   if (before === undefined) return { _tag: "DocumentNotFound", collection: name, id }
   const finish = (remaining: Collection): Draft.Outcome => {
     Draft.putCollection(draft, collection, remaining)
-    const written = Draft.writtenResult(draft, 1, 1, id)
+    const written = Draft.writtenResult(draft, /* matched */ 1, /* modified */ 1, id)
     return op.returning === undefined ? written : { ...written, found: [toFound(draft, before)] }
   }
   return Work.andThen(
@@ -148,11 +149,11 @@ const duplicateKey = ({ name }: Collection, index: string, id: string): Operatio
 /** Removes a document from the collection, and records the change. @category combinators */
 export const removeStored = (
   draft: Draft.Draft,
-  from: Collection,
+  collection: Collection,
   stored: Stored
 ): Work.Work<Collection> => {
-  Draft.recordChange(draft, from, { kind: "deleted", before: stored })
-  return Collections.remove(from, stored, draft.edit)
+  Draft.recordChange(draft, collection, { kind: "deleted", before: stored })
+  return Collections.remove(collection, stored, draft.edit)
 }
 
 const isSame = (a: Stored, b: Stored) =>
@@ -185,7 +186,8 @@ const put = (
           Draft.recordChange(draft, collection, { kind: "added", after: stored })
         else Draft.recordChange(draft, collection, { kind: "updated", before, after: stored })
         Draft.putCollection(draft, collection, result.collection)
-        return Draft.writtenResult(draft, before === undefined ? 0 : 1, 1, id)
+        const matched = before === undefined ? 0 : 1
+        return Draft.writtenResult(draft, matched, /* modified */ 1, id)
       }
     )
   })

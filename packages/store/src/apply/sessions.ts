@@ -2,7 +2,7 @@
 import type { ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
 import * as Footprint from "../state/Footprint.ts"
-import { ofKey } from "../state/resultFingerprints.ts"
+import { ofKey as fingerprintOfKey } from "../state/resultFingerprints.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
@@ -19,7 +19,7 @@ export const open = (draft: Draft.Draft, op: typeof OpenSession.Type): Draft.Out
   if (existing !== undefined) return noDocumentsWritten(draft)
   const session: Session = {
     owner,
-    lowest: 1,
+    lowest: 1, // The lowest sequence number that is not yet acknowledged.
     results: emptyResults,
     resultBytes: 0,
     seen: state.time
@@ -54,11 +54,12 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
     const storedResult = Tree.get(keys, key)!
     // Log time never decreases, so none of the remaining keys has expired.
     if (storedResult.time > op.keysBefore) break
-    keysSum = Fingerprint.subtract(keysSum, ofKey(key, storedResult))
+    keysSum = Fingerprint.subtract(keysSum, fingerprintOfKey(key, storedResult))
     keysFootprint -= Footprint.ofReturned(storedResult.result)
     keys = Tree.remove(keys, key, edit)
     keyOrder = Tree.remove(keyOrder, index, edit)
   }
+  // The cost is a flat estimate, however much was deleted.
   Work.spend(forgetMax * Work.entryCost)
   draft.state = { ...state, keyOrder, keys, keysFootprint, keysSum, resultBytes, sessions }
   return noDocumentsWritten(draft)

@@ -57,7 +57,8 @@ export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: So
   for (const { points } of clauses.values())
     if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
   let access = primaryAccess(clauses, sort)
-  if (access.points.length > 0) return { access, fallback: undefined }
+  const isLookupById = access.points.length > 0
+  if (isLookupById) return { access, fallback: undefined }
   let fallback = access.ordered ? access : undefined
   for (const index of indexes) {
     const candidate = secondaryAccess(index, clauses, sort)
@@ -116,6 +117,7 @@ const noBounds: ReadonlyArray<Clauses.Interval> = []
 /** `keys` are the sort's paths before `_id`, and `idSign` is the direction of `_id`. */
 const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): AccessPath => {
   const clause = clauses.get("_id")
+  // Ids are strings, so no other value can match.
   const ids = clause?.points?.filter((value) => typeof value === "string")
   const ordered = keys.length === 0
   return {
@@ -165,9 +167,9 @@ const providesOrder = (
 }
 
 const isBetter = (a: AccessPath, b: AccessPath): boolean => {
-  const order =
+  const advantage =
     a.points.length - b.points.length ||
     Number(a.bounds.length > 0) - Number(b.bounds.length > 0) ||
     Number(a.ordered) - Number(b.ordered)
-  return order > 0
+  return advantage > 0
 }

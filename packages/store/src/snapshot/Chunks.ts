@@ -3,7 +3,7 @@
  * Snapshots are stored and sent between nodes, so the layout of a chunk must not change:
  *
  * ```
- * CRC-32C of all that follows (u32, big-endian) | length of the content (u32) | content
+ * CRC-32C of length and content (u32, big-endian) | length of the content (u32, big-endian) | content
  * ```
  */
 import { invariant } from "../invariant.ts"
@@ -11,8 +11,8 @@ import * as Crc32c from "../value/Crc32c.ts"
 import * as Work from "../Work.ts"
 
 /**
- * The target content size of a chunk. The writer ends a chunk once it has reached this size, so a chunk can
- * be larger.
+ * The target content size of a chunk. The snapshot's encoder ends a chunk once it has reached this size, so a
+ * chunk can be larger.
  */
 export const chunkBytes = 256 * 1024
 
@@ -49,7 +49,7 @@ export interface Reader {
   readonly push: (bytes: Uint8Array) => Work.Work<string | undefined>
   /** The index and stream offset of the current chunk, for error messages. */
   readonly where: () => string
-  /** Whether the last chunk is complete. */
+  /** Whether the bytes pushed so far end with a complete chunk, or none were pushed. */
   readonly isAtBoundary: () => boolean
 }
 

@@ -20,7 +20,6 @@ export const create = Effect.fnUntraced(function* <E>(
   definition: Definition<DocumentSchema>
 ) {
   const { collection, indexes } = definition
-  const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
   const creation = execute({ _tag: "CreateCollection", ...storedDefinition(definition) })
   const alreadyExists = yield* failsWith("CollectionExists", creation)
   if (!alreadyExists) return
@@ -31,6 +30,7 @@ export const create = Effect.fnUntraced(function* <E>(
   )
   // Undefined if the nodes run an earlier release, which cannot describe a collection.
   const stored = describe && (yield* describe(collection))
+  const givenOptions = optionNames.filter((name) => definition[name] !== undefined)
   if (stored === undefined && givenOptions.length > 0)
     yield* Effect.logWarning(
       `"${collection}" exists, and its ${givenOptions.join(" and ")} may differ from the definition; upgrade the nodes to have that checked`
@@ -44,9 +44,9 @@ export const create = Effect.fnUntraced(function* <E>(
 
   const optionConflicts = stored === undefined ? [] : describeOptionConflicts(stored, definition)
   const indexConflicts = conflictingIndexes.map((index) => describeIndexConflict(stored, index))
+  if (optionConflicts.length === 0 && indexConflicts.length === 0) return
   const issue = `"${collection}" exists with another definition: ${[...optionConflicts, ...indexConflicts].join("; ")}. To apply the new definition, run \`alter\` of the collection once`
   if (optionConflicts.length > 0) return yield* new InvalidCommand({ path: "", issue })
-  if (conflictingIndexes.length === 0) return
   // A new field in `IndexExists` would change the wire format, so the details go into its message.
   const error = new IndexExists({ collection, index: conflictingIndexes[0]!.name })
   return yield* Object.defineProperty(error, "message", { value: issue })

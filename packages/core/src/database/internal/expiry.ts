@@ -23,13 +23,13 @@ const sessionIdleMs = 60 * 60_000
 /** How long the result for an idempotency key is kept. */
 const keyLifetimeMs = 24 * 60 * 60_000
 /**
- * The shorter lifetime used when there are more than `keysMax` keys. It outlasts the retries of any call,
+ * The lifetime while there are more than `manyKeysThreshold` keys. It outlasts the retries of any call,
  * whose timeout is at most 10 minutes.
  */
-const keyLifetimeMinMs = 11 * 60_000
-const keysMax = 100_000
+const shortKeyLifetimeMs = 11 * 60_000
+const manyKeysThreshold = 100_000
 const checkEveryMs = 1000
-/** The most rounds of proposals in one check: enough for 50,000 documents. */
+/** The most rounds of proposals in one check. A round removes up to 1,000 documents. */
 const roundsMax = 50
 
 /** Forks the loop of checks into the scope. `sweep` is local cleanup, run before each check on every node. */
@@ -83,7 +83,8 @@ export const dueOperations = (
   if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
   const sessionsBefore = logTimeAgo(sessionIdleMs) ?? beforeAnyEntry
   const keysBefore =
-    logTimeAgo(state.keys.size > keysMax ? keyLifetimeMinMs : keyLifetimeMs) ?? beforeAnyEntry
+    logTimeAgo(state.keys.size > manyKeysThreshold ? shortKeyLifetimeMs : keyLifetimeMs) ??
+    beforeAnyEntry
   if (hasIdleSession(state, sessionsBefore) || oldestKeyTime(state) <= keysBefore)
     operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
   return operations

@@ -88,18 +88,19 @@ export const make = Effect.fnUntraced(function* (
     Stream.unwrap(
       Effect.map(open(collection, filter, after), (watch) => {
         const resumedFrom = typeof after === "string" ? watch.position : undefined
-        const events = Effect.mapError(nextEvents(watch, /* wait */ true), (error) =>
+        const nextChunk = Effect.mapError(nextEvents(watch, /* wait */ true), (error) =>
           // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
           // consumer fell behind.
           error._tag === "ResumeExpired" && watch.position !== resumedFrom
             ? new SlowConsumer({ resume: currentToken(watch) })
             : error
         )
+        // A watch that resumes from a token emits no `ready`.
         const ready: ChangeEvent = { kind: "ready", token: currentToken(watch) }
         return Stream.concat(
           resumedFrom === undefined ? Stream.succeed(ready) : Stream.empty,
           Stream.paginate(undefined, () =>
-            Effect.map(events, (chunk) => [chunk, Option.some(undefined)])
+            Effect.map(nextChunk, (chunk) => [chunk, Option.some(undefined)])
           )
         )
       })
@@ -129,7 +130,7 @@ export const make = Effect.fnUntraced(function* (
         nextEvents(watch, /* wait */ true),
         yield* capWaitMs(waitMs)
       )
-      const events = Option.getOrElse(awaited, () => buffered)
+      const events = Option.getOrElse(awaited, () => buffered) // Empty after a timeout.
       return { node: home, start, events, token: currentToken(watch) }
     })
   }
@@ -137,7 +138,7 @@ export const make = Effect.fnUntraced(function* (
 
 /** Opens a watch: resolves its start position, and waits until this node has applied the log that far. */
 const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) => {
-  const awaitApplied = (index: number) =>
+  const catchUpTo = (index: number) =>
     Effect.timeoutOrElse(replica.awaitApplied(index), {
       duration: catchUpTimeout,
       orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
@@ -158,7 +159,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
       if (token.log !== log) return yield* rejectOtherLog
       // The position is before or within the entry `index`, which may not be written yet.
-      yield* awaitApplied(token.place.index - 1)
+      yield* catchUpTo(token.place.index - 1)
       return token
     }
     if (after !== undefined) {
@@ -167,7 +168,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       const logOfVersion = after.log ?? (callerLog || log)
       if (logOfVersion !== log) return yield* rejectOtherLog
     }
-    const { collections, index } = yield* awaitApplied(Math.max(after?.version ?? 0, seen))
+    const { collections, index } = yield* catchUpTo(Math.max(after?.version ?? 0, seen))
     const version = after?.version ?? index
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
@@ -181,7 +182,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     collection: string,
     filter: Fields | undefined,
     after: WatchPoll["after"],
-    seenMax: number = chunkMax
+    seenMax: number = chunkEventsMax
   ): Effect.fn.Return<Watch, WatchError> {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parseFilter(filter)))
     const session = yield* sessionPosition
@@ -197,7 +198,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
    * Waits until there may be events after `index`. If the buffer already has newer changes, waits until the
    * replica publishes the state that includes them. Otherwise waits for a matching change.
    */
-  const awaitChanges = (watch: Watch, index: LogIndex) =>
+  const awaitPossibleEvents = (watch: Watch, index: LogIndex) =>
     Effect.suspend((): Effect.Effect<unknown, Unavailable> => {
       const lastBuffered = ring.end.index - 1
       return lastBuffered > index ? replica.awaitApplied(lastBuffered) : awaitChange(watch)
@@ -206,7 +207,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
     const { limits, watcher } = watch
     for (;;) {
-      // The scan may start later, so it reads the state only when the pacer runs it.
+      // The pacer may delay the scan, so the scan reads the state only when it starts.
       let state!: State
       const scan = yield* pacer.run(() => {
         state = replica.current()
@@ -226,7 +227,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
       }
       if (events.length > 0) return events.map((event) => toEvent(watch, event))
       if (scan._tag === "Seen" && !scan.done) yield* Effect.yieldNow
-      else if (wait) yield* awaitChanges(watch, state.index)
+      else if (wait) yield* awaitPossibleEvents(watch, state.index)
       else return []
     }
   })
@@ -241,7 +242,7 @@ const oldestIndex = ({ index, op }: WatchPosition.WatchPosition) => (op === 0 ? 
 /** How long a watch waits for this node to reach its start position. */
 const catchUpTimeout = "5 seconds"
 /** The most events in one chunk of a local watch. */
-const chunkMax = 100
+const chunkEventsMax = 100
 /** Time reserved for sending the reply before the caller's deadline. */
 const replyMarginMs = 500
 

@@ -48,6 +48,7 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Paylo
     return yield* new InviteUsed()
   if (invite.expiresMs <= (yield* logTimeMs)) return yield* new InviteExpired()
   const addOperations = yield* Effect.fromResult(cardResult)
+  // If this key has already used the invite, the call is a retry and only gets its credential again.
   if (redemption === undefined)
     yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...addOperations)
   return certify(peer.name, card.by)
@@ -78,15 +79,17 @@ const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card
 
 const isPeerId = Schema.is(PeerId)
 
-/** The document of a peer, by id or by name. */
-export const getPeer = Effect.fnUntraced(function* (peer: string) {
+/** Reads a peer's document and revision. */
+export const getPeer = Effect.fnUntraced(function* (idOrName: string) {
   const { peers } = yield* Directory
-  const { found } = yield* peers.read({ filter: isPeerId(peer) ? { _id: peer } : { name: peer } })
-  return found[0] ?? (yield* new UnknownPeer({ peer }))
+  const { found } = yield* peers.read({
+    filter: isPeerId(idOrName) ? { _id: idOrName } : { name: idOrName }
+  })
+  return found[0] ?? (yield* new UnknownPeer({ peer: idOrName }))
 })
 
 /** Returns a peer's card and `edition`, which counts the changes to the resources that it has published. */
-export const findPeer = Effect.fnUntraced(function* (peer: string) {
-  const { card, edition } = (yield* getPeer(peer)).document
+export const findPeer = Effect.fnUntraced(function* (idOrName: string) {
+  const { card, edition } = (yield* getPeer(idOrName)).document
   return { card, edition }
 }, retryOnConflict)

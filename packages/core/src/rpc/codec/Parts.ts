@@ -15,6 +15,7 @@ export interface Parts {
   readonly payload: Schema.Top
   /** `Void` if the service returns a stream. */
   readonly success: Schema.Top
+  /** Includes the errors of the output stream. */
   readonly error: Schema.Top
   /** An item of the input stream. */
   readonly input?: Schema.Top
@@ -50,6 +51,7 @@ export const of = memoize((service: Rpc.AnyWithProps): Parts => {
   return { ...parts, streamKind: streamKindOf("input" in parts, "output" in parts) }
 })
 
+/** In Effect's stream schema, `success` is the schema of one item. */
 const requestParts = (payload: Schema.Top): Pick<Parts, "inputField" | "input" | "payload"> => {
   if (RpcSchema.isStreamSchema(payload)) return { payload: Schema.Void, input: payload.success }
   const { fields = {} } = payload as { readonly fields?: Record<string, Schema.Top> }

@@ -53,7 +53,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
     case "Literal":
       return Layouts.constant(ast.literal)
     case "Declaration":
-      if (!isBinary(ast)) return undefined
+      if (!isUint8Array(ast)) return undefined
       return ast.annotations?.["zeroCopy"] === true ? Layouts.binaryView : Layouts.binary
     case "Arrays":
       return makeArray(ast, options)
@@ -67,7 +67,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
   }
 }
 
-const isBinary = ({ annotations }: SchemaAST.Declaration): boolean =>
+const isUint8Array = ({ annotations }: SchemaAST.Declaration): boolean =>
   (annotations?.["representation"] as { readonly id?: unknown } | undefined)?.id ===
   "effect/schema/Uint8Array"
 
@@ -81,6 +81,7 @@ const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
   return layouts
 }
 
+/** `elements` are the fixed leading elements, `rest[0]` repeats, and any others in `rest` follow it. */
 const makeArray = ({ elements, rest }: SchemaAST.Arrays, options: Options): Layout | undefined => {
   const layouts = makeAll(elements, options)
   if (layouts === undefined || elements.some(isOptional) || rest.length > 1) return undefined
@@ -132,15 +133,16 @@ const makeUnion = (ast: SchemaAST.Union, options: Options): Layout | undefined =
   const members = UnionSelector.membersOf(ast)
   if (members === undefined) return undefined
   const nonClasses = members.filter((member) => !isClass(member))
-  const layouts = makeAll(nonClasses, options)
+  const nonClassLayouts = makeAll(nonClasses, options)
   const select = UnionSelector.make(
     members.map((member) => (isClass(member) ? SchemaAST.toEncoded(member) : member))
   )
-  if (nonClasses.length === 0 || layouts === undefined || select === undefined) return undefined
+  if (nonClasses.length === 0 || nonClassLayouts === undefined || select === undefined)
+    return undefined
   // A class gets `Layouts.fallback`, which leaves the conversion of such a value to Effect's Schema codec.
-  const nonClassLayouts = layouts.values()
+  const remaining = nonClassLayouts.values()
   return Layouts.union(
-    members.map((member) => (isClass(member) ? Layouts.fallback : nonClassLayouts.next().value!)),
+    members.map((member) => (isClass(member) ? Layouts.fallback : remaining.next().value!)),
     select
   )
 }

@@ -1,5 +1,5 @@
 /**
- * Admission control: decides which requests a node accepts, when each starts, and why others are rejected.
+ * Admission control: decides which requests a node accepts, when each starts, and why others are refused.
  *
  *   admit --> uploading --> queued --> running --> replying --> released
  *     |           |           |
@@ -42,7 +42,7 @@ export type Command =
   | { readonly _tag: "Interrupt"; readonly id: number; readonly reason: Interruption }
   /** Close this request's connection, to free the memory of all its requests. */
   | { readonly _tag: "Disconnect"; readonly id: number }
-  /** Reply with the error `reason` to a request that has not started. */
+  /** Reply with the error `reason` to a request that was accepted but has not started. */
   | {
       readonly _tag: "Reject"
       readonly id: number
@@ -87,7 +87,7 @@ export const recordRefusal = (state: State, reason: RpcError["_tag"]): void => {
 
 /**
  * Handles a request's head. If the request is accepted, reserves memory for the body; the request can start
- * after `completeUpload`. A rejected request reserves nothing and runs no handler (CL9).
+ * after `completeUpload`. A refused request reserves nothing and runs no handler (CL9).
  */
 export const admit = (state: State, arrival: Arrival): Decision => {
   const bulkhead = state.bulkheads.get(arrival.service)
@@ -224,11 +224,11 @@ export const cancel = (state: State, id: number): ReadonlyArray<Command> => {
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
   if (nowMs < state.earliestExpiryMs && !state.isMemoryShort) return noCommands
   const commands: Array<Command> = []
-  let earliest = Infinity
+  let earliestExpiryMs = Infinity
   for (const request of state.requests.values()) {
     if (request.phase === "replying" || request.forcedOutcome !== undefined) continue
     if (request.expiresAtMs > nowMs) {
-      earliest = Math.min(earliest, request.expiresAtMs)
+      earliestExpiryMs = Math.min(earliestExpiryMs, request.expiresAtMs)
     } else if (request.phase === "running") {
       request.forcedOutcome = "failed"
       commands.push({ _tag: "Interrupt", id: request.id, reason: "deadline" })
@@ -241,7 +241,7 @@ export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
     for (const { id } of findStalledTransfers(state, nowMs))
       commands.push({ _tag: "Disconnect", id })
   state.isMemoryShort = false
-  state.earliestExpiryMs = earliest
+  state.earliestExpiryMs = earliestExpiryMs
   checkInvariants(state)
   return commands
 }
@@ -393,7 +393,7 @@ const decide = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision =>
     ? decideSheddable(state, bulkhead, arrival)
     : decideAlways(state, bulkhead, arrival)
 
-/** The order of the checks matters: the reasons that a caller can least influence come first. */
+/** The first check that fails gives the reason. Every `Refused` check precedes the `Overloaded` checks. */
 const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
   const { limits } = state
   if (state.mode === "draining" || state.mode === "stopped") {
@@ -412,14 +412,10 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
       : Math.min(Math.max(expectedWaitMs, retryMinMs), retryMaxMs)
   })
   const usage = usageOf(state, bulkhead, arrival.connection)
-  const { bytes, requests } = usage
   const requestsMax = bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax
-  if (
-    requests >= requestsMax ||
-    (requests > 0 && bytes + arrival.bytes > limits.connectionBytesMax)
-  ) {
-    return overloaded("connection")
-  }
+  const exceedsConnectionBytes =
+    usage.requests > 0 && usage.bytes + arrival.bytes > limits.connectionBytesMax
+  if (usage.requests >= requestsMax || exceedsConnectionBytes) return overloaded("connection")
   // Only database services have `decodingBytesMax`. The database limits its own memory, so they are admitted
   // when the heap is nearly full.
   const isDatabaseService = bulkhead.decodingBytesMax !== undefined
@@ -431,7 +427,7 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   }
   if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
   const mustWait = bulkhead.queue.length > 0 || !canStart(bulkhead, arrival.bytes)
-  // Long polls are never queued: a poll that could return at once would starve behind the blocked ones.
+  // Long polls and streams do not queue: one that could answer at once would starve behind the blocked ones.
   const queueMax = bulkhead.isLongLived ? 0 : limits.queueMax
   const isServiceQueueFull = mustWait && bulkhead.queue.length >= queueMax
   const isNodeQueueFull = state.queued >= limits.waitingMax

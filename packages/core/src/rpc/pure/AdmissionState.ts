@@ -24,20 +24,20 @@ export interface Limits {
   readonly heldBytesMax: number
   /** Bytes of one body. Default 16 MiB. */
   readonly bodyBytesMax: number
-  /** Requests in flight on one connection; above it they are refused. Default 256. */
+  /** Requests in flight on one connection, not counting long polls and streams. Default 256. */
   readonly connectionMax: number
   /**
    * Long polls and streams in flight on one connection. Default 4,096, because they cause little load and a
    * client has one for each query that it watches.
    */
   readonly connectionWaitsMax: number
-  /** Bytes that the requests of one connection may hold. Default 64 MiB, less in a small heap. */
+  /** Body bytes on one connection; a lone request may exceed it. Default 64 MiB, less with a small heap. */
   readonly connectionBytesMax: number
   /** How long an upload may make no progress. Default 10 s. */
   readonly uploadIdleMs: number
-  /** Above this ratio of used memory, only the database services accept requests. Default 0.85. */
+  /** Above this ratio of used memory, only database and `always` services accept requests. Default 0.85. */
   readonly heapRatioMax: number
-  /** While the event loop delay exceeds this, new requests are rejected. Default 250 ms. */
+  /** While the event loop delay exceeds this, new requests are refused. Default 250 ms. */
   readonly eventLoopMaxMs: number
 }
 
@@ -89,6 +89,7 @@ export interface AdmittedRequest {
 /** The resources that one kind of request uses on one connection. `State.usages` lists the three kinds. */
 export interface ConnectionUsage {
   requests: number
+  /** The total size of their bodies. */
   bytes: number
   replyBytes: number
   /** When a chunk of a large body was last received or sent. */
@@ -111,8 +112,8 @@ export interface Bulkhead {
   /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
   /**
-   * Limits the total body bytes of running requests. Set only for database services, which limit their own
-   * memory and are therefore still served when the heap is nearly full.
+   * Limits `runningBytes`, the total body bytes of running requests. Set only for database services, which
+   * limit their own memory and are therefore still served when the heap is nearly full.
    */
   readonly decodingBytesMax?: number | undefined
   runningBytes: number
@@ -145,7 +146,7 @@ export interface State {
   readonly bulkheads: ReadonlyMap<string, Bulkhead>
   readonly requests: Map<number, AdmittedRequest>
   /**
-   * Resource usage by connection. Each connection has three entries: for `always` services, for long polls
+   * Resource usage by `usageKey`. A connection has up to three entries: for `always` services, for long polls
    * and streams, and for other requests. One kind at its limit therefore does not block the others.
    */
   readonly usages: Map<number, ConnectionUsage>
@@ -180,12 +181,12 @@ export const make = (
   mode: "starting",
   limits,
   bulkheads: new Map(
-    Array.from(services, (bulkhead) => [
-      bulkhead.service,
+    Array.from(services, (options) => [
+      options.service,
       {
         bodyBytesMax: Infinity,
         isLongLived: false,
-        ...bulkhead,
+        ...options,
         runningBytes: 0,
         running: 0,
         queue: [],
@@ -217,7 +218,7 @@ export const make = (
   earliestExpiryMs: Infinity
 })
 
-/** Called after every state transition. */
+/** Throws if the counters do not add up, or if a limit of the whole node is exceeded. */
 export const checkInvariants = (state: State): void => {
   const { accepted, cancelled, completed, failed, handedBack, received, refusedTotal } =
     state.counters
@@ -285,7 +286,7 @@ export const updateUsage = (
 const fairShareRatio = 1 / 64
 const reserveRatio = 1 / 16
 
-/** How long a transfer may make no progress while other requests are rejected for lack of memory. */
+/** How long a transfer may make no progress while other requests are refused for lack of memory. */
 const stalledAfterMs = 2000
 
 const isWithinShare = ({ limits }: State, usage: ConnectionUsage, bytes: number) =>
