@@ -30,6 +30,7 @@ export const recover = Command.make(
       folders.length > 0
         ? yield* saveFromFolders(folders, file, force)
         : yield* saveFromNodes(file, force)
+    // `copies` is sorted, the newest first.
     const newest = copies[0]!
     const { json, text } = summarize(file, backup)
     const warnings = [
@@ -88,14 +89,16 @@ const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean)
   )
   const absentVoters = newest.voters.filter((voter) => !replies.some(({ node }) => node === voter))
   // `survives` is the number of further voters that may fail. It is negative without a majority.
-  const leader = replies.find(({ role, survives }) => role === "leader" && survives >= 0)
+  const leaderWithMajority = replies.find(
+    ({ role, survives }) => role === "leader" && survives >= 0
+  )
   const caveats = [
     absentVoters.length > 0 &&
       `These voters did not reply, and may be ahead: ${absentVoters.join(", ")}.`,
     newest.durability === "disk" &&
       "A data folder can hold more than its node has applied: stop the node, and use --from.",
-    leader !== undefined &&
-      `${leader.node} still leads a majority: check with "distri nodes" whether you need to recover.`
+    leaderWithMajority !== undefined &&
+      `${leaderWithMajority.node} still leads a majority: check with "distri nodes" whether you need to recover.`
   ].filter((caveat) => caveat !== false)
   return {
     backup,

@@ -73,8 +73,8 @@ export type Services =
   | PersistedQueue.PersistedQueueStore
 
 /**
- * Makes this node a runner, Effect's term for a host of shards. Building waits until the log has a leader and
- * the runner is registered. When the scope closes, the runner hands its shards to the other nodes.
+ * Makes this node a runner, Effect's term for a host of shards. The layer is ready once the log has a leader
+ * and the runner is registered. When the scope closes, the runner hands its shards to the other nodes.
  *
  * @category layers
  */
@@ -140,6 +140,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
 
 const dieOfBadOption = (issue: string) => Effect.die(new Error(`ClusterDistri.layer: ${issue}`))
 
+/** Never completes, so it loses every race. */
 const warnWhileWaiting = Effect.logWarning(
   "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
 ).pipe(Effect.delay("10 seconds"), Effect.forever)

@@ -4,6 +4,7 @@ import * as Option from "effect/Option"
 
 /** Converts a duration option to milliseconds. Throws if JavaScript code passes an invalid value. */
 export const millisOf = (duration: Duration.Input): number => {
+  // A fast path that allocates no `Duration`.
   if (Number.isSafeInteger(duration)) return duration as number
   const parsed = Duration.fromInput(duration)
   if (Option.isNone(parsed) || Number.isNaN(duration)) {

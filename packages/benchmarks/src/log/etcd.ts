@@ -23,7 +23,7 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
     // etcd calls the other members of its cluster peers.
     peerUrl: `http://127.0.0.1:${ports[index + 3]}`
   }))
-  const cluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")
+  const initialCluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")
   for (const { clientPort, name, peerUrl } of nodes) {
     const options = {
       name,
@@ -32,12 +32,12 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
       "advertise-client-urls": `http://127.0.0.1:${clientPort}`,
       "listen-peer-urls": peerUrl,
       "initial-advertise-peer-urls": peerUrl,
-      "initial-cluster": cluster,
+      "initial-cluster": initialCluster,
       "log-level": "error",
       // By default etcd stops accepting writes at 2 GB.
       "quota-backend-bytes": String(8 * 1024 ** 3)
     }
-    const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
+    const args = Object.entries(options).map(([flag, setting]) => `--${flag}=${setting}`)
     await Programs.start("etcd", args, { name, installHint: "apt-get install etcd-server" })
   }
   return awaitLeaderPort(nodes.map(({ clientPort }) => clientPort))
@@ -84,11 +84,11 @@ const awaitLeaderPort = async (ports: ReadonlyArray<number>): Promise<number> =>
 /** The leader's name, according to the node at `port`. */
 const leaderSeenBy = async (port: number): Promise<string | undefined> => {
   const { leader } = (await callJsonGateway(port, "maintenance/status")) as Status
-  const { members } = (await callJsonGateway(port, "cluster/member/list")) as Members
+  const { members } = (await callJsonGateway(port, "cluster/member/list")) as MemberList
   return members.find(({ ID }) => ID === leader)?.name
 }
 
-interface Members {
+interface MemberList {
   readonly members: ReadonlyArray<{ readonly ID: string; readonly name: string }>
 }
 
@@ -109,11 +109,14 @@ export const put = (session: ClientHttp2Session, key: string, value: string): Pr
 /** A linearizable read, as is etcd's default. Fails if there is no such key. */
 export const get = async (session: ClientHttp2Session, key: string): Promise<string> => {
   // Field 2 of a RangeResponse is `kvs`, and field 5 of a KeyValue is `value`.
-  const pair = decodeField(await call(session, "Range", encodeField(1, key)), 2)
-  return decodeField(pair, 5).toString()
+  const keyValue = decodeField(await call(session, "Range", encodeField(1, key)), 2)
+  return decodeField(keyValue, 5).toString()
 }
 
-/** Makes a unary gRPC call. Each message has a 5-byte prefix: a compression flag and the length. */
+/** A gRPC message starts with a compression flag and a 32-bit length. */
+const prefixBytes = 5
+
+/** Makes a unary gRPC call to etcd's KV service. */
 const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
   new Promise<Buffer>((resolve, reject) => {
     const stream = session.request({
@@ -130,10 +133,10 @@ const call = (session: ClientHttp2Session, method: string, message: Buffer) =>
     stream.on("data", (chunk: Buffer) => reply.push(chunk))
     stream.on("error", reject)
     stream.on("end", () => {
-      if (status === "0") resolve(Buffer.concat(reply).subarray(5))
+      if (status === "0") resolve(Buffer.concat(reply).subarray(prefixBytes))
       else reject(new Error(`etcd answered with gRPC status ${String(status)}`))
     })
-    const prefix = Buffer.alloc(5)
+    const prefix = Buffer.alloc(prefixBytes)
     prefix.writeUInt32BE(message.length, 1)
     stream.end(Buffer.concat([prefix, message]))
   })

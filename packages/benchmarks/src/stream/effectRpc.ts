@@ -22,5 +22,6 @@ export const serve = () =>
 
 export const connect: Contender["connect"] = async (port) => {
   const client = await EffectRpc.makeClientRuntime(port).runPromise(RpcClient.make(Group))
+  // Suspended, so that each run of the stream makes a new request.
   return loopStream((chunkSize) => Stream.suspend(() => client.People(chunkSize)))
 }

@@ -21,16 +21,16 @@ import {
 import { print, StandardStreams } from "../Program.ts"
 import * as Arguments from "./Arguments.ts"
 
-const { collection, consistencyOf, filter, id, local, suggestCollection } = Arguments
+const { consistencyOf, suggestCollection } = Arguments
 
 export const ls = Command.make(
   "ls",
   {},
   Effect.fnUntraced(function* () {
-    const all = yield* Arguments.collections
-    if (all.length === 0)
+    const collections = yield* Arguments.collections
+    if (collections.length === 0)
       yield* note(`there is no collection; "distri db add" and "distri db import" create one`)
-    yield* reportAll(all, {
+    yield* reportAll(collections, {
       COLLECTION: ({ name }) => name,
       DOCUMENTS: ({ documents }) => documents,
       SIZE: ({ bytes }) => formatBytes(bytes),
@@ -42,7 +42,7 @@ export const ls = Command.make(
   withClient
 )
 
-const terminalLimit = 20
+const ttyDocumentsMax = 20
 
 export const find = Command.make(
   "find",
@@ -58,24 +58,24 @@ export const find = Command.make(
     const countMatches = documents.count(query.collection, query.filter, options)
     if (count) return yield* print(String(yield* countMatches))
     if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
-    const hasTerminalLimit = limit === undefined && (yield* StandardStreams).stdout.isTTY
+    const isLimitedForTty = limit === undefined && (yield* StandardStreams).stdout.isTTY
     const found = Arguments.streamDocuments(
       query,
-      hasTerminalLimit ? terminalLimit : (limit ?? Infinity),
+      isLimitedForTty ? ttyDocumentsMax : (limit ?? Infinity),
       options
     )
     yield* Stream.runForEach(toLines(found), toStdout)
-    if (!hasTerminalLimit) return
+    if (!isLimitedForTty) return
     const total = yield* countMatches
     if (total === 0) yield* note("no document matches")
-    if (total > terminalLimit)
+    if (total > ttyDocumentsMax)
       yield* note(
-        `${terminalLimit} of ${formatNumber(total)} documents; --limit N or a pipe shows more`
+        `${ttyDocumentsMax} of ${formatNumber(total)} documents; --limit N or a pipe shows more`
       )
   }, suggestCollection)
 ).pipe(
   describe(
-    `Prints the documents that match a filter, one per line. A terminal gets the first ${terminalLimit}, and a pipe all`,
+    `Prints the documents that match a filter, one per line. A terminal gets the first ${ttyDocumentsMax}, and a pipe all`,
     `distri db find users '{"age":{"$gte":18}}' --sort age:desc --limit 10`,
     "distri db find users --fields name,address.city | jq .name"
   ),
@@ -85,9 +85,9 @@ export const find = Command.make(
 export const get = Command.make(
   "get",
   {
-    collection,
-    id,
-    local,
+    collection: Arguments.collection,
+    id: Arguments.id,
+    local: Arguments.local,
     rev: booleanFlag("rev", "Prints {document, rev}, with the revision for --if-rev")
   },
   Effect.fnUntraced(function* ({ collection, id, local, rev }) {
@@ -101,8 +101,8 @@ export const get = Command.make(
 export const watch = Command.make(
   "watch",
   {
-    collection,
-    filter,
+    collection: Arguments.collection,
+    filter: Arguments.filter,
     from: textFlag(
       "from",
       "start|TOKEN",
@@ -116,6 +116,7 @@ export const watch = Command.make(
     const events = (yield* Client).documents.watch({
       collection,
       filter,
+      // `make` only brands the string, so "start" and "now" keep their meaning.
       from: ResumeToken.make(from)
     })
     let eventCount = 0

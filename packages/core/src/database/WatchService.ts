@@ -58,7 +58,7 @@ const options = {
  * `token`. These are the parameters, where `""` selects the default:
  *
  * 1. the collection
- * 2. the position: a token, or the version of a read (default: now)
+ * 2. the position: a token, or the version that a read returned (default: now)
  * 3. the maximum number of events per reply
  * 4. the maximum wait in ms
  *

@@ -37,9 +37,11 @@ export const boundaries = [
 export const make = Effect.fnUntraced(function* (node: string) {
   const context = yield* Effect.context<never>()
   const registrations: Array<Metric.Registration> = []
-  yield* Effect.addFinalizer(() => Effect.sync(() => registrations.forEach((one) => one.remove())))
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => registrations.forEach((registration) => registration.remove()))
+  )
 
-  const instrument =
+  const makeRegister =
     <A, State>(
       makeMetric: (name: string, options: MetricOptions) => Metric.Metric<number, State>,
       toState: (value: A) => State
@@ -51,15 +53,15 @@ export const make = Effect.fnUntraced(function* (node: string) {
     }
 
   const instruments: Instruments = {
-    counter: instrument(
+    counter: makeRegister(
       (name, options) => Metric.counter(name, options),
       (count: number) => ({ count, incremental: true })
     ),
-    gauge: instrument(
+    gauge: makeRegister(
       (name, options) => Metric.gauge(name, options),
       (value: number) => ({ value })
     ),
-    duration: instrument(
+    duration: makeRegister(
       (name, options) => Metric.histogram(name, { ...options, boundaries }),
       inSeconds
     )

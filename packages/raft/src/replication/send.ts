@@ -7,16 +7,19 @@ import type { IncarnationId } from "../IncarnationId.ts"
 import type { Progress } from "../progress/Progress.ts"
 import type { State } from "../State.ts"
 
-/** Sends the entries from `progress.next` on. Returns whether a message was sent. */
+/**
+ * Sends an App (AppendEntries message) with the entries from `progress.next` on, or a snapshot if the log is
+ * compacted there. Returns whether a message was sent.
+ */
 export const sendAppend = (state: State, progress: Progress, sendIfEmpty: boolean): boolean => {
   if (progress.isPaused) return false
   const { log } = state
   const prevIndex = progress.next - 1
   const prevTerm = log.term(prevIndex)
   if (prevTerm === undefined) return sendSnapshot(state, progress)
-  const hasCapacity = progress.state !== "replicate" || !progress.inflights.isFull
+  const isWindowFull = progress.state === "replicate" && progress.inflights.isFull
   const entries =
-    hasCapacity && progress.next <= log.lastIndex
+    !isWindowFull && progress.next <= log.lastIndex
       ? log.slice(progress.next, state.config.messageMaxBytes)
       : []
   if (entries.length === 0 && !sendIfEmpty) return false
@@ -52,7 +55,7 @@ const sendSnapshot = (state: State, progress: Progress): boolean => {
   return true
 }
 
-/** Sends each follower its new entries, or an empty App (AppendEntries message) with the commit index. */
+/** Sends each follower that is not paused its new entries, or an empty App with the commit index. */
 export const broadcastAppend = (state: State): void => {
   for (const progress of state.tracker.progress) {
     if (progress.id !== state.id) sendAppend(state, progress, true)
@@ -61,7 +64,7 @@ export const broadcastAppend = (state: State): void => {
 
 /**
  * Heartbeats carry no entries, and no commit index above what the follower is known to have. The response
- * repeats `read`, and so confirms the leader for the linearizable reads up to that sequence number.
+ * echoes `read`, and so confirms the leader for the linearizable reads up to that sequence number.
  */
 export const broadcastHeartbeat = (state: State): void => {
   const readSequence = state.reads.lastSequence

@@ -81,7 +81,7 @@ export interface World {
 /**
  * An event of the simulation.
  *
- * - `Stepped`: the Raft core processed an event.
+ * - `Stepped`: the Raft core (the state machine of `@distri/raft`) processed an event.
  * - `OutputTaken`: output was taken from the core, but not executed yet.
  * - `Sent`: the message is leaving the process.
  * - `Synced`: `batch` is now in `node.disk`; its `afterPersist` messages follow.

@@ -62,7 +62,7 @@ export class Process implements SimNode {
   private missedTicks = 0
   private isFlushing = false
   private isFlushScheduled = false
-  private env = { random: () => 0 }
+  private coreEnv = { random: () => 0 }
 
   /** `restored` is the initial content of the disk. It is undefined for a spare node. */
   constructor(cloud: Cloud, nodeIndex: number, restored: Restored | undefined) {
@@ -99,7 +99,7 @@ export class Process implements SimNode {
     this.generation++
     const { cloud, disk } = this
     const random = new Random(cloud.seed, `${this.name}#${this.generation}`)
-    this.env = { random: () => random.next() }
+    this.coreEnv = { random: () => random.next() }
     this.stateMachine = new StateMachine(disk.readSnapshot(disk.snapshot.reference)!)
     this.applier = new Applier(this)
     this.requests = new Requests(this)
@@ -163,10 +163,11 @@ export class Process implements SimNode {
     this.bufferedTasks = []
     const missedTicks = this.missedTicks
     this.missedTicks = 0
-    const catchesUp = this.injectedBugs.catchUpMissedTicks === true
-    if (catchesUp) for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" })
+    const replaysEveryTick = this.injectedBugs.catchUpMissedTicks === true
+    if (replaysEveryTick)
+      for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" })
     for (const task of bufferedTasks) if (generation === this.generation) task()
-    if (missedTicks > 0 && !catchesUp && generation === this.generation)
+    if (missedTicks > 0 && !replaysEveryTick && generation === this.generation)
       this.step({ _tag: "Ticked" })
   }
 
@@ -197,7 +198,7 @@ export class Process implements SimNode {
     const { core, cloud, generation } = this
     if (core === undefined) return false
     cloud.currentNode = this
-    Raft.step(core, event, this.env)
+    Raft.step(core, event, this.coreEnv)
     cloud.emit({ _tag: "Stepped", node: this, event })
     this.scheduleFlush()
     return generation === this.generation
@@ -241,6 +242,7 @@ export class Process implements SimNode {
     })
   }
 
+  /** Flushes after the batch window. Without a window it flushes at once, which may crash the process. */
   private scheduleFlush(): void {
     if (this.isFlushing || this.isFlushScheduled) return
     if (this.cloud.profile.batchWindowMaxMs === 0) return this.flushOutput()

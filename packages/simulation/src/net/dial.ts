@@ -1,6 +1,6 @@
 /**
- * Simulates the TCP handshake: one packet in each direction, retried with exponential backoff until a reply
- * arrives. A running machine without a listener refuses the connection; a powered-off machine does not reply.
+ * Simulates the TCP handshake: one packet in each direction. Without a reply, the SYN is resent up to five
+ * times. A running machine without a listener refuses the connection; a powered-off machine does not reply.
  */
 import * as Address from "@distri/core/transport/Address"
 import { DialFailed } from "@distri/core/transport/Transport"
@@ -21,26 +21,27 @@ export const dial = (
   address: Address.Address
 ): Effect.Effect<Socket.Socket, DialFailed> =>
   Effect.callback((resume) => {
-    const to = net.hostAt(Address.parts(address).host)
-    if (to === undefined) return resume(failAsUnknownHost(address))
+    const toHost = net.hostAt(Address.parts(address).host)
+    if (toHost === undefined) return resume(failAsUnknownHost(address))
     const { kernel } = net
-    const forward = net.link(from.host.name, to.name)
-    const reverse = net.link(to.name, from.host.name)
+    const forward = net.link(from.host.name, toHost.name)
+    const reverse = net.link(toHost.name, from.host.name)
+    /** Created by the first SYN that reaches a listener. A resent SYN gets the same connection. */
     let connection: SimConnection | undefined
     let isFinished = false
 
-    const sendReply = (result: () => Effect.Effect<Socket.Socket, DialFailed>) => {
+    const sendReply = (makeResult: () => Effect.Effect<Socket.Socket, DialFailed>) => {
       if (reverse.isCut) return
       kernel.setTimer(net.process, reverse.drawDelayMs(kernel.nowMs, packetBytes), () =>
         from.process.deliver(() => {
           if (isFinished) return
           finish()
-          resume(result())
+          resume(makeResult())
         })
       )
     }
     const onSyn = () => {
-      if (to.isPoweredOff) return
+      if (toHost.isPoweredOff) return
       if (connection === undefined) {
         const listener = net.listeners.get(address)
         if (listener === undefined) return sendReply(() => failAsRefused(address))

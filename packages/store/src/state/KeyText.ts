@@ -18,7 +18,7 @@ export const of = (value: Value): string => {
   if (typeof value === "string") return stringTag + escapeAndTerminate(value)
   if (typeof value === "number") return numberTag + encodeFloat(value)
   if (typeof value !== "object") return value ? trueTag : falseTag
-  return value === null ? nullTag : ofObject(value)
+  return value === null ? nullTag : ofNonPrimitive(value)
 }
 
 /**
@@ -62,10 +62,10 @@ export const valueAt = (text: string, at: number): Value => readValue({ text, at
 export const shallowValueAt = (text: string, at: number): Value =>
   text[at] === arrayTag ? [] : text[at] === objectTag ? {} : valueAt(text, at)
 
-/** The encoding of null. */
+/** The lowest type tag, and the whole encoding of null. */
 export const nullTag = "\u0001"
 
-// Type tags, in sort order.
+// The other type tags, in sort order.
 const numberTag = "\u0002"
 const stringTag = "\u0003"
 const objectTag = "\u0004"
@@ -77,7 +77,7 @@ const dateTag = "\u0009"
 /** Sorts before every other character. */
 const terminator = "\u0000"
 
-const ofObject = (value: Exclude<Value, null | boolean | number | string>): string => {
+const ofNonPrimitive = (value: Exclude<Value, null | boolean | number | string>): string => {
   if (isDate(value)) return dateTag + encodeFloat(value.getTime())
   if (value instanceof Uint8Array) return bytesTag + escapeAndTerminate(toLatin1(value))
   let text = ""
@@ -98,21 +98,21 @@ const escapeAndTerminate = (text: string): string => {
 
 const toLatin1 = (value: Uint8Array): string => {
   let text = ""
-  for (let at = 0; at < value.length; at += sliceMax)
-    text += String.fromCharCode(...value.subarray(at, at + sliceMax))
+  for (let at = 0; at < value.length; at += argumentsMax)
+    text += String.fromCharCode(...value.subarray(at, at + argumentsMax))
   return text
 }
 
 /** The maximum number of arguments passed to `String.fromCharCode`. */
-const sliceMax = 4096
+const argumentsMax = 4096
 
-const view = new DataView(new ArrayBuffer(8))
+const scratch = new DataView(new ArrayBuffer(8))
 
 /** Encodes a float so that it sorts bytewise: flips the sign bit, or all bits if the number is negative. */
 const encodeFloat = (value: number): string => {
   // -0 is encoded as 0, because the two are equal.
-  view.setFloat64(0, value === 0 ? 0 : value)
-  const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) < 0)
+  scratch.setFloat64(0, value === 0 ? 0 : value)
+  const [high, low] = flipBits(scratch.getInt32(0), scratch.getInt32(4), scratch.getInt32(0) < 0)
   return String.fromCharCode(
     high >>> 24,
     (high >>> 16) & 255,
@@ -125,8 +125,8 @@ const encodeFloat = (value: number): string => {
   )
 }
 
-const flipBits = (high: number, low: number, all: boolean): readonly [number, number] =>
-  all ? [~high, ~low] : [high ^ 0x80000000, low]
+const flipBits = (high: number, low: number, isNegative: boolean): readonly [number, number] =>
+  isNegative ? [~high, ~low] : [high ^ 0x80000000, low]
 
 interface Reader {
   readonly text: string
@@ -140,7 +140,7 @@ const readValue = (reader: Reader): Value => {
     case numberTag:
       return readFloat(reader)
     case stringTag:
-      return readText(reader)
+      return readString(reader)
     case objectTag: {
       const fields: Record<string, Value> = {}
       while (!consumeTerminator(reader)) fields[readValue(reader) as string] = readValue(reader)
@@ -152,7 +152,7 @@ const readValue = (reader: Reader): Value => {
       return items
     }
     case bytesTag:
-      return Uint8Array.from(readText(reader), (unit) => unit.charCodeAt(0))
+      return Uint8Array.from(readString(reader), (unit) => unit.charCodeAt(0))
     case dateTag:
       return date(readFloat(reader))
     default:
@@ -167,7 +167,7 @@ const consumeTerminator = (reader: Reader): boolean => {
   return true
 }
 
-const readText = (reader: Reader): string => {
+const readString = (reader: Reader): string => {
   const from = reader.at
   const to = reader.text.indexOf(terminator, from)
   reader.at = to + 1
@@ -178,11 +178,11 @@ const readText = (reader: Reader): string => {
 
 const readFloat = (reader: Reader): number => {
   for (let byte = 0; byte < 8; byte += 1)
-    view.setUint8(byte, reader.text.charCodeAt(reader.at + byte))
+    scratch.setUint8(byte, reader.text.charCodeAt(reader.at + byte))
   reader.at += 8
   // Reverses `encodeFloat`. If the encoding's top bit is clear, the number was negative.
-  const [high, low] = flipBits(view.getInt32(0), view.getInt32(4), view.getInt32(0) >= 0)
-  view.setInt32(0, high)
-  view.setInt32(4, low)
-  return view.getFloat64(0)
+  const [high, low] = flipBits(scratch.getInt32(0), scratch.getInt32(4), scratch.getInt32(0) >= 0)
+  scratch.setInt32(0, high)
+  scratch.setInt32(4, low)
+  return scratch.getFloat64(0)
 }

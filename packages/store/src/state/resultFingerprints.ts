@@ -19,7 +19,7 @@ import * as Work from "../Work.ts"
 export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }>): string =>
   JSON.stringify([owner, key])
 
-/** The fingerprint of the result stored under an idempotency key. @category getters */
+/** The fingerprint of the result stored under an idempotency key, named by `keyName`. @category getters */
 export const ofKey = (name: string, storedResult: StoredResult): number =>
   ofStoredResult(name, storedResult)
 
@@ -33,7 +33,7 @@ export const ofKey = (name: string, storedResult: StoredResult): number =>
 export const ofSessions = ({ root }: State["sessions"]): Work.Work<number> =>
   root === undefined ? 0 : ofNode(root)
 
-/** Cached fingerprints of tree nodes and sessions. A change creates a new object, so no entry goes stale. */
+/** The fingerprints of tree nodes and sessions, which do not change once `apply` has returned them. */
 const cache = new WeakMap<object, number>()
 
 const ofNode = (node: Tree.Node<string, Session>): Work.Work<number> => {
@@ -44,15 +44,18 @@ const ofNode = (node: Tree.Node<string, Session>): Work.Work<number> => {
     children === undefined
       ? sumOf(values, (session, at) => ofSession(keys[at]!, session))
       : sumOf(children, ofNode)
-  return Work.andThen(sum, (hash) => {
-    cache.set(node, hash)
-    return hash
+  return Work.andThen(sum, (fingerprint) => {
+    cache.set(node, fingerprint)
+    return fingerprint
   })
 }
 
-const sumOf = <A>(parts: ReadonlyArray<A>, hashOf: (part: A, at: number) => Work.Work<number>) =>
+const sumOf = <A>(
+  parts: ReadonlyArray<A>,
+  fingerprintOf: (part: A, at: number) => Work.Work<number>
+) =>
   Work.reduce(parts, 0, (sum, part, at) =>
-    Work.andThen(hashOf(part, at), (hash) => Fingerprint.add(sum, hash))
+    Work.andThen(fingerprintOf(part, at), (fingerprint) => Fingerprint.add(sum, fingerprint))
   )
 
 /** The fingerprint of one session and its results. @category getters */
@@ -90,6 +93,6 @@ const serializeRefusal = (value: unknown): string =>
     ? `{${Object.entries(value)
         .filter(([name]) => name !== "issue")
         .toSorted(([a], [b]) => byText(a, b))
-        .map(([name, member]) => `${name}:${serializeRefusal(member)}`)
+        .map(([name, field]) => `${name}:${serializeRefusal(field)}`)
         .join()}}`
     : JSON.stringify(value)

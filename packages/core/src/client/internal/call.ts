@@ -45,7 +45,7 @@ export interface CallSpec extends Pick<Request, "countsTowardLimits" | "onOpen">
    * nodes' service lists.
    */
   readonly repeat?: Repeat | undefined
-  /** Encodes `payload` again for a node that needs a different encoding. */
+  /** In a typed call, encodes `payload` again for a node that needs a different encoding. */
   readonly codec?: ServiceCodec
   readonly payload?: unknown
 }
@@ -93,7 +93,7 @@ export const makeRunCall = Effect.gen(function* () {
     random: () => prng.nextDoubleUnsafe(),
     seen: SeenVersion.initial
   }
-  // A random prefix per client plus a counter is as unique as a random key per call.
+  // As an idempotency key, a random prefix per client plus a counter is as unique as a random key per call.
   const keyPrefix = yield* secureRandom.uuidV7()
   let keyCounter = 0
 
@@ -114,7 +114,7 @@ export const makeRunCall = Effect.gen(function* () {
   ): Effect.Effect<A, E | CallError> =>
     Effect.callback((resume) => {
       // Inside a handler, the deadline of the request being handled also limits the call.
-      const { deadlineMs } = Context.get(context, CurrentRequest)
+      const { deadlineMs: handlerDeadlineMs } = Context.get(context, CurrentRequest)
       const callParams = {
         service: spec.request.target.service,
         repeat,
@@ -125,7 +125,7 @@ export const makeRunCall = Effect.gen(function* () {
         node,
         span: Tracing.spanOf(context),
         startMs,
-        deadlineMs: Math.min(startMs + timeoutMs, deadlineMs)
+        deadlineMs: Math.min(startMs + timeoutMs, handlerDeadlineMs)
       }
       const call = new Call(shared, callParams, context, decode, resume)
       call.start()
@@ -146,8 +146,8 @@ export const makeRunCall = Effect.gen(function* () {
       return startCall(context, spec, options, repeat, startMs, timeoutMs, decode)
     // No known node lists the service. If that is still so after connecting, assume that a retry is unsafe.
     return Effect.flatMap(Effect.timeoutOption(ensureConnection, timeoutMs), () => {
-      const reported = reportedRepeat(service) ?? "once"
-      return startCall(context, spec, options, reported, startMs, timeoutMs, decode)
+      const repeatOrDefault = reportedRepeat(service) ?? "once"
+      return startCall(context, spec, options, repeatOrDefault, startMs, timeoutMs, decode)
     })
   }
   return withSpans(runCall)
@@ -164,7 +164,7 @@ const withSpans =
           spec.request.target.service
         )
 
-/** Records the duration of each call that counts toward a node's limits. Streams and long polls do not. */
+/** Records a call's duration, unless it is exempt from a node's limits, like a stream or a long poll. */
 export const withDurations =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
   (context, spec, options, decode) => {

@@ -24,17 +24,18 @@ interface FieldChange {
  * schema. The caller must itself validate an upserted document, and the operands of `set`, `push` and
  * `addToSet`.
  */
-export const constraintsOf = (document: SchemaAST.AST, update: Operators): Constraints => {
+export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constraints => {
   if (update.rename !== undefined) return undefined
   const changes = operatorNames.flatMap((operator): ReadonlyArray<FieldChange> => {
     if (operator === "unset") return update.unset?.map((path) => ({ operator, path })) ?? []
     if (operator === "setOnInsert" || update[operator] === undefined) return []
     return Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
   })
-  const constraints = combine(changes.map((change) => constraintsAt(document, change, 0, false)))
+  const constraints = combine(changes.map((change) => constraintsAt(schema, change, 0, false)))
   return constraints !== undefined && constraints.length <= constraintsMax ? constraints : undefined
 }
 
+/** Limits the size of the command, which carries the constraints. */
 const constraintsMax = 100
 
 const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
@@ -74,25 +75,24 @@ const constraintsAt = (
       indexSignatures.length + propertySignatures.length === 1 &&
       isPlainString(indexSignature.parameter)
     if (!isPlainRecord) return undefined
-    return change.operator === "unset" && depth === segments.length - 1
-      ? []
-      : constraintsAt(indexSignature.type, change, depth + 1, true)
+    const removesRecordKey = change.operator === "unset" && depth === segments.length - 1
+    return removesRecordKey ? [] : constraintsAt(indexSignature.type, change, depth + 1, true)
   }
   // If the change creates this object, the object must get all its required fields.
   const required =
     mayBeMissing && !isRemoval(change)
       ? propertySignatures.filter(({ type }) => !isOptional(type))
       : []
-  const siblingsExist = required.flatMap((sibling) => {
+  const siblingConstraints = required.flatMap((sibling) => {
     const path = [...segments.slice(0, depth), sibling.name].join(".")
     return sibling.name === name
       ? []
       : constraint(path, "Missing key", { [path]: { $exists: true } })
   })
   const field = propertySignatures.find((property) => property.name === name)?.type
-  if (field === undefined) return siblingsExist
+  if (field === undefined) return siblingConstraints
   return combine([
-    siblingsExist,
+    siblingConstraints,
     constraintsAt(field, change, depth + 1, mayBeMissing || isOptional(field))
   ])
 }
@@ -144,8 +144,8 @@ const numberConstraints = (
   // The store refuses a result that is not finite, or that leaves the safe integers.
   if (name === "isFinite") return []
   if (name === "isInt") return Number.isSafeInteger(operand) ? [] : undefined
-  const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = settings
   if (!/^is(Between|(Greater|Less)Than(OrEqualTo)?)$/.test(name)) return undefined
+  const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = settings
   // In `isBetween` the exclusive settings are flags. In the other checks they are the bounds.
   const includesMinimum = exclusiveMinimum === undefined || exclusiveMinimum === false
   const includesMaximum = exclusiveMaximum === undefined || exclusiveMaximum === false
@@ -163,6 +163,7 @@ const lengthConstraints = (
   { path }: FieldChange
 ): Constraints => {
   if (!/^is(Min|Max|Between)Length$/.test(name)) return undefined
+  // `isBetweenLength` calls its bounds `minimum` and `maximum`.
   const { maximum, minimum = 0, maxLength = maximum, minLength = minimum } = settings
   // An array has at least n elements if index n - 1 exists, and at most n if index n does not.
   const filter = {
@@ -172,7 +173,7 @@ const lengthConstraints = (
   return [constraint(path, issue, filter)]
 }
 
-/** The schema `Constraint` limits `path` and `issue` to this length. */
+/** The store limits a constraint's `path` and `issue` to this length. */
 const errorTextMaxLength = 256
 
 const constraint = (path: string, issue: string, filter: Fields): Constraint => ({
@@ -235,6 +236,7 @@ const isTransformed = ({ encoding }: SchemaAST.AST): boolean =>
 const isDecodingDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
   SchemaAST.isOptional(to) && transformation.encode === SchemaGetter.passthrough()
 
+/** Whether the schema is an array with one element type, as opposed to a tuple. */
 const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>
   ast._tag === "Arrays" && ast.elements.length === 0 && ast.rest.length === 1
 

@@ -6,7 +6,7 @@ import type { RaftNode } from "../raft/RaftNode.ts"
 import { Unavailable } from "../ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
 
-const pollInterval = Schedule.spaced("20 millis")
+const pollSchedule = Schedule.spaced("20 millis")
 /** How long one voter gets to take over before the next is tried. */
 const transferTimeout = "1500 millis"
 /** A voter that has been silent for this long counts as unresponsive. */
@@ -15,7 +15,7 @@ export const unresponsiveAfterMs = 2000
 /** Polls `condition` until it is true. */
 export const pollUntil = (condition: () => boolean): Effect.Effect<void> =>
   Effect.asVoid(
-    Effect.repeat(Effect.sync(condition), { until: (isMet) => isMet, schedule: pollInterval })
+    Effect.repeat(Effect.sync(condition), { until: (isMet) => isMet, schedule: pollSchedule })
   )
 
 interface Options {

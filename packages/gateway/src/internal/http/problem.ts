@@ -19,6 +19,7 @@ const detailMaxLength = 2000
 export class Problem {
   readonly status: number
   readonly detail: string
+  /** The body of the response. */
   readonly json: string
   readonly headers: Headers
 

@@ -1,6 +1,7 @@
 /**
- * Serves `POST /call/NAME`. Request and response are JSON, or bytes where the schema is `Uint8Array`. A
- * result that is a stream of JSON items is sent as Server-Sent Events, and closed by an `end` event.
+ * Serves `POST /call/NAME`. Request and response are JSON, or bytes where the schema is `Uint8Array` or
+ * where `Content-Type` or `Accept` asks for bytes. A result that is a stream of JSON items is always sent as
+ * Server-Sent Events, and closed by an `end` event.
  */
 import type { Client } from "@distri/core/client/Client"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
@@ -24,6 +25,7 @@ import type { ApiRoute, Content } from "../http/route.ts"
 
 export const serviceRoute = (client: Client["Service"], service: Service.Any): ApiRoute => {
   const name = service._tag
+  // `input` and `output` are the item schemas of a streamed request or result, and otherwise absent.
   const {
     error: errorSchema,
     input: inputItem,
@@ -33,41 +35,42 @@ export const serviceRoute = (client: Client["Service"], service: Service.Any): A
   } = Parts.of(service)
   const { bytes: bytesCodec, repeat } = Service.optionsOf(service)
   const { decode: decodeJson } = JsonCodec.fromSchemas(payload, success)
-  const errors = errorsByStatus(errorSchema)
+  const errorGroups = groupErrorsByStatus(errorSchema)
   const responseContent = outputItem ? contentOf(outputItem, eventsType) : contentOf(success)
   const respond = (outputItem ? streamResponder : resultResponder)(
     client,
     service,
-    failureMapper(errors)
+    failureMapper(errorGroups)
   )
-  const invalid = (issue: string) => new JsonCodec.InvalidPayload({ service: name, issue })
-  const needsWebSocket = `${name} takes a stream; call it with GatewayClient, over the WebSocket`
+  const toInvalidPayload = (issue: string) => new JsonCodec.InvalidPayload({ service: name, issue })
+  const webSocketHint = `${name} takes a stream; call it with GatewayClient, over the WebSocket`
   return {
     method: "POST",
     path: `/call/${name.split("/").map(encodeURIComponent).join("/")}`,
     permissions: [{ action: "call", name }],
     decode: (body, exchange) => {
-      if (inputItem) return Effect.fail(new Problem(501, needsWebSocket))
+      if (inputItem) return Effect.fail(new Problem(501, webSocketHint))
       // The service's `bytes` option turns a binary body into the payload. It also gets the query's values,
       // `?param=a&param=b` as ["a", "b"], and decides what they mean.
       const isBytes = isOctetStream(exchange.header("content-type"))
       const query = new URLSearchParams(exchange.search)
       const params = isBytes ? query.getAll("param") : []
-      if (query.size > params.length) return Effect.fail(unexpectedQuery)
+      const hasOtherQueryParams = query.size > params.length
+      if (hasOtherQueryParams) return Effect.fail(unexpectedQuery)
       const decoded = isBytes ? bytesCodec.decode(body, params) : decodeJson(body, params)
-      return Effect.mapErrorEager(decoded, invalid)
+      return Effect.mapErrorEager(decoded, toInvalidPayload)
     },
     handle: respond,
     operation: {
       id: name,
       tag: "services",
-      summary: inputItem ? needsWebSocket : `Call ${name}`,
+      summary: inputItem ? webSocketHint : `Call ${name}`,
       headers: { ...timeoutHeader, ...(repeat === "keyed" && idempotencyKeyHeader) },
       body: contentOf(payload),
       responses: {
         [responseContent ? 200 : 204]: responseContent,
         ...Object.fromEntries(
-          errors.map(({ schema, status }) => [status, { type: problemMediaType, schema }])
+          errorGroups.map(({ schema, status }) => [status, { type: problemMediaType, schema }])
         )
       }
     }
@@ -81,13 +84,13 @@ const unexpectedQuery = badRequest(
   `a call takes its payload in the body; the only query parameter is param, with Content-Type: ${bytesType}`
 )
 
-/** The content type and schema of a body. Undefined if there is no body. */
+/** The content type and schema of a body. Undefined if there is no body; an event stream always has one. */
 const contentOf = (schema: Schema.Top, type = jsonType): Content | undefined => {
   if (JsonCodec.isBytes(schema)) return { type: bytesType }
   return JsonCodec.isVoid(schema) && type === jsonType ? undefined : { type, schema }
 }
 
-/** The values were just decoded with the same schema, so a failure to encode them is a defect. */
+/** The client has decoded the values with this schema, so a failure to encode them is a defect. */
 const jsonEncoder = (schema: Schema.Top) => {
   const encode = Schema.encodeEffect(
     Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
@@ -147,7 +150,7 @@ const streamResponder: Responder = (client, service, onFailure) => {
 }
 
 /** Groups the typed errors of a service by their `httpApiStatus` annotation. Default: 422. */
-const errorsByStatus = (errorSchema: Schema.Top) => {
+const groupErrorsByStatus = (errorSchema: Schema.Top) => {
   const schemasByStatus = new Map<number, Array<Schema.Top>>()
   const visit = (ast: SchemaAST.AST, inherited: number): void => {
     const annotated =
@@ -167,10 +170,10 @@ const errorsByStatus = (errorSchema: Schema.Top) => {
 
 /** Turns a typed error of the service into a `Problem` with its status. A `CallError` passes unchanged. */
 const failureMapper =
-  (errors: ReturnType<typeof errorsByStatus>) =>
+  (errorGroups: ReturnType<typeof groupErrorsByStatus>) =>
   (error: unknown): Effect.Effect<never, Failure> => {
     if (isCallError(error)) return Effect.fail(error)
-    const { schema, status } = errors.find(({ schema }) => Schema.is(schema)(error))!
+    const { schema, status } = errorGroups.find(({ schema }) => Schema.is(schema)(error))!
     const { _tag: code = "ServiceError", message } = Object(error) as Partial<CloudError>
     return Effect.flatMap(jsonEncoder(schema)(error), (json) =>
       Effect.fail(

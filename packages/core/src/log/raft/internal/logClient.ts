@@ -33,9 +33,9 @@ export interface Target {
 
 /** How long to wait for a reply, in addition to any long poll. */
 const replyTimeoutMs = 5000
-/** The duration of a long poll for entries. Shorter than the connection's keepalive timeout. */
-const pollMs = 3000
-const chunkRetries = 20
+/** Shorter than the connection's keepalive timeout. */
+const longPollMs = 3000
+const chunkRetriesMax = 20
 
 export interface LogClient {
   /**
@@ -53,7 +53,7 @@ export interface LogClient {
     address: string,
     log: LogId
   ) => Effect.Effect<LogIndex, Unavailable | LogRegressed>
-  /** Long-polls for entries. Returns an empty array if there are no new ones. */
+  /** Long-polls for entries, and returns `[]` if none are new. Leaves `CallFailed` to the caller. */
   readonly entries: (
     target: Target,
     from: LogIndex
@@ -86,7 +86,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
         Effect.catchTag("CallFailed", ({ started }) =>
           Effect.fail(started ? new Ambiguous({ id }) : new Unavailable({ reason: "NoLeader" }))
         ),
-        Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
+        Effect.catchTag(["LogRegressed", "WrongCluster"], failUnavailable)
       )
   }
 
@@ -94,17 +94,21 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
     awaitReply(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
       Effect.map(({ index }) => index),
       Effect.catchTag("CallFailed", failNoLeader),
-      Effect.catchTag("WrongCluster", toUnavailable)
+      Effect.catchTag("WrongCluster", failUnavailable)
     )
 
   const barrier = ({ log, node }: Target) =>
-    Effect.catchTag(requestBarrier(transport.call(node), log), "LogRegressed", toUnavailable)
+    Effect.catchTag(requestBarrier(transport.call(node), log), "LogRegressed", failUnavailable)
   const barrierAt = (address: string, log: LogId) => requestBarrier(callAt(transport, address), log)
 
   const entries: LogClient["entries"] = (target, from) =>
     awaitReply(
-      transport.call(target.node)(ReadEntries, { ...logIdentity(target), from, waitMs: pollMs }),
-      pollMs + replyTimeoutMs
+      transport.call(target.node)(ReadEntries, {
+        ...logIdentity(target),
+        from,
+        waitMs: longPollMs
+      }),
+      longPollMs + replyTimeoutMs
     ).pipe(Effect.flatMap((reply) => checkContiguous(from, reply.log, reply.entries)))
 
   // Without the field `snapshot`, `ReadSnapshot` returns only a reference to the latest one.
@@ -117,7 +121,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       Effect.catchTag("CallFailed", failNoLeader),
       // This request reads no snapshot data, so `Corrupt` can only come from a faulty reply.
       Effect.catchTag("Corrupt", failNoLeader),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
+      Effect.catchTag(["LogRegressed", "WrongCluster"], failUnavailable)
     )
 
   const readSnapshot: LogClient["readSnapshot"] = (target, ref, offset, member) =>
@@ -136,7 +140,7 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
 const fetchChunks = (
   ref: SnapshotRef,
   offset: number,
-  fetch: (
+  fetchChunk: (
     chunkOffset: number
   ) => Effect.Effect<
     { readonly data: Uint8Array },
@@ -145,10 +149,10 @@ const fetchChunks = (
 ): Stream.Stream<Uint8Array, Unavailable | Corrupt> =>
   Stream.paginate(offset, (chunkOffset) => {
     if (chunkOffset >= ref.bytes) return Effect.succeed([[], Option.none()])
-    return awaitReply(fetch(chunkOffset), replyTimeoutMs).pipe(
+    return awaitReply(fetchChunk(chunkOffset), replyTimeoutMs).pipe(
       Effect.retry({
         while: ({ _tag }) => _tag === "CallFailed",
-        schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(chunkRetries)])
+        schedule: Schedule.max([Schedule.spaced("200 millis"), Schedule.recurs(chunkRetriesMax)])
       }),
       Effect.catchTag("CallFailed", failNoLeader),
       Effect.filterOrFail(
@@ -156,7 +160,7 @@ const fetchChunks = (
         () => new Corrupt({ what: "snapshot", where: `${ref.id} at byte ${chunkOffset}` })
       ),
       Effect.map(({ data }) => [[data], Option.some(chunkOffset + data.length)] as const),
-      Effect.catchTag(["LogRegressed", "WrongCluster"], toUnavailable)
+      Effect.catchTag(["LogRegressed", "WrongCluster"], failUnavailable)
     )
   })
 
@@ -172,7 +176,7 @@ const noReply = Effect.fail(new CallFailed({ started: true }))
 /** `NoLeader` also stands for a node that gives no usable reply. */
 const failNoLeader = () => Effect.fail(new Unavailable({ reason: "NoLeader" }))
 
-const toUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
+const failUnavailable = ({ _tag }: LogRegressed | WrongCluster) =>
   Effect.fail(new Unavailable({ reason: _tag }))
 
 /** Validates that the entries from another node start at `from` and have no gaps. */

@@ -1,7 +1,4 @@
-/**
- * Checks a snapshot against the size and digest that its sender announced. Used by `MemoryStorage` and
- * `SnapshotFiles`.
- */
+/** Checks a snapshot against the size and digest that its sender announced. */
 import * as Effect from "effect/Effect"
 import { Corrupt } from "../../ReplicatedLog.ts"
 import type { StoredSnapshot } from "../LogStorage.ts"
