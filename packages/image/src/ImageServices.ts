@@ -161,10 +161,17 @@ const handlers = ImageServices.toLayer(
   })
 )
 
-const sealedOverheadBytes = 60 // header, nonce and tag
+/** What an envelope adds to its content: header, nonce and tag. */
+const sealedOverheadBytes = 60
+/** The bits of content per colour byte to which `contentMaxBytes` applies. */
+const defaultBits = 2
 
-const checkContentSize = (contentBytes: number, { bits = 2, carrier }: HideOptions = {}) => {
-  const max = carrier === "none" ? fileMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / 2
+const checkContentSize = (
+  contentBytes: number,
+  { bits = defaultBits, carrier }: HideOptions = {}
+) => {
+  const max =
+    carrier === "none" ? fileMaxBytes - sealedOverheadBytes : (contentMaxBytes * bits) / defaultBits
   return contentBytes <= max
     ? Effect.void
     : Effect.fail(new Envelope.PayloadTooLarge({ need: contentBytes, max }))

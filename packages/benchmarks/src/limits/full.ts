@@ -40,9 +40,10 @@ const shapes: Record<string, () => Fields> = {
   names: () => Object.fromEntries(arrayOf(10, () => [randomWord(), 1]))
 }
 
+/** Starts a node in a child process, and waits for its message that it is ready. */
 const startNode = (listen: string, seeds: ReadonlyArray<string>) => {
-  const dataArgs =
-    values.data === undefined ? [] : [`--data=${values.data}/${listen.split(":")[1]}`]
+  const [, port] = listen.split(":")
+  const dataArgs = values.data === undefined ? [] : [`--data=${values.data}/${port}`]
   const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...dataArgs]
   const execArgv = [...process.execArgv, `--max-old-space-size=${values.heap}`]
   return Effect.acquireRelease(
@@ -58,7 +59,8 @@ const startNode = (listen: string, seeds: ReadonlyArray<string>) => {
 const peakMiB = ({ pid }: ChildProcess) =>
   Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024)
 
-const runShape = Effect.fnUntraced(function* (collection: string) {
+const runShape = Effect.fnUntraced(function* (shape: string) {
+  const collection = shape
   const ports = yield* Effect.promise(() => freePorts(Number(values.nodes)))
   const seeds = ports.map((port) => `127.0.0.1:${port}`)
   const nodes = yield* Effect.forEach(seeds, (seed) => startNode(seed, seeds), {
@@ -71,7 +73,7 @@ const runShape = Effect.fnUntraced(function* (collection: string) {
   /** Runs 128 writers until each gets `DatabaseFull`, and returns the number of documents. */
   const fill = Effect.suspend(() =>
     documents.execute(
-      { _tag: "AddDocument", collection, document: shapes[collection]!() },
+      { _tag: "AddDocument", collection, document: shapes[shape]!() },
       { timeout: "1 minute" }
     )
   ).pipe(
@@ -104,7 +106,7 @@ const runShape = Effect.fnUntraced(function* (collection: string) {
   const countAfterRefill = yield* fill
   const peak = Math.max(...peaksWhenFull, ...nodes.map(peakMiB))
   yield* Console.log(
-    `${collection}: DatabaseFull at ${countWhenFull}, deleted to ${countAfterDelete}, DatabaseFull at ${countAfterRefill}; at most ${peak} MiB resident`
+    `${shape}: DatabaseFull at ${countWhenFull}, deleted to ${countAfterDelete}, DatabaseFull at ${countAfterRefill}; at most ${peak} MiB resident`
   )
   if (countAfterRefill === countAfterDelete) return yield* Effect.die("deleting made no room")
 }, Effect.scoped)

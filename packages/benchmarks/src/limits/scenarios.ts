@@ -4,7 +4,7 @@
  *
  * `fill(batches, size, make)` adds `batches` batches of `size` documents. `update(count, change)` changes the
  * document "0" `count` times in one batch. `largestOrFilter` builds an `$or` of 198 clauses. The first two
- * arguments of `runTimes` are the count and the concurrency.
+ * arguments of `runTimes` are the count and the concurrency. `deleteAll` deletes at most 10,000 matches.
  */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import type { ResumeToken } from "@distri/core/database/Documents"
@@ -160,7 +160,7 @@ const million: Scenario = (client) => {
 const gibibyte: Scenario = (client) => {
   const { count, create, deleteAll, execute, fill } = makeOperations(client)
   const add = fill(10_000, 100, (n) => ({ n, text: `${n}`.padStart(1050, "x") })).pipe(
-    // If the database is full before 1 GiB, the step must fail, so `rejected` gets another error.
+    // A `DatabaseFull` below 1 GiB becomes another error, which `rejected` does not accept.
     Effect.mapError((error) =>
       error instanceof DatabaseFull && error.bytes < 2 ** 30
         ? `full at ${error.bytes} bytes`
@@ -197,7 +197,10 @@ const history: Scenario = (client) => {
   let oldestToken: ResumeToken | undefined
   const saveOldestToken = Stream.runForEach(
     Stream.take(documents.watch({ collection }), 1),
-    (event) => Effect.sync(() => event.kind === "ready" && (oldestToken = event.token))
+    (event) =>
+      Effect.sync(() => {
+        if (event.kind === "ready") oldestToken = event.token
+      })
   )
   const resume = (filter: Fields) =>
     Effect.suspend(() => Stream.runHead(documents.watch({ collection, filter, from: oldestToken })))
@@ -207,11 +210,11 @@ const history: Scenario = (client) => {
     "100,000 changes of 64 MiB": Effect.all([create(), saveOldestToken, add]),
     "100 watches resume at the oldest": runTimes(100, 100, () => resume({ n: 99_999 })),
     "a watch of 198 clauses resumes": resume(largestOrFilter((n) => ({ n: 99_999 + n }))),
-    "10,000 cursors on 64 versions": runTimes(64, 1, (at) =>
+    "10,000 cursors on 64 versions": runTimes(64, 1, (round) =>
       Effect.andThen(
         update(1, { inc: { n: 1 } }),
         // 16 * 157 + 48 * 156 = 10,000
-        runTimes(at < 16 ? 157 : 156, 100, () => openCursor)
+        runTimes(round < 16 ? 157 : 156, 100, () => openCursor)
       )
     ),
     "delete their collection": execute({ _tag: "DeleteCollection", collection })
@@ -229,6 +232,7 @@ const queries: Scenario = (client) => {
   ]
   const add = fill(large.length, 1, (n) => ({ _id: `large-${n}`, ...large[n] }))
   const maxima = Object.fromEntries(times(32, (n) => [`f${n}`, { $max: "map" }]))
+  // An aggregation that skips all of its groups computes them, but returns none.
   const skipAll = { collection, skip: 1_000_000 }
   return {
     "add 5 large documents": Effect.andThen(create(), add),

@@ -54,7 +54,10 @@ export const csvFlags = {
 
 type Options = Command.Command.Config.Infer<typeof csvFlags>
 
-/** Returns the documents of `text`, which is read more than once. `firstChunk` is its beginning. */
+/**
+ * Returns the documents of `text`, which is read more than once. `firstChunk` is its beginning. The columns
+ * `_id` and `idField` are read as strings, unless `--type` names them.
+ */
 export const fromCsv = Effect.fnUntraced(function* (
   text: Text,
   firstChunk: string,
@@ -65,12 +68,14 @@ export const fromCsv = Effect.fnUntraced(function* (
   const columns = yield* readHeader(header, options, idField)
   // Spaces belong to a cell, unless the header shows that the file pads its cells.
   const isPadded = header.cells.some((cell) => cell !== cell.trim())
-  const clean = (cell: string) =>
-    options.empty.includes(cell.trim()) ? "" : isPadded ? cell.trim() : cell
+  const clean = (cell: string) => {
+    if (options.empty.includes(cell.trim())) return ""
+    return isPadded ? cell.trim() : cell
+  }
   const rows = Stream.map(rawRows, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
 
   const looksLikeFooter = makeFooterTest(header)
-  /** The lines at the end of the table that do not look like data. */
+  /** The first and last line of the trailing rows that do not look like data. */
   let footer: { readonly first: number; readonly last: number } | undefined
   yield* Stream.runForEach(Progress.ofItems(rows, "reading"), (row) => {
     const { cells, line } = row
@@ -149,7 +154,8 @@ const readHeader = Effect.fnUntraced(function* (
   const dataLikeName = names.find((name) =>
     parsersFor({}).some(({ parse }) => parse(name) !== undefined)
   )
-  if (dataLikeName !== undefined && options.headerLine === undefined && !names.includes("_id"))
+  const isHeaderCertain = options.headerLine !== undefined || names.includes("_id")
+  if (dataLikeName !== undefined && !isHeaderCertain)
     return yield* failCommand(
       `line ${line} has "${dataLikeName}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
     )
@@ -181,7 +187,7 @@ const readHeader = Effect.fnUntraced(function* (
   }))
 })
 
-/** `address.city` is a nested field. A dot as in `No.` is dropped, because field names cannot have dots. */
+/** `address.city` is a nested field. A dot that ends a word, as in `No.`, is dropped: names have no dots. */
 const pathOf = (heading: string) => heading.replaceAll(/\.+(?=[\s)]|$)/g, "").split(".")
 
 interface Column {

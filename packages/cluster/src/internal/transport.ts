@@ -6,7 +6,7 @@
  *
  * On the wire, requests and replies are lists of strings:
  *
- * - `open`: `[]`, answered with the channel's key, `[incarnation, id]`.
+ * - `open`: `[]`, answered with the channel's key, `[the server's incarnation, channel id]`.
  * - `send`: `[...key, the sender's database version, ...messages]`, each message as JSON.
  * - `receive`: `key`, answered with a batch of responses as JSON.
  */
@@ -70,22 +70,23 @@ const makeServer = RpcServer.Protocol.make(
     // Distinguishes the channels of this process from those before a restart.
     const incarnation = yield* (yield* SecureRandom).ulid
     const disconnects = yield* Queue.make<number>()
-    const channels = new Map<number, { readonly outbox: Outbox; wasUsed: boolean }>()
+    const channels = new Map<number, { readonly outbox: Outbox; wasTouched: boolean }>()
     const context = yield* Effect.context<never>()
     let lastChannelId = 0
 
-    const useChannel = ([keyIncarnation, id]: ReadonlyArray<string>) => {
+    /** Finds the channel whose key starts the request, and keeps it from being closed as idle. */
+    const touchChannel = ([keyIncarnation, id]: ReadonlyArray<string>) => {
       const channel = keyIncarnation === incarnation ? channels.get(Number(id)) : undefined
       if (channel === undefined) return Effect.fail(new CallFailed({ started: false }))
-      channel.wasUsed = true
+      channel.wasTouched = true
       return Effect.succeed({ id: Number(id), outbox: channel.outbox })
     }
     const handleOpen = Effect.sync(() => {
-      channels.set(++lastChannelId, { outbox: new Outbox(), wasUsed: true })
+      channels.set(++lastChannelId, { outbox: new Outbox(), wasTouched: true })
       return [incarnation, String(lastChannelId)]
     })
     const handleSend = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
-      const { id } = yield* useChannel(body)
+      const { id } = yield* touchChannel(body)
       const [, , senderVersion, ...messages] = body
       // A message may refer to a request that the sender stored in the database. If this node's copy is
       // behind the sender's, catch up first, so that the runner finds the request.
@@ -95,7 +96,7 @@ const makeServer = RpcServer.Protocol.make(
       return []
     }, Effect.setContext(context))
     const handleReceive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
-      const { outbox } = yield* useChannel(body)
+      const { outbox } = yield* touchChannel(body)
       yield* Effect.timeoutOption(outbox.hasMessages.await, longPollMs)
       return outbox.takeBatch()
     })
@@ -106,8 +107,8 @@ const makeServer = RpcServer.Protocol.make(
     // Closes the channels that had no request since the previous pass.
     yield* Effect.sync(() => {
       for (const [id, channel] of channels) {
-        if (!channel.wasUsed && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
-        channel.wasUsed = false
+        if (!channel.wasTouched && channels.delete(id)) Queue.offerUnsafe(disconnects, id)
+        channel.wasTouched = false
       }
     }).pipe(Effect.delay(idleTimeoutMs), Effect.forever, Effect.forkScoped)
 
@@ -160,9 +161,12 @@ const withoutFiberIds = (response: RpcMessage.FromServerEncoded): RpcMessage.Fro
 /** The caller's end of a channel. It renumbers requests, since Effect's ids differ between simulations. */
 class Channel {
   readonly outbox = new Outbox()
-  /** Maps Effect's id of each pending request to its id on the wire. `requests` maps back. */
+  /** Maps Effect's id of each pending request to its id on the wire. */
   readonly wireIds = new Map<RequestId, number>()
-  readonly requests = new Map<RequestId, { readonly clientId: number; readonly id: RequestId }>()
+  readonly requestsByWireId = new Map<
+    RequestId,
+    { readonly clientId: number; readonly id: RequestId }
+  >()
   lastWireId = 0
 
   send(clientId: number, message: RpcMessage.FromClientEncoded): Effect.Effect<void> {
@@ -173,12 +177,13 @@ class Channel {
       return Effect.orDie(
         Effect.mapEager(encoded, (text) => {
           this.wireIds.set(message.id, wireId)
-          this.requests.set(wireId, { clientId, id: message.id })
+          this.requestsByWireId.set(wireId, { clientId, id: message.id })
           this.outbox.push(text)
         })
       )
     }
     const wireId = "requestId" in message ? this.wireIds.get(message.requestId) : undefined
+    // Drops a message that belongs to no pending request.
     if (wireId === undefined) return Effect.void
     if (message._tag === "Interrupt") this.forget(wireId)
     this.outbox.push(JSON.stringify({ ...message, requestId: wireId }))
@@ -186,19 +191,19 @@ class Channel {
   }
 
   forget(wireId: RequestId): void {
-    const request = this.requests.get(wireId)
+    const request = this.requestsByWireId.get(wireId)
     if (request !== undefined) this.wireIds.delete(request.id)
-    this.requests.delete(wireId)
+    this.requestsByWireId.delete(wireId)
   }
 }
 
-const makeClient = (node: string) =>
+const makeClient = (nodeName: string) =>
   RpcClient.Protocol.make(
     Effect.fnUntraced(function* (deliver) {
       const nodes = yield* NodeRequests
       const { version } = yield* Database
       const call = (topic: string, body: ReadonlyArray<string>) =>
-        Effect.timeout(nodes.call(node, topic, body), idleTimeoutMs)
+        Effect.timeout(nodes.call(nodeName, topic, body), idleTimeoutMs)
       let channel = new Channel()
 
       const sendBatch = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
@@ -211,16 +216,19 @@ const makeClient = (node: string) =>
           const response: RpcMessage.FromServerEncoded = JSON.parse(text)
           // A response that belongs to no request, such as a defect of the server, ends the channel.
           if (!("requestId" in response)) return yield* new CallFailed({ started: true })
-          const request = channel.requests.get(response.requestId)
+          const request = channel.requestsByWireId.get(response.requestId)
           if (request === undefined) continue
           yield* deliver(request.clientId, { ...response, requestId: request.id })
           if (response._tag === "Exit") channel.forget(response.requestId)
         }
       })
-      const failRequests = (cause: unknown) => {
-        const { requests } = channel
+      const failAndReplaceChannel = (cause: unknown) => {
+        const requests = channel.requestsByWireId
         channel = new Channel()
-        const reason = new RpcClientDefect({ message: `the runner ${node} did not answer`, cause })
+        const reason = new RpcClientDefect({
+          message: `the runner ${nodeName} did not answer`,
+          cause
+        })
         const error = new RpcClientError({ reason })
         return Effect.forEach(requests.values(), ({ clientId, id }) =>
           deliver(clientId, { _tag: "ClientProtocolError", error, requestIds: [id] })
@@ -234,7 +242,7 @@ const makeClient = (node: string) =>
           Effect.forever(sendBatch(key)),
           Effect.forever(receiveBatch(key))
         )
-      }).pipe(Effect.catch(failRequests), Effect.forever, Effect.forkScoped)
+      }).pipe(Effect.catch(failAndReplaceChannel), Effect.forever, Effect.forkScoped)
 
       return {
         ...features,

@@ -28,11 +28,11 @@ export const typesOf = ({ ast }: Schema.Top): Types => expand([SchemaAST.toEncod
 const expand = (types: Types): Types => {
   const all = new Set(types)
   // The loop also visits the types that it adds to the set.
-  for (const type of all) for (const inner of alternatives(type)) all.add(inner)
+  for (const type of all) for (const inner of innerTypes(type)) all.add(inner)
   return Array.from(all)
 }
 
-const alternatives = (type: SchemaAST.AST): Types => {
+const innerTypes = (type: SchemaAST.AST): Types => {
   if (type._tag === "Union") return type.types
   if (type._tag === "Suspend") return [type.thunk()]
   return type._tag === "Arrays" ? [...type.elements, ...type.rest] : []
@@ -45,8 +45,9 @@ export const typesAt = (types: Types, path: string): Types =>
     .reduce((outer, name) => expand(outer.flatMap((type) => childTypes(type, name))), types)
 
 const childTypes = (type: SchemaAST.AST, name: string): Types => {
+  // Everything inside an untyped value is untyped too.
   if (isUntyped(type) || isType(type, Schema.Json)) return [type]
-  if (type._tag === "Arrays") return /^\d+$/.test(name) ? alternatives(type) : []
+  if (type._tag === "Arrays") return /^\d+$/.test(name) ? innerTypes(type) : []
   if (type._tag !== "Objects") return []
   const field = type.propertySignatures.find((field) => field.name === name)
   return field ? [field.type] : type.indexSignatures.map((signature) => signature.type)
@@ -66,22 +67,20 @@ export const revive = (json: Value, types: Types, onInvalid?: (issue: string) =>
   if (Array.isArray(json)) return json.map((item: Value) => revive(item, types, onInvalid))
   if (!isObject(json)) return json
   return Record.map(json, (child, name) => {
-    const inner = name.startsWith("$") ? [] : typesAt(types, name)
+    const declared = name.startsWith("$") ? [] : typesAt(types, name)
     // The operand of `$type` is the name of a type, not a value of the field.
-    return name === "$type" ? child : revive(child, inner.length > 0 ? inner : types, onInvalid)
+    if (name === "$type") return child
+    return revive(child, declared.length > 0 ? declared : types, onInvalid)
   })
 }
 
 const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => void): Value => {
   const isDate = types.some((type) => isType(type, Schema.Date))
   if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return text
-  // If the schema also allows this string here, it stays a string.
-  if (
-    types.some(
-      (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
-    )
+  const isAllowedAsString = types.some(
+    (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
   )
-    return text
+  if (isAllowedAsString) return text
   const value = isDate ? parseDate(text) : Base64.decode(text)
   if (value === undefined)
     onInvalid?.(`"${text}" is not ${isDate ? "a date like 2030-12-31T23:59:00Z" : "base64"}`)

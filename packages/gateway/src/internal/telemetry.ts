@@ -52,9 +52,9 @@ export const makeTelemetryMiddleware = Effect.gen(function* () {
   }
   return (exchange: Exchange, route: Route | undefined, serve: Effect.Effect<void>) => {
     const start = clock.monotonicTimeNanosUnsafe()
-    // Health checks (which have no `permissions`) and scrapes would crowd out the other traces.
+    // Scrapes and routes without `permissions`, such as health checks, would crowd out the other traces.
     const isTraced = hasTracer && route?.permissions !== undefined && route !== metricsRoute
-    return Effect.onExit(isTraced ? traced(exchange, route, serve) : serve, () => {
+    return Effect.onExit(isTraced ? withServerSpan(exchange, route, serve) : serve, () => {
       const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
       seriesOf(route, statusOf(exchange)).updateUnsafe(seconds, context)
       return Effect.void
@@ -62,7 +62,7 @@ export const makeTelemetryMiddleware = Effect.gen(function* () {
   }
 })
 
-const traced = (exchange: Exchange, route: Route, serve: Effect.Effect<void>) =>
+const withServerSpan = (exchange: Exchange, route: Route, serve: Effect.Effect<void>) =>
   serve.pipe(
     Effect.onExit(() =>
       Effect.annotateCurrentSpan("http.response.status_code", statusOf(exchange))

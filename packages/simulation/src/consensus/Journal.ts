@@ -1,7 +1,7 @@
 /**
  * Receives every event of a simulated Raft run: checks the invariants, updates the statistics and the run's
- * hash, and keeps the last events for the report. The hash covers each event's key fields and the node's
- * resulting state, so runs that diverge get different hashes (RA17, SIM1).
+ * hash, and keeps the last events for the report. The hash covers each event's key fields and samples of the
+ * nodes' states, so runs that diverge get different hashes (RA17, SIM1).
  */
 import type { Message } from "@distri/raft/Message"
 import type { Violation, RunStats } from "./Report.ts"
@@ -25,7 +25,7 @@ export class BudgetExceeded extends Error {
 }
 
 const recentEventsMax = 50
-/** If the number of a `Stepped` event is a multiple of this, the journal hashes the node's whole state. */
+/** If `eventCount` is a multiple of this at a `Stepped` event, the journal hashes the node's whole state. */
 const stateHashInterval = 1_000
 
 const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")

@@ -1,7 +1,4 @@
-/**
- * Queries about the simulated cluster's leader, configuration and quorum. The simulator uses them to skip
- * faults that no protocol could survive.
- */
+/** Queries about the simulated cluster's leader, configuration and quorum. */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Configuration } from "@distri/raft/membership/Configuration"
 import type { Cloud } from "./Cloud.ts"
@@ -51,22 +48,22 @@ export const latestConfiguration = (cloud: Cloud): Configuration | undefined => 
 }
 
 /**
- * Whether a quorum survives the loss of the disk of `process`. False while a pending membership change could
+ * Whether a quorum survives the loss of the disk of `victim`. False while a pending membership change could
  * alter the quorum. A voter that has already lost its disk does not count: its node now has another id.
  */
-export const canLoseDisk = (cloud: Cloud, process: Process): boolean => {
+export const canLoseDisk = (cloud: Cloud, victim: Process): boolean => {
   const configuration = latestConfiguration(cloud)
   return (
     configuration !== undefined &&
     configuration.voters.length > 0 &&
     cloud.nodes.every((node) => isUnusedSpare(node) || hasNoPendingChange(node)) &&
-    hasQuorum(configuration, (id) => id !== process.id && cloud.node(id) !== undefined)
+    hasQuorum(configuration, (id) => id !== victim.id && cloud.node(id) !== undefined)
   )
 }
 
 const isUnusedSpare = (node: Process): boolean => !node.isProvisioned
 
-/** Whether every membership change on the node's disk is committed, and `hasAppliedChanges` holds too. */
+/** Whether every membership change on the node's disk is committed and, if the node is up, applied. */
 const hasNoPendingChange = (node: Process): boolean => {
   const { disk } = node
   for (let index = disk.hardState.commit + 1; index <= disk.lastIndex; index++) {
@@ -75,7 +72,7 @@ const hasNoPendingChange = (node: Process): boolean => {
   return hasAppliedChanges(node)
 }
 
-/** Whether the process has applied every membership change in its log. True for a process that is down. */
+/** Whether the node has applied every membership change in its log. True for a node that is down. */
 export const hasAppliedChanges = ({ raft }: Process): boolean => {
   if (raft === undefined) return true
   for (let index = raft.log.applied + 1; index <= raft.log.lastIndex; index++) {

@@ -41,8 +41,8 @@ export class SimConnection {
 
   constructor(
     networkProcess: SimProcess,
-    from: Endpoint,
-    to: Endpoint,
+    client: Endpoint,
+    server: Endpoint,
     links: readonly [forward: Link, reverse: Link]
   ) {
     this.networkProcess = networkProcess
@@ -50,24 +50,30 @@ export class SimConnection {
     const [forward, reverse] = links
     const { giveUpMinMs, giveUpMaxMs } = forward.profile
     this.ackTimeoutMs = forward.random.between(giveUpMinMs, giveUpMaxMs)
-    const toServer = this.makeStream({ networkProcess, forward, reverse }, from, to, () => [
+    const toServer = this.makeStream({ networkProcess, forward, reverse }, client, server, () => [
       this.client,
       this.server
     ])
     const toClient = this.makeStream(
       { networkProcess, forward: reverse, reverse: forward },
-      to,
-      from,
+      server,
+      client,
       () => [this.server, this.client]
     )
     this.client = {
-      ...from,
+      ...client,
       incoming: toClient,
       outgoing: toServer,
       isClosed: false,
       sentFin: false
     }
-    this.server = { ...to, incoming: toServer, outgoing: toClient, isClosed: false, sentFin: false }
+    this.server = {
+      ...server,
+      incoming: toServer,
+      outgoing: toClient,
+      isClosed: false,
+      sentFin: false
+    }
   }
 
   get isFullyClosed(): boolean {
@@ -78,7 +84,7 @@ export class SimConnection {
     return [this.client, this.server].find((side) => side.process === process && !side.isClosed)
   }
 
-  /** Closes a side gracefully: written data arrives, then the end of the stream. With unread data, aborts. */
+  /** Sends the written data and then a FIN. If this side has unread data, aborts instead, as TCP does. */
   close(side: Side): void {
     if (side.isClosed) return
     if (side.incoming.hasUnread) return this.abort(side)
@@ -131,7 +137,8 @@ export class SimConnection {
       receiver: to.process,
       onPacket: (isFin) => {
         const [, receiver] = sides()
-        if (receiver.isClosed && !(isFin && receiver.sentFin)) this.sendReset(receiver)
+        const completesClose = isFin && receiver.sentFin
+        if (receiver.isClosed && !completesClose) this.sendReset(receiver)
         return !receiver.isClosed
       },
       onUnacknowledged: () => {
@@ -140,7 +147,8 @@ export class SimConnection {
         this.networkProcess.kernel.setTimer(this.networkProcess, this.ackTimeoutMs, () => {
           isAckTimerSet = false
           const [sender] = sides()
-          if (route.forward.isCut || route.reverse.isCut) this.dropSilently(sender)
+          const isStillCut = route.forward.isCut || route.reverse.isCut
+          if (isStillCut) this.dropSilently(sender)
         })
       }
     })
@@ -149,7 +157,8 @@ export class SimConnection {
   /** Sends a TCP reset to the other side. */
   private sendReset(from: Side): void {
     const other = from === this.client ? this.server : this.client
-    const link = from === this.client ? this.links[0] : this.links[1]
+    const [toServer, toClient] = this.links
+    const link = from === this.client ? toServer : toClient
     if (from.host.isPoweredOff || link.isCut) return
     const { kernel } = this.networkProcess
     kernel.setTimer(this.networkProcess, link.drawDelayMs(kernel.nowMs, 1), () =>

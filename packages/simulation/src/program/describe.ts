@@ -7,7 +7,7 @@ import type { SmallestRun } from "./shrinkRun.ts"
 /** Formats the command line that reproduces a failed run. */
 export type ReplayCommand = (report: Report<any, any>) => string
 
-/** The default command. `Sim.search` and `Sim.passes` take the seed from the environment. */
+/** `Sim.search` and `Sim.passes` read these variables. `interleave` is the seed of the scheduling order. */
 const vitestCommand: ReplayCommand = ({ seed, interleave }) =>
   `SEED=${seed} INTERLEAVE=${interleave} npx vitest run`
 

@@ -3,7 +3,7 @@
  * the same entries has the same documents, the same results and the same changes.
  *
  * An invalid command never makes `apply` throw. The refusal is returned as a result, and changes only the
- * database version and the result stored for the sender, with which a retry of the command is answered.
+ * database's version and time, and the result stored for the sender, which answers a retry of the command.
  *
  * A command writes to a `Draft`, a working copy of the state. `Work<A>` is a result, or a paused computation
  * of it.
@@ -117,15 +117,15 @@ const applyAll = (
   entries: ReadonlyArray<Entry>,
   applyOne: (state: State, entry: Entry) => Work.Work<Applied>
 ): Work.Work<AppliedBatch> => {
-  const batch = { state: before, applied: [] as Array<Effects> }
+  const soFar = { state: before, applied: [] as Array<Effects> }
   const collect = ({ changes, defect, result, state }: Applied) => {
-    batch.state = state
-    if (result === undefined) batch.applied.push({ changes })
+    soFar.state = state
+    if (result === undefined) soFar.applied.push({ changes })
     else
-      batch.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
-    return batch
+      soFar.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
+    return soFar
   }
-  return Work.reduce(entries, batch, ({ state }, entry) =>
+  return Work.reduce(entries, soFar, ({ state }, entry) =>
     Work.andThen(applyOne(state, entry), collect)
   )
 }
@@ -169,8 +169,8 @@ const recordDefect = (before: State, entry: Entry, defect: unknown): Applied => 
 }
 
 /**
- * Rethrows errors that must stop the node. Other nodes may not run out of stack or memory at the same
- * entry, so continuing could make this replica diverge.
+ * Rethrows errors that must stop the node. A `RangeError` can mean that stack or memory ran out. That may not
+ * happen on other nodes at the same entry, so continuing could make this replica diverge.
  */
 const rethrowFatal = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
@@ -262,8 +262,9 @@ const applyBatchOperation = Work.fn(function* (
   let matched = 0
   let modified = 0
   let found: ReadonlyArray<Found> | undefined
+  // A later operation may be refused, so the writes must not mutate the earlier state in place.
   Draft.savepoint(draft)
-  // A transaction's read at `position` is rerun after that many operations, so there is one extra round.
+  // A transaction's read is rerun after `read.position` operations. The last round has only reads.
   for (let position = 0; position <= operations.length; position += 1) {
     for (const read of reads) {
       if (read.position !== position) continue

@@ -19,8 +19,8 @@ import * as Sort from "./Sort.ts"
 import { TopK } from "./TopK.ts"
 
 /**
- * Returns the first `limit` documents that match and have not expired at `time`, in sort order. `after` skips
- * those up to that position.
+ * Returns the first `limit` documents that match and have not expired at `time`, in sort order. With `after`,
+ * it starts after that position.
  *
  * @category getters
  */
@@ -40,7 +40,7 @@ export const find = Work.fn(function* (
   const top = new TopK(sort, limit, after)
   while (!matches.ended) {
     const chunk = yield* take(matches, Limits.sortMax)
-    // With this many matches, starting over on `fallback`, which is in sort order, is cheaper than sorting.
+    // Beyond `sortMax` matches, starting over on `fallback`, which is in sort order, is cheaper than sorting.
     if (!matches.ended && fallback !== undefined)
       return yield* take(openMatches(search, fallback, sort, after), limit)
     yield* Work.wait(Work.reduce<Stored, void>(chunk, undefined, (_, stored) => top.add(stored)))
@@ -51,7 +51,7 @@ export const find = Work.fn(function* (
 /** Collects up to `limit` further matches. Pauses whenever `next` stops early to let other work run. */
 function* take(matches: Matches, limit: number): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
-  matches.setBudget(Infinity)
+  matches.setBudget(Infinity) // No limit on the candidates examined. Unrelated to the `Work` budget.
   while (found.length < limit && !matches.ended)
     if (matches.next()) found.push(matches.value)
     else if (!matches.ended) yield
@@ -73,7 +73,7 @@ export const parseFilter = (
   return parsed
 }
 
-/** Parses the sort of a command. @category constructors */
+/** Parses the sort of a command. An invalid sort is refused as `InvalidCommand`. @category constructors */
 export const parseSort = (
   sort: ReadonlyArray<readonly [string, Sort.Direction]> = []
 ): Sort.Sort | OperationRefused => {

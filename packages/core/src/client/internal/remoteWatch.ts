@@ -34,7 +34,10 @@ interface PollState {
   readonly failures: number
 }
 
-/** `table` lists the nodes to fall back to, since some may retain older changes than others. */
+/**
+ * `read` fetches the existing documents for `from: "start"`. `table` lists the nodes to fall back to, since
+ * some may retain older changes than others.
+ */
 export const watch = (
   call: Call,
   read: Documents<CallError>["read"],
@@ -42,7 +45,7 @@ export const watch = (
 ): Documents<CallError>["watch"] => {
   const nextReply = makePoller(call, table)
 
-  const follow = (spec: WatchSpec, after: WatchPoll["after"]) => {
+  const changesAfter = (spec: WatchSpec, after: WatchPoll["after"]) => {
     // A watch that resumes from a token emits no `ready` event.
     const initialToken = typeof after === "string" ? after : undefined
     const initial: PollState = { after, pinnedNode: undefined, failures: 0 }
@@ -60,10 +63,10 @@ export const watch = (
 
   return (spec) => {
     const { from = "now" } = spec
-    if (from === "now") return follow(spec, undefined)
+    if (from === "now") return changesAfter(spec, undefined)
     return from === "start"
-      ? fromStart<CallError>(read, spec, (after) => follow(spec, after))
-      : follow(spec, from)
+      ? fromStart<CallError>(read, spec, (after) => changesAfter(spec, after))
+      : changesAfter(spec, from)
   }
 }
 
@@ -90,8 +93,8 @@ export const openChanges = (
  * poll. `initialToken` is the token from which the consumer resumed the watch, if any.
  */
 const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
-  /** After one node could not serve a poll, tries each ready node in turn. */
-  const tryOtherNodes = Effect.fnUntraced(function* (
+  /** After a poll has failed with `failure`, sends it to each ready node in turn, as an immediate poll. */
+  const tryEachNode = Effect.fnUntraced(function* (
     poll: WatchPoll,
     failure: ResumeExpired | Unavailable,
     initialToken: string | undefined
@@ -138,17 +141,17 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
             )
       const result = yield* Effect.result(
         Effect.catchTag(request, ["ResumeExpired", "Unavailable"], (failure) =>
-          tryOtherNodes(poll, failure, initialToken)
+          tryEachNode(poll, failure, initialToken)
         )
       )
       if (result._tag === "Success") {
         const { events, node, token } = result.success
-        const isIdle = pinnedNode !== undefined && events.length === 0
+        const isEmptyLongPoll = pinnedNode !== undefined && events.length === 0
         // An empty immediate reply does not reset the backoff, since the long polls may still be failing.
         if (pinnedNode !== undefined || events.length > 0) failures = 0
         return [
           result.success,
-          { after: token, pinnedNode: isIdle ? undefined : addressOf(node), failures }
+          { after: token, pinnedNode: isEmptyLongPoll ? undefined : addressOf(node), failures }
         ]
       }
       const { failure } = result
@@ -166,6 +169,7 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
 
 /** The longest time that a node holds a poll, plus a margin for the call itself. */
 const longPollOptions: CallOptions = { timeout: waitMaxMs + 10_000 }
+/** The timeout of each poll in `tryEachNode`. */
 const fallbackTimeout = "5 seconds"
 
 /** The first retry is immediate: usually one node is shutting down, and another can serve the poll. */
@@ -174,7 +178,7 @@ const backoffMs = (failures: number) => (failures === 0 ? 0 : Math.min(25 * 2 **
 /** The backoffs add up to about 30 s, the default timeout of a call. */
 const failuresMax = 20
 
-/** Errors that end the watch, because retrying cannot help. `ResumeExpired` does so after `tryOtherNodes`. */
+/** Errors that end the watch, because retrying cannot help. `ResumeExpired` does so after `tryEachNode`. */
 const permanentErrors: ReadonlySet<string> = new Set<WatchError["_tag"]>([
   "CollectionNotFound",
   "FilterError",

@@ -16,11 +16,11 @@ import { makeVersionReader } from "./databaseVersion.ts"
  * outdated deny list.
  */
 const gracePeriod = "2 seconds"
-const pollSchedule = Schedule.spaced("20 millis")
+const catchUpSchedule = Schedule.spaced("20 millis")
 
 /**
- * Keeps `DenyList` in sync with this node's database, and halts this node if the cloud refuses it.
- * Returns an effect that waits until the database has applied all entries known to be committed.
+ * Keeps `CurrentDenyList` in sync with this node's database, and halts this node if the cloud refuses it.
+ * Returns an effect that waits until the list is current: all entries known to be committed are applied.
  */
 export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   const { follow, running: ensureRunning, version: appliedIndex } = yield* Database
@@ -39,7 +39,7 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   follow?.(denyListCollection, (revisions) => denyList.set(revisions))
 
   // When another node refuses this one, the latch `selfDenied` opens. This loop resets it and waits for the
-  // grace period. If no node is connected then, `guard` halts this node.
+  // grace period. If no node is connected then, the loop dies, which makes `guard` halt this node.
   yield* denyList.selfDenied.await.pipe(
     Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
@@ -59,7 +59,7 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   // If the database has stopped for good, `ensureRunning` fails and ends the wait.
   return Effect.repeat(Effect.andThen(ensureRunning, hasAppliedCommitted), {
     until: (isDone) => isDone,
-    schedule: pollSchedule
+    schedule: catchUpSchedule
   }).pipe(Effect.ignore)
 })
 

@@ -14,8 +14,9 @@ import { callAt, CallFailed, nodeAt, type RaftTransport } from "../RaftTransport
 import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
-/** The timeout of a request, and also how long its reply stays valid. */
-const replyMaxMs = 3000
+const requestTimeoutMs = 3000
+/** How long the reply to a request, or its failure, counts as recent. */
+const outcomeMaxAgeMs = 3000
 /** How long a stage waits for replies. Slower replies count in a later round. */
 const stageWaitMs = 150
 /** A leader that has not replied for this long may have been replaced. */
@@ -29,7 +30,7 @@ export interface PollResult {
   readonly unreachable: ReadonlyArray<string>
   /** Whether every address refused the connection. A node that only times out may be alive and hold data. */
   readonly isRefused: boolean
-  /** When the oldest of the requests behind this result was sent. */
+  /** When the oldest of the requests behind this result was sent. Infinity if none has ended recently. */
   readonly sentAtMs: number
 }
 
@@ -62,11 +63,11 @@ export const make = Effect.fnUntraced(function* (
   let logId: string | undefined
   /** When this node last heard from a leader, changed its log, or started. */
   let waitStartMs = nowMs()
-  let roundEndMs = waitStartMs
-  /** The time since `waitStartMs` that was spent in rounds with insufficient replies. */
+  let lastRoundEndMs = waitStartMs
+  /** The part of the time since `waitStartMs` in which `areRepliesSufficient` was false. */
   let insufficientMs = 0
   const resetWait = () => {
-    waitStartMs = roundEndMs = nowMs()
+    waitStartMs = lastRoundEndMs = nowMs()
     insufficientMs = 0
   }
 
@@ -104,8 +105,8 @@ export const make = Effect.fnUntraced(function* (
     }
     const result = yield* pollInStages(state)
     if (!PollTargets.areRepliesSufficient(state, result.replies))
-      insufficientMs += nowMs() - roundEndMs
-    roundEndMs = nowMs()
+      insufficientMs += nowMs() - lastRoundEndMs
+    lastRoundEndMs = nowMs()
     if (hasLeader(result)) resetWait()
     if (result.replies.length > 0) lastReplies = result.replies
     return result
@@ -133,7 +134,7 @@ const makePoller = Effect.fnUntraced(function* (
       inFlight.add(address)
       noneInFlight.closeUnsafe()
       return callAt(transport, address)(JoinLog, buildRequest()).pipe(
-        Effect.timeoutOption(replyMaxMs),
+        Effect.timeoutOption(requestTimeoutMs),
         Effect.flatMap((reply) => Effect.fromOption(reply)),
         Effect.result,
         Effect.map((reply) => {
@@ -146,7 +147,7 @@ const makePoller = Effect.fnUntraced(function* (
 
   return Effect.fnUntraced(function* (addresses: ReadonlyArray<string>) {
     for (const [address, { endedAtMs }] of outcomes)
-      if (nowMs() - endedAtMs > replyMaxMs) outcomes.delete(address)
+      if (nowMs() - endedAtMs > outcomeMaxAgeMs) outcomes.delete(address)
     const idleAddresses = addresses.filter((address) => !inFlight.has(address))
     yield* Effect.forEach(idleAddresses, (address) => Effect.forkIn(pollAddress(address), scope), {
       discard: true
@@ -157,31 +158,29 @@ const makePoller = Effect.fnUntraced(function* (
     }
     const recent = addresses.flatMap((address) => {
       const last = outcomes.get(address)
-      return last === undefined || nowMs() - last.endedAtMs > replyMaxMs
+      return last === undefined || nowMs() - last.endedAtMs > outcomeMaxAgeMs
         ? []
         : [{ address, ...last }]
     })
     const succeeded = recent.flatMap(({ address, reply, endedAtMs }) =>
       Result.isSuccess(reply) ? [{ address, reply: reply.success, endedAtMs }] : []
     )
-    const byId = new Map(succeeded.map(({ reply }) => [reply.id, reply]))
+    const replyById = new Map(succeeded.map(({ reply }) => [reply.id, reply]))
     const responders = new Set(succeeded.map(({ reply }) => nodeOf(reply.id)))
     const isUnreachable = (address: string) =>
       !succeeded.some((other) => other.address === address) &&
       !responders.has(nodeAt(transport, address) ?? "")
     // Drop this node's own reply: one of the addresses may be an alias of this node.
-    byId.delete(buildRequest().id)
-    const result: PollResult = {
-      replies: Array.from(byId.values()),
-      unreachable: addresses.filter(isUnreachable),
-      isRefused:
-        recent.length === addresses.length &&
-        recent.every(({ reply }) => isConnectionRefused(reply)),
-      sentAtMs: Math.min(...recent.map(({ sentAtMs }) => sentAtMs))
-    }
+    replyById.delete(buildRequest().id)
     const refused = recent
       .filter(({ reply }) => isConnectionRefused(reply))
       .map(({ address }) => address)
+    const result: PollResult = {
+      replies: Array.from(replyById.values()),
+      unreachable: addresses.filter(isUnreachable),
+      isRefused: refused.length === addresses.length,
+      sentAtMs: Math.min(...recent.map(({ sentAtMs }) => sentAtMs))
+    }
     return {
       ...result,
       lastReplyAtMs: Math.max(...succeeded.map(({ endedAtMs }) => endedAtMs)),

@@ -2,6 +2,8 @@
  * The node-side handlers that list and watch the peer directory. Any client may list the peers and the
  * catalog of published resources. The `follow` handlers are long polls for resource requests, grants and
  * connection requests, and return only those that the calling peer is a party to (PE7).
+ *
+ * `retryOnConflict` also handles the database's other errors, which is why handlers that only read use it.
  */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -44,6 +46,7 @@ const toPageReply = <D extends { readonly _id: string }, A>(
   toItem: (document: D) => A
 ) => ({
   items: found.map(({ document }) => toItem(document)),
+  // The next page starts after the last id. The database's cursor only shows that there is one.
   next: cursor && found.at(-1)?.document._id
 })
 
@@ -70,8 +73,8 @@ export const followGrants = Effect.fnUntraced(function* ({ after, role }: Follow
 export const followConnectRequests = Effect.fnUntraced(function* ({
   after
 }: Payload<typeof Protocol.FollowCalls>) {
-  const filter = { to: (yield* currentPeer).id, answer: null }
-  return yield* pollChanges(collections.connectRequests, filter, after, (request) =>
+  const unanswered = { to: (yield* currentPeer).id, answer: null }
+  return yield* pollChanges(collections.connectRequests, unanswered, after, (request) =>
     Struct.omit(request, ["_id", "answer", "until"])
   )
 }, retryOnConflict)
@@ -84,7 +87,7 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   { collection, document }: Collection.Collection<string, S>,
   filter: Fields,
   after: ResumeToken | undefined,
-  toItem: (document: S["Type"], nowMs: number) => A
+  toItem: (document: S["Type"], logTimeMs: number) => A
 ) {
   const { documents, poll } = yield* Database
   const { appliedTimeMs } = yield* Directory
@@ -110,6 +113,7 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
     return { changes, token: reply.token }
   }
 
+  // A watch from "start" emits every match as `initial`, and then `ready` with the token to continue from.
   const watch = documents.watch({ collection, filter, from: "start" })
   const events = yield* Stream.runCollect(Stream.takeUntil(watch, ({ kind }) => kind === "ready"))
   const initial = events.filter((event) => event.kind === "initial")

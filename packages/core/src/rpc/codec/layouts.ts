@@ -5,7 +5,7 @@
 import type * as SchemaAST from "effect/SchemaAST"
 import { fail, type Reader, type Writer } from "./compactBytes.ts"
 
-/** `write` and `read` call `fail` if the value or the bytes do not match the layout. */
+/** If the value or the bytes do not match the layout, `write` and `read` call `fail`, which throws. */
 export interface Layout {
   readonly write: (writer: Writer, value: unknown) => void
   readonly read: (reader: Reader) => unknown

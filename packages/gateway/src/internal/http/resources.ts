@@ -5,7 +5,7 @@ import type { GatewayLimits } from "../../GatewayOptions.ts"
 
 export interface Resources {
   readonly limits: GatewayLimits
-  /** The bytes received for all requests in progress. */
+  /** The body bytes received so far, summed over all requests in progress. */
   bodyBytes: number
   readonly unsent: UnsentResponses
   /** One permit for each event stream or WebSocket. */
