@@ -72,22 +72,23 @@ const currentViews = Effect.gen(function* () {
   return [...Option.getOrThrow(nodeTable).values()]
 })
 
-/** Discovers the nodes, and returns the latest report of each. */
+/** Discovers the nodes, and returns the view of each: its latest report (`info`) and its status. */
 export const discoverViews = Effect.andThen(discover, currentViews)
 
+/** Each call here goes to one address, so `tried[0]` is the node that was called. */
 const describeError = (error: CallError) =>
   (error._tag === "CloudUnreachable" ? error.tried[0]?.why : undefined) ?? error.message
 
 /** The options that pin a call to the node with this name or address. Empty if `name` is undefined. */
 export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   if (name === undefined) return {}
-  const all = (yield* discoverViews).map(({ info }) => info)
-  const found = all.find(({ address, node }) => node === name || address === name)
+  const reports = (yield* discoverViews).map(({ info }) => info)
+  const found = reports.find(({ address, node }) => node === name || address === name)
   if (found === undefined)
     return yield* notFound(
       "node",
       name,
-      all.map(({ node }) => node)
+      reports.map(({ node }) => node)
     )
   return { node: Address.Address.make(found.address) }
 })

@@ -21,13 +21,14 @@ export const refuse = Command.make(
   { name: nameArgument },
   Effect.fnUntraced(function* ({ name }) {
     const { call } = yield* Client
-    const connectedNames = (yield* discoverViews).map(({ info }) => `node/${info.node}`)
+    // Listed first, because the refusal disconnects the node.
+    const knownNodeNames = (yield* discoverViews).map(({ info }) => `node/${info.node}`)
     yield* call(Refuse, { name })
     yield* report({ name, refused: true }, `${name} is refused, until "distri allow ${name}"`)
     if (!name.startsWith("node/")) return
     // Warn if the node name may be mistyped. Client names cannot be checked: there is no list of them.
-    if (!connectedNames.includes(name))
-      yield* note(`${name} is not connected; connected are ${connectedNames.join(", ")}`)
+    if (!knownNodeNames.includes(name))
+      yield* note(`${name} is not connected; connected are ${knownNodeNames.join(", ")}`)
   })
 ).pipe(
   describe(

@@ -48,22 +48,22 @@ const make = Effect.gen(function* () {
   let older = yield* makeHistogram
   let newer = yield* makeHistogram
   let utilizationAtReset = eventLoopUtilization()
-  const isBusy = () =>
-    eventLoopUtilization(eventLoopUtilization(), utilizationAtReset).active >= busyMinMs
+  const isBusy = () => eventLoopUtilization(utilizationAtReset).active >= busyMinMs
 
-  yield* Effect.sync(() => {
+  const rotateHistograms = Effect.sync(() => {
     if (!isBusy()) for (const histogram of [older, newer]) histogram.disable()
     older.reset()
     ;[older, newer] = [newer, older]
     utilizationAtReset = eventLoopUtilization()
-  }).pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
+  })
+  yield* rotateHistograms.pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
 
   return Load.of({
     sample: Effect.sync(() => {
       if (isBusy()) for (const histogram of [older, newer]) histogram.enable()
-      const tickMs = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
+      const tickP99Ms = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
       return {
-        eventLoopP99Ms: Math.max(0, tickMs - intervalMs),
+        eventLoopP99Ms: Math.max(0, tickP99Ms - intervalMs),
         heapRatio: heapRatio()
       }
     }),

@@ -8,7 +8,8 @@ import type { Storage } from "../programs.ts"
 
 const operationMetrics = [perSecond(), p50, p99, cpu]
 
-const seconds: Metric = { name: "seconds", better: "less", compute: ({ seconds }) => seconds }
+const duration: Metric = { name: "seconds", better: "less", compute: ({ seconds }) => seconds }
+/** A failover run reports the length of the outage as its `seconds`. */
 const outageMs: Metric = {
   name: "outage, ms",
   better: "less",
@@ -111,7 +112,7 @@ export const log: ReadonlyArray<Benchmark> = [
     title: "A fourth node joins while others write",
     loadLabel: "MB in the cloud",
     metrics: [
-      seconds,
+      duration,
       perSecond("MB per second"),
       extraMetric("writeRatePercent", "write rate, % of before", "more")
     ],

@@ -1,4 +1,4 @@
-/** Distri in the query benchmarks: the store runs in this process, without a network. */
+/** Distri in the query benchmarks: a store of `size` documents in this process, without a network. */
 import * as Aggregation from "@distri/store/query/Aggregation"
 import { group } from "@distri/store/query/group"
 import { LiveView } from "@distri/store/query/LiveView"
@@ -29,8 +29,8 @@ const groupTask =
 const searchTask = (operator: string, indexes: Array<string>) => (size: number) => {
   const state = makeFilledState(size, indexes)
   return () => {
-    const found = readFirstPage(state, { "address.street": { [operator]: randomStreet(size) } })
-    if (found !== 1) throw new Error(`${found} documents were found`)
+    const count = readFirstPage(state, { "address.street": { [operator]: randomStreet(size) } })
+    if (count !== 1) throw new Error(`${count} documents were found`)
   }
 }
 

@@ -15,7 +15,7 @@ import type { ReadOptions } from "./Documents.ts"
 import type { Aggregated, LiveError, WindowOptions } from "./Queries.ts"
 import type { FieldPath, FieldValue, PathTo } from "./TypedPath.ts"
 
-/** `E` is the errors that an implementation adds, such as a client's `CallError`. @category models */
+/** An implementation adds the errors `E`, such as a client's `CallError`. @category models */
 export interface TypedQueries<S extends DocumentSchema, E = never> {
   /**
    * Groups the matching documents and computes fields for each group, all at one version.
@@ -41,7 +41,8 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
 
   /**
    * Emits the result of a query, and again whenever it has changed. A result never shows a partly applied
-   * write, and has at most 10,000 documents. Ends only by failing.
+   * write. The stream ends only by failing, for example with `InvalidQuery` if the result, with the skipped
+   * documents, exceeds 10,000 documents.
    */
   readonly live: (
     query?: QueryOf<S["Encoded"]>,

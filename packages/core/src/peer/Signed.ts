@@ -3,7 +3,7 @@
  * JSON in its payload are wire and stored formats.
  *
  * Nodes store and serve these statements, so a node could substitute one. A `PeerId` is the hash of the
- * signing key, so a reader needs only the id to detect that. The signature covers the exact bytes sent,
+ * signer's public key, so the id is enough to detect that. The signature covers the exact bytes sent,
  * which include the kind and the cloud's name (as in DSSE, the Dead Simple Signing Envelope).
  */
 import { concat } from "effect/Bytes"
@@ -29,14 +29,14 @@ export type Signed = typeof Signed.Type
 /** The DER prefix of a 32-byte Ed25519 public key in SPKI form. */
 const spkiPrefix = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0)
 
-/** The id of the public key in the statement. Does not verify the signature. @category getters */
+/** The peer id that belongs to the key `by`. Does not verify the signature. @category getters */
 export const signerOf = ({ by: publicKey }: Pick<Signed, "by">): PeerId =>
   PeerId.make(Base64Url.encode(sha256(concat([spkiPrefix, publicKey]))))
 
 /** Defines one kind of statement. @category constructors */
-export const defineStatement = <A, I>(kind: string, body: Schema.Codec<A, I>) => {
+export const defineStatement = <A, I>(kind: string, bodySchema: Schema.Codec<A, I>) => {
   const Payload = Schema.fromJsonString(
-    Schema.Struct({ kind: Schema.Literal(kind), cloud: Schema.String, body })
+    Schema.Struct({ kind: Schema.Literal(kind), cloud: Schema.String, body: bodySchema })
   )
   const [encode, decode] = [Schema.encodeEffect(Payload), Schema.decodeEffect(Payload)]
 

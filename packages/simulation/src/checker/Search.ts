@@ -19,7 +19,7 @@ import { Visited } from "./Visited.ts"
 
 export type Verdict = "linearizable" | "not linearizable" | "unknown"
 
-/** An operation that never returned may never have taken effect, so an order may omit it. */
+/** An operation with neither a return nor an outcome may never have taken effect, so an order may omit it. */
 export const isOptional = (operation: Operation<unknown, unknown>): boolean =>
   operation.returned === Infinity && operation.outcome === undefined
 
@@ -32,6 +32,7 @@ const isReturn = (event: number): boolean => (event & 1) === 1
 export class Search<State, Input, Output> {
   /** Calls of `model.step` so far. */
   steps = 0
+  /** The state of the model after the placed operations. */
   state: State
   /** The operation most recently passed to `model.step`. */
   currentOperation: Operation<Input, Output> | undefined = undefined
@@ -77,10 +78,10 @@ export class Search<State, Input, Output> {
     this.remainingCount = operations.length - optionalCount
     this.remainingOfLongest = this.remainingCount
     this.visited = new Visited(this.remainingCount, optionalCount, cacheLimit)
-    let required = 0
-    let optional = 0
+    let nextRequired = 0
+    let nextOptional = 0
     this.visitedBits = Int32Array.from(this.optionalFlags, (flag) =>
-      flag === 0 ? required++ : this.visited.optionalBit(optional++)
+      flag === 0 ? nextRequired++ : this.visited.optionalBit(nextOptional++)
     )
     this.state = model.initial(partition, operations)
     this.stateId = this.idOf(this.state)
@@ -94,7 +95,7 @@ export class Search<State, Input, Output> {
     while (this.remainingCount > 0) {
       if (isReturn(event)) {
         this.saveIfLongest()
-        const index = this.undo()
+        const index = this.backtrack()
         if (index === undefined) return "not linearizable"
         event = timeline.after(callOf(index))
       } else if (!(this.steps < maxSteps)) {
@@ -120,7 +121,7 @@ export class Search<State, Input, Output> {
 
   /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */
   private tryPlace(index: number): boolean {
-    // Reads are never a choice: `placeReads` has placed each one that the model allows here.
+    // Reads are never a choice: `placeReads` has placed each required one that the model allows here.
     if (this.readOnlyFlags[index] === 1) return false
     const nextState = this.stepModel(this.state, index)
     if (nextState === impossible) return false
@@ -131,7 +132,7 @@ export class Search<State, Input, Output> {
     this.place(index, nextState, nextStateId)
     this.placeReads()
     const isFirstVisit = this.visited.add(this.stateId)
-    if (!isFirstVisit) this.undo()
+    if (!isFirstVisit) this.backtrack()
     return isFirstVisit
   }
 
@@ -151,17 +152,17 @@ export class Search<State, Input, Output> {
     return stateIfSwapped !== impossible && this.idOf(stateIfSwapped) === nextStateId
   }
 
-  /** Places every read that can come next. One pass is enough, because reads do not change the state. */
+  /** Places every required read that can come next. One pass is enough: reads do not change the state. */
   private placeReads(): void {
     const { timeline } = this
     let event = timeline.first
     while (!isReturn(event) && event !== timeline.sentinel) {
-      const isPlaced = this.placeRead(operationOf(event))
+      const isPlaced = this.tryPlaceRead(operationOf(event))
       event = isPlaced ? timeline.afterUnlinked(event) : timeline.after(event)
     }
   }
 
-  private placeRead(index: number): boolean {
+  private tryPlaceRead(index: number): boolean {
     if (this.readOnlyFlags[index] === 0 || this.optionalFlags[index] === 1) return false
     const nextState = this.stepModel(this.state, index)
     if (nextState === impossible) return false
@@ -186,7 +187,7 @@ export class Search<State, Input, Output> {
   }
 
   /** Undoes the last chosen operation and the reads after it. Returns that operation's index, if any. */
-  private undo(): number | undefined {
+  private backtrack(): number | undefined {
     for (;;) {
       const index = this.order.pop()
       if (index === undefined) return undefined

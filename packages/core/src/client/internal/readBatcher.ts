@@ -1,8 +1,8 @@
 /**
  * Batches the reads by id that start in one event loop tick, because a request costs much more than a lookup.
  *
- * Each read gets its own result. A single read is sent as a plain `GetDocument`. If no node accepts a batch,
- * for example because earlier releases lack `GetDocuments`, its reads are resent one by one.
+ * Each read gets its own result. A single read is sent as a plain `GetDocument`. If a batch fails with one of
+ * `fallbackErrors`, for example because earlier releases lack `GetDocuments`, its reads are resent singly.
  */
 import type * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -48,7 +48,7 @@ interface Batch {
 
 /** `Documents.get` of a client. */
 export const make = (call: Call, nowMs: () => number): Documents<CallError>["get"] => {
-  const queue = new ReadQueue(call, nowMs)
+  const batcher = new ReadBatcher(call, nowMs)
   return (collection, id, options = noOptions) =>
     Effect.withFiber((fiber) =>
       Effect.callback((resume) => {
@@ -58,13 +58,13 @@ export const make = (call: Call, nowMs: () => number): Documents<CallError>["get
           onResult: resume,
           cancelRequest: undefined
         }
-        queue.enqueue(fiber, collection, options, read)
-        return cancel(read)
+        batcher.enqueue(fiber, collection, options, read)
+        return cancel(read) // Runs only on interruption.
       })
     )
 }
 
-class ReadQueue {
+class ReadBatcher {
   readonly #call: Call
   readonly #nowMs: () => number
   /** The batches of the current tick, not sent yet. */
@@ -156,20 +156,21 @@ class ReadQueue {
   ): void {
     if (Exit.isSuccess(exit)) {
       const results = exit.value
-      for (const [at, found] of results.entries())
-        reads[at]?.onResult?.(Exit.succeed(Option.fromNullOr(found)))
+      for (const [index, found] of results.entries())
+        reads[index]?.onResult?.(Exit.succeed(Option.fromNullOr(found)))
       // If the documents did not all fit into one reply, request the rest.
       const rest = reads.slice(results.length)
       // After an empty reply, resending the batch would make no progress.
       return results.length > 0 ? this.#send(batch, rest) : this.#sendOneByOne(batch, rest)
     }
     const error = Option.getOrUndefined(Exit.findErrorOption(exit))
-    const isBatchOnly = reads.length > 1 && error !== undefined && batchOnlyErrors.has(error._tag)
-    if (!isBatchOnly) for (const read of reads) read.onResult?.(Exit.failCause(exit.cause))
-    else {
+    const canFallBack = reads.length > 1 && error !== undefined && fallbackErrors.has(error._tag)
+    if (canFallBack) {
       if (error._tag === "ServiceNotFound")
         this.#batchingResumesAtMs = this.#nowMs() + batchingPauseMs
       this.#sendOneByOne(batch, reads.filter(isAwaited))
+    } else {
+      for (const read of reads) read.onResult?.(Exit.failCause(exit.cause))
     }
   }
 }
@@ -178,7 +179,7 @@ const noOptions: ReadOptions = {}
 const defaultTimeout = Duration.seconds(10)
 
 /** Errors of a batch after which its reads may still succeed one by one. */
-const batchOnlyErrors: ReadonlySet<string> = new Set([
+const fallbackErrors: ReadonlySet<string> = new Set([
   "ServiceNotFound",
   "VersionMismatch",
   "NotReady",

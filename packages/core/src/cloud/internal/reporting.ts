@@ -22,14 +22,14 @@ type Send = (connection: ClientConnection) => Effect.Effect<void>
 
 interface OutgoingReport {
   readonly info: UpdateInfo
-  readonly atMs: number
-  /** The connections that have received this report. A late send of an earlier report does not count. */
+  readonly broadcastAtMs: number
+  /** The connections on which this report was sent, and which therefore need only a heartbeat. */
   readonly sentTo: WeakSet<ClientConnection>
 }
 
 /**
  * Starts sending reports to the nodes that `recipients` selects (see `nodeList.ts`). Returns an effect that
- * signals a state change to the scheduler.
+ * the caller runs after each change of this node's state, so that the change is reported.
  */
 export const startReporting = Effect.fnUntraced(function* (
   source: NodeReport,
@@ -48,10 +48,10 @@ export const startReporting = Effect.fnUntraced(function* (
 
   /** Returns one effect for each recipient, without running it. */
   const prepareSends = (send: Send) =>
-    Effect.flatMap(recipients, (selector) => {
-      if (selector === "all") return prepareSendsToAll(send)
+    Effect.flatMap(recipients, (selection) => {
+      if (selection === "all") return prepareSendsToAll(send)
       const connected = Array.from(pool.connected().values())
-      return Effect.succeed(connected.filter(({ node }) => selector(node)).map(send))
+      return Effect.succeed(connected.filter(({ node }) => selection(node)).map(send))
     })
 
   /** Covers every connected node, and every other known address, which is dialled first. */
@@ -70,7 +70,7 @@ export const startReporting = Effect.fnUntraced(function* (
     })
 
   const broadcast = Effect.fnUntraced(function* (info: UpdateInfo) {
-    const report: OutgoingReport = { info, atMs: nowMs(), sentTo: new WeakSet() }
+    const report: OutgoingReport = { info, broadcastAtMs: nowMs(), sentTo: new WeakSet() }
     lastReport = report
     yield* table.report(info)
     yield* Effect.all(yield* prepareSends((connection) => sendReport(connection, report)), {
@@ -82,14 +82,14 @@ export const startReporting = Effect.fnUntraced(function* (
   /** Sends heartbeats if the last report is still accurate. Returns false if a new report is needed. */
   const tryHeartbeat = Effect.gen(function* () {
     const report = lastReport
-    if (report === undefined || nowMs() - report.atMs >= resendAfterMs) return false
+    if (report === undefined || nowMs() - report.broadcastAtMs >= resendAfterMs) return false
     const { info, sentTo } = report
     // Nodes with protocol version 1 have no heartbeat frame, and need full reports.
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* source.isCurrent(info))) return false
     // This node is in its own table, so record the heartbeat there too.
-    const markUp = table.heard?.(info.node)
-    yield* markUp ?? Effect.void
+    const statusUpdate = table.heard?.(info.node)
+    yield* statusUpdate ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)
         ? Effect.ignore(connection.sendHeartbeat)

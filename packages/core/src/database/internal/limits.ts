@@ -52,7 +52,7 @@ export const limitError = (
   const { operation } = command
   const { heap, maxBytes, maxDocuments } = limits
   const isFull =
-    (documents >= maxDocuments && addsDocument(state, operation)) ||
+    (documents >= maxDocuments && mayAddDocument(state, operation)) ||
     bytes >= maxBytes ||
     heap.isFull(state)
   return isFull && mayGrow(operation) ? new DatabaseFull({ bytes, documents }) : undefined
@@ -66,7 +66,7 @@ const isOverloaded = (
 ): boolean => {
   const { keys: idempotencyKeys, resultBytes, sessions } = state
   const areResultsFull = resultBytes >= maxResultBytes
-  // A session gets the higher limit of commands that add no data, because a delete needs one too.
+  // `OpenSession` counts as adding no data (`false`), because a caller needs a session for deletes too.
   if (
     operation._tag === "OpenSession" &&
     (areResultsFull || sessions.size >= sessionsMax || heap.isDeduplicationFull(state, false))
@@ -95,9 +95,9 @@ export const isExemptFromLimits = (operation: Operation): boolean =>
 
 const touchesSystemCollection = (operation: Operation) => systemWriteError(operation) !== undefined
 
-const addsDocument = (state: State, operation: Operation): boolean => {
+const mayAddDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
-    return operation.operations.some((each) => addsDocument(state, each))
+    return operation.operations.some((each) => mayAddDocument(state, each))
   if (operation._tag === "UpdateDocuments") return operation.upsert === true
   if (operation._tag !== "UpdateDocument" || operation.upsert !== true)
     return operation._tag === "AddDocument"
@@ -127,13 +127,13 @@ const mayGrow = (operation: Operation): boolean =>
  * second limit: the footprint at that moment plus the free memory.
  */
 export interface HeapLimit {
-  /** Must be called with each new state. */
+  /** Must be called with each new state, to pair a new measurement with the footprint of that moment. */
   readonly observe: (state: State) => void
   readonly isFull: (state: State) => boolean
   readonly utilization: (state: State) => number
   /**
    * Whether idempotency keys, sessions and their results use too much memory for another key or session. The
-   * limit is below the database's budget if the command `addsData`, and otherwise above it, so that deletes
+   * limit is 75 % of the database's budget if the command `addsData`. Otherwise it is 125 %, so that deletes
    * still work.
    */
   readonly isDeduplicationFull: (state: State, addsData: boolean) => boolean
@@ -155,7 +155,7 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
     isFull: (state) => {
       observe(state)
       const footprint = footprintOf(state)
-      // The program may have released memory since the last measurement, so collect garbage.
+      // The program may have released memory since the last measurement, so request a new one.
       if (footprint >= ceilingBytes) collect()
       return footprint >= Math.min(budgetBytes, ceilingBytes)
     },

@@ -1,4 +1,4 @@
-/** Finds the member of a union that a value belongs to, by its type or by a literal property. */
+/** Finds the member of a union that a value belongs to, by its kind (`kindOf`) or by its literals. */
 import type * as SchemaAST from "effect/SchemaAST"
 
 /** Returns the index of the only member that the value can match, or -1. Does not validate the value. */
@@ -23,7 +23,7 @@ export const membersOf = ({
 }
 
 /**
- * Builds the selector. Returns `undefined` if type and literals cannot tell the members apart. Only their
+ * Builds the selector. Returns `undefined` if kind and literals cannot tell the members apart. Only their
  * schema checks could then decide, but writer and reader may have different checks (see `Fingerprint.ts`).
  */
 export const make = (members: ReadonlyArray<SchemaAST.AST>): Select | undefined => {
@@ -33,11 +33,12 @@ export const make = (members: ReadonlyArray<SchemaAST.AST>): Select | undefined 
   const nonConstants = Array.from(members.entries()).filter(
     ([index]) => constants[index] === notConstant
   )
-  const select = nonConstants.length === 1 ? () => nonConstants[0]![0] : selectByKind(nonConstants)
-  if (select === undefined) return undefined
+  const selectNonConstant =
+    nonConstants.length === 1 ? () => nonConstants[0]![0] : selectByKind(nonConstants)
+  if (selectNonConstant === undefined) return undefined
   return (value) => {
     const index = constants.indexOf(value)
-    return index < 0 ? select(value) : index
+    return index < 0 ? selectNonConstant(value) : index
   }
 }
 
@@ -53,7 +54,7 @@ type IndexedMembers = ReadonlyArray<readonly [index: number, ast: SchemaAST.AST]
 const selectByKind = (members: IndexedMembers): Select | undefined => {
   const indexByKind = new Map<string, number>()
   for (const [index, { _tag }] of members) {
-    const kind = kinds[_tag]
+    const kind = kindByTag[_tag]
     // Only structs may share a kind, because a discriminator can tell them apart.
     if (kind === undefined || (indexByKind.has(kind) && kind !== "object")) return undefined
     indexByKind.set(kind, index)
@@ -72,7 +73,7 @@ const selectByKind = (members: IndexedMembers): Select | undefined => {
   }
 }
 
-const kinds: { readonly [Tag in SchemaAST.AST["_tag"]]?: string } = {
+const kindByTag: { readonly [Tag in SchemaAST.AST["_tag"]]?: string } = {
   String: "string",
   Number: "number",
   Boolean: "boolean",

@@ -15,9 +15,9 @@ export interface Route {
   readonly allowsAnyHost?: boolean
   /** Exempts the route from `limits.requestsMax`. Its handler must not wait, or requests would pile up. */
   readonly isUnlimited?: boolean
-  /** Decodes the body of `exchange` (a request with its response) for `handle`. If absent, it is not read. */
+  /** Decodes the request's body for `handle`. The body is read only if the route also has `permissions`. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
-  /** Handles the request and writes the response. */
+  /** Handles the request of `exchange` and writes its response. */
   readonly handle: (exchange: Exchange, body: unknown) => Effect.Effect<void, Failure>
 }
 

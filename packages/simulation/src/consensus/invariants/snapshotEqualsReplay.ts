@@ -32,7 +32,7 @@ export const snapshotEqualsReplay: Invariant = {
         const problem =
           expectedDigest !== undefined && expectedDigest !== stateMachine.digest
             ? "the digest differs"
-            : checkSessions(executedBySession, stateMachine)
+            : describeSessionMismatch(executedBySession, stateMachine)
         return problem === undefined
           ? undefined
           : `${name} restored the snapshot at ${stateMachine.appliedIndex}, and ${problem}`
@@ -58,17 +58,21 @@ const recordCommand = (
   commands.seqs.push(seq)
 }
 
-/** Describes the first session that differs. Searches backwards, because snapshots are usually recent. */
-const checkSessions = (
+/** Describes the first session that differs, if any. */
+const describeSessionMismatch = (
   executedBySession: ReadonlyMap<number, ExecutedCommands>,
   machine: StateMachineView
 ): string | undefined => {
   for (const [id, { indexes, seqs }] of executedBySession) {
+    // Counts the commands up to the snapshot. Searches backwards, because snapshots are usually recent.
     let count = indexes.length
     while (count > 0 && indexes[count - 1]! > machine.appliedIndex) count--
-    const state = machine.session(id)
-    if ((state?.executedCount ?? 0) !== count || (count > 0 && state?.seq !== seqs[count - 1])) {
-      return `session ${id} is at ${state?.seq} after ${state?.executedCount} effects, not at ${seqs[count - 1]} after ${count}`
+    const restored = machine.session(id)
+    if (
+      (restored?.executedCount ?? 0) !== count ||
+      (count > 0 && restored?.seq !== seqs[count - 1])
+    ) {
+      return `session ${id} is at ${restored?.seq} after ${restored?.executedCount} effects, not at ${seqs[count - 1]} after ${count}`
     }
   }
   return undefined
