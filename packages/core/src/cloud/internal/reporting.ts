@@ -29,7 +29,7 @@ interface OutgoingReport {
 
 /**
  * Starts sending reports to the nodes that `recipients` selects (see `nodeList.ts`). Returns an effect that
- * the caller runs after each change of this node's state, so that the change is reported.
+ * tells the scheduler that this node's state has changed, for example to ready or draining.
  */
 export const startReporting = Effect.fnUntraced(function* (
   source: NodeReport,
