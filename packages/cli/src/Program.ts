@@ -35,9 +35,9 @@ export class UserError extends Schema.TaggedError<UserError>()("Unusable", {
 export const failCommand = (issue: string) => Effect.fail(new UserError({ issue }))
 
 /**
- * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM or Ctrl-C;
- * the default is that of shells, 128 + SIGINT. It is called at exit, because only the command knows whether
- * the interruption was its normal end.
+ * Runs `command` as the main program. `interruptedStatus` returns the exit status after SIGTERM, Ctrl-C or a
+ * closed output pipe; the default is that of shells, 128 + SIGINT. It is called at exit, because only the
+ * command knows whether the interruption was its normal end.
  */
 export const run = <Name extends string, Input, E, R extends PlatformServices, ContextInput>(
   command: Command.Command<Name, Input, ContextInput, E, R>,
@@ -102,12 +102,13 @@ export const print = (line: string) =>
 export const warn = (line: string) =>
   Effect.map(StandardStreams, ({ stderr }) => void stderr.write(`${line}\n`))
 
-/** Looks for `--json` in the raw arguments, because a usage error occurs before any flag is parsed. */
+/** Prints text, or JSON if `args` has `--json`. A usage error occurs before any flag is parsed. */
 const printError = (args: ReadonlyArray<string>, error: unknown) =>
   warn(
     args.includes("--json") && error instanceof Error
       ? JSON.stringify({
           error: {
+            // The `issue` of a `UserError` would only repeat `message`.
             ...(error instanceof UserError ? { _tag: error._tag } : error),
             message: error.message
           }
@@ -129,9 +130,7 @@ const printFailure = (
   return isPrinted ? Effect.void : printError(args, error)
 }
 
-/**
- * Formats an error without control characters, because part of the message may come from another process.
- */
+/** Indents further lines, and replaces control characters: the message may come from another process. */
 export const errorLine = (error: unknown): string =>
   `error: ${error instanceof Error ? error.message : error}`.split("\n").map(sanitize).join("\n  ")
 

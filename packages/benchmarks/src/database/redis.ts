@@ -7,11 +7,13 @@ import { selectTask, type Tasks } from "./task.ts"
 
 export { version } from "../redis.ts"
 
+const fillBatchSize = 1000
+
 const connectAndFill = async (port: number) => {
   const client = await connectRedis(port)
-  for (let index = 0; index < documentCount; index += 1000)
+  for (let index = 0; index < documentCount; index += fillBatchSize)
     await Promise.all(
-      Array.from({ length: 1000 }, (_, offset) =>
+      Array.from({ length: fillBatchSize }, (_, offset) =>
         client.set(idOf(index + offset), JSON.stringify(makePerson(index + offset)))
       )
     )

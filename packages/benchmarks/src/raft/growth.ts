@@ -28,6 +28,7 @@ export const connect = async () => {
     const size = load.inFlight
     if (cached?.size !== size) cached = { size, cluster: makeCluster(size) }
     const { cluster } = cached
+    // `measureProposals` reads `inFlight` as the number of entries per batch.
     return measureProposals({ ...load, inFlight: batchSize }, (batch) => cluster.propose(batch))
   }
 }

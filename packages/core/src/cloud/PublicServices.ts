@@ -1,5 +1,6 @@
 /**
- * Defines the built-in Stats services. Their handlers are elsewhere, so clients need not import them.
+ * Defines the Stats services without their handlers, so that a client does not import those. Also tells
+ * built-in services from the application's.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { DatabaseServices } from "../database/DatabaseServices.ts"

@@ -93,6 +93,7 @@ export type ByPath<Values> = {
 /** Whether `Path` is a template that matches many paths, such as `lines.${number}`. */
 type IsPattern<Path extends string> = {} extends Record<Path, 1> ? true : false
 
+/** The type of one segment `Name` below `E`: an array element, a record value or a field. */
 type Child<E, Name extends string> =
   E extends ReadonlyArray<infer Item>
     ? Name extends `${number}`

@@ -178,9 +178,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
     })
   )
 
-  const info = { engine: "RaftLog", cluster, durability: storage.durability }
-  const signals = { snapshotNeeded, compactionNeeded }
-  const local = Log.makeLocal({ ...shared, info, storage, guard, ...signals })
+  const info = { engine: "RaftLog", cluster, durability }
+  const local = Log.makeLocal({ ...shared, info, storage, guard, snapshotNeeded, compactionNeeded })
   const log = Log.make({ ...shared, discovery, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
@@ -211,6 +210,7 @@ interface LifecycleOptions {
   readonly retainedMaxBytes: number
   readonly tickMs: number
   readonly raft: Partial<RaftConfig>
+  /** Called when another node or a local reader needs compacted entries that no snapshot covers yet. */
   readonly onSnapshotNeeded: () => void
   /** Called when this follower drops incoming entries because its log needs compaction. */
   readonly onFull: () => void
@@ -233,11 +233,11 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
   /** Owns the fibers of the current `RaftNode`. */
   let nodeScope = yield* Scope.fork(scope)
 
-  const start = Effect.fnUntraced(function* (log: LogId, restored: Restored) {
+  const start = Effect.fnUntraced(function* (logId: LogId, restored: Restored) {
     nodeScope = yield* Scope.fork(scope)
     const senders = new PeerSenders({
       transport,
-      log,
+      log: logId,
       nowMs: config.nowMs,
       isOutsideQuorum: (peer) => isOutsideQuorum(raftNode.view, peer),
       onUnreachable: (peer) => raftNode.reportUnreachable(peer),
@@ -249,7 +249,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       halt,
       fetch: ({ from, snapshot: { bytes, index, reference } }) =>
         remote.readSnapshot(
-          { node: nodeOf(from), log },
+          { node: nodeOf(from), log: logId },
           { id: reference, index: LogIndex.make(index), bytes },
           0, // offset
           id
@@ -260,7 +260,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     const raftNode = new RaftNode({
       ...config,
       id,
-      log,
+      log: logId,
       restored,
       storage,
       senders,
@@ -273,11 +273,11 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     state.raftNode = raftNode
     const loops = [raftNode.run, Effect.orDie(raftNode.disk.run), tickLoop(raftNode, config.tickMs)]
     yield* Effect.forEach(loops, (loop) => Effect.forkIn(halt.guard(loop), nodeScope))
-    const isBootstrapping = isVoterOfNewLog(raftNode, restored)
+    const isFoundingVoter = isVoterOfNewLog(raftNode, restored)
     const startup = Effect.gen(function* () {
-      if (!isBootstrapping) yield* checkDataFolder(raftNode, transport, remote, config.tickMs)
+      if (!isFoundingVoter) yield* checkDataFolder(raftNode, transport, remote, config.tickMs)
       // A new log has no leader to wait for, and neither has a sole voter.
-      if (isBootstrapping || isOnlyVoter(restored.snapshot.configuration, id))
+      if (isFoundingVoter || isOnlyVoter(restored.snapshot.configuration, id))
         yield* campaignNow(raftNode)
     })
     yield* Effect.forkIn(halt.guard(startup), nodeScope)
@@ -308,7 +308,7 @@ const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
     defer: (task: () => void) => dispatcher.scheduleTask(task, 0),
     random: () => random.nextDoubleUnsafe(),
     wallMs: () => clock.currentTimeMillisUnsafe(),
-    // Uptime advances while the machine is suspended, and Linux's monotonic clock does not.
+    // The difference grows while the machine is suspended: uptime advances, Linux's monotonic clock does not.
     suspendedMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
     onJump: (aheadMs: number) => void fork(warnOfClockJump(aheadMs))
   }
@@ -328,7 +328,7 @@ const tickLoop = (raftNode: RaftNode, tickMs: number) =>
     Effect.sync(() => raftNode.tick())
   ).pipe(Effect.forever({ disableYield: true }))
 
-/** Whether this node has just bootstrapped the log, which has had no election yet. */
+/** Whether the log was just bootstrapped and has had no election yet, and this node is a voter in it. */
 const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: Restored) => {
   // A new, empty log has only its initial snapshot, at index 1. A log that was restored from a backup starts
   // at a later index, so it counts as new while it is in term 1, which lasts until its first election.
@@ -376,12 +376,9 @@ const checkDataFolder = Effect.fnUntraced(function* (
     concurrency: "unbounded"
   })
   const missingCount = Math.max(0, ...commitIndexes) - raftNode.view.log.lastIndex
-  if (
-    missingCount > 0 &&
-    !raftNode.isLeader &&
-    isOnlyVoter(raftNode.view.configuration, raftNode.id)
-  )
-    yield* Effect.die(staleFolderError(missingCount))
+  const wouldElectItself =
+    !raftNode.isLeader && isOnlyVoter(raftNode.view.configuration, raftNode.id)
+  if (missingCount > 0 && wouldElectItself) yield* Effect.die(staleFolderError(missingCount))
 })
 
 /** Wakes the fibers that wait now, and leaves the latch closed. */

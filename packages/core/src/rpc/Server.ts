@@ -102,8 +102,8 @@ export class Server extends Context.Service<
      */
     readonly admit: Admit
     /**
-     * Runs or queues the request for which `admit` returned `id`. `receivedMs` is when the body was complete,
-     * by default now.
+     * Runs or queues the request for which `admit` returned `id`. `receivedMs` is the monotonic time at
+     * which the body was complete, by default now.
      */
     readonly start: (id: number, body: Uint8Array, receivedMs?: number) => void
     /**
@@ -117,6 +117,7 @@ export class Server extends Context.Service<
     readonly load: (service: string) => Effect.Effect<LoadHead>
     /** How much one connection may have in flight. */
     readonly connectionLimits: ConnectionLimits
+    /** The services that this node advertises in its reports. */
     readonly services: () => ReadonlyArray<ServiceInfo>
     /** Whether `caller` may call the service of that name. */
     readonly mayCall: (service: string, caller: Principal) => boolean
@@ -149,7 +150,7 @@ export class Server extends Context.Service<
 const make = Effect.fnUntraced(function* (
   services: ReadonlyMap<string, Rpc.Any>,
   node: string,
-  callers: ReadonlyMap<string, Callers>
+  callerOverrides: ReadonlyMap<string, Callers>
 ) {
   const halt = yield* Halt
   const loadMonitor = yield* Load
@@ -184,7 +185,7 @@ const make = Effect.fnUntraced(function* (
     node,
     state,
     endpoints,
-    callers: ({ name, options }) => callers.get(name) ?? Service.callersOf(options),
+    callers: ({ name, options }) => callerOverrides.get(name) ?? Service.callersOf(options),
     onCallersDefect: (service, defect) =>
       fork(Effect.logError(`the callers function of ${service} failed`, defect)),
     table,
@@ -207,7 +208,7 @@ const make = Effect.fnUntraced(function* (
     },
     services: () => serviceInfosOf(endpoints, state),
     mayCall,
-    requestStats: () => requestStats(state, telemetry),
+    requestStats: () => requestStatsOf(state, telemetry),
     recentLatencies: () => telemetry.recentLatencies(nowMs()),
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
@@ -226,7 +227,6 @@ const versionNow = (
   return exit?._tag === "Success" ? exit.value : unknownVersion
 }
 
-/** The services as the node reports them. */
 const serviceInfosOf = (
   endpoints: ReadonlyMap<string, Endpoint.Endpoint>,
   { bulkheads }: Admission.State
@@ -260,17 +260,17 @@ const forkLoadSampler = Effect.fnUntraced(function* (
   { sample }: Load["Service"],
   { requests }: Admission.State
 ) {
-  let last = yield* sample
+  let latest = yield* sample
   // While idle, use the coarser shared timer so that the process wakes less often.
   yield* Effect.suspend(() =>
     (requests.size > 0 ? Effect.sleep : coarseSleep)(loadSampleEveryMs)
   ).pipe(
     Effect.andThen(sample),
-    Effect.map((value) => (last = value)),
+    Effect.map((value) => (latest = value)),
     Effect.forever({ disableYield: true }),
     Effect.forkScoped
   )
-  return () => last
+  return () => latest
 })
 
 /** `Admission` keeps a bulkhead for each service: its own queue and concurrency limit. */
@@ -284,6 +284,7 @@ const bulkheadOptionsOf = (
       service: name,
       concurrency: concurrency === "cores" ? cores : concurrency,
       isSheddable: !always,
+      // A database service limits the body bytes that it processes at once.
       decodingBytesMax:
         access === "database" ? memoryBudgets(memory?.heapBytes).decoding : undefined,
       isLongLived: waits || streamKind !== undefined,
@@ -309,7 +310,7 @@ const loadHeadOf = (
   ...version
 })
 
-const requestStats = (
+const requestStatsOf = (
   { counters, bulkheads, queued, running, longLived }: Admission.State,
   { percentile }: ServerTelemetry.ServerTelemetry
 ): RequestStats => ({

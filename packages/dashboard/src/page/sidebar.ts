@@ -6,7 +6,7 @@ import { time } from "./format.ts"
 import { requestJson } from "./http.ts"
 import { button, errorMessage, icon, muted, section } from "./widgets.ts"
 
-/** The error of the last action. It appears when the page next redraws, after a poll at the latest. */
+/** The error of the last action. `button` redraws the page when an action has ended. */
 let faultError: string | undefined
 
 /** Returns undefined if the dashboard has no supervisor, which injects the faults. */

@@ -17,7 +17,7 @@ export const isPromotable = (state: State): boolean => {
 
 /**
  * Starts an election if this node is eligible. `isTransfer` means that the current leader asked for the
- * election: there is no pre-vote, and voters respond although that leader is alive.
+ * election: there is no pre-vote, and voters consider the request although that leader is alive.
  */
 export const campaign = (state: State, isTransfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
@@ -40,16 +40,17 @@ export const campaign = (state: State, isTransfer: boolean): void => {
 const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer = false): void => {
   const { id: from, log, outbox } = state
   const { lastIndex, lastTerm } = log
-  const term = tag === "PreVote" ? state.term + 1 : state.term
+  const isPreVote = tag === "PreVote"
+  // A pre-vote asks about the term that the real election would start.
+  const term = isPreVote ? state.term + 1 : state.term
   // Tells the voters of a committed membership change that they may have missed (see `Message.ts`).
   const commitFields = commitPosition(state)
   for (const { id: to } of state.tracker.progress) {
     if (!isVoter(state.configuration, to)) continue
     if (to === from) {
       // The candidate's own vote, like any vote, counts only when it is durable.
-      const responseTag = tag === "PreVote" ? "PreVoteResp" : "VoteResp"
       outbox.sendAfterPersist({
-        _tag: responseTag,
+        _tag: isPreVote ? "PreVoteResp" : "VoteResp",
         from,
         to,
         term,
@@ -60,14 +61,13 @@ const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer = false): 
       })
     } else {
       const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...commitFields }
-      if (tag === "Vote" && state.injectedBugs.askVoteEarly !== true)
-        outbox.sendAfterPersist(request)
+      if (!isPreVote && state.injectedBugs.askVoteEarly !== true) outbox.sendAfterPersist(request)
       else outbox.send(request)
     }
   }
 }
 
-/** Counts a response. Responses to the other phase (vote or pre-vote) are stale and ignored. */
+/** Counts a response to this candidate or pre-candidate. Ignores one for the other phase, which is stale. */
 export const onVoteResponse = (state: State, message: VoteResp): void => {
   const expectedTag = state.role === "preCandidate" ? "PreVoteResp" : "VoteResp"
   if (message._tag !== expectedTag) return

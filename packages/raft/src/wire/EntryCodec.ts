@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes consecutive log entries, for messages and disk records. A wire and stored format.
  *
- * Entries carry no index: the caller encodes the first one. Terms and times never decrease along a log,
- * so they are delta-encoded. Most entries have four bytes of overhead.
+ * Entries carry no index: the caller encodes that of the first entry. Terms and times never decrease along a
+ * log, so they are delta-encoded.
  */
 import { type Entry, entryBytes } from "../Entry.ts"
 import { invariant } from "../invariant.ts"
@@ -70,7 +70,7 @@ export const readEntries = (
   limit?: EntryLimit
 ): ReadonlyArray<Entry> => {
   const maxBytes = limit?.entryMaxBytes ?? defaults.entryMaxBytes
-  // Each entry takes at least 4 bytes.
+  // Each entry takes at least 4 bytes: one each for its kind, term, time and length.
   const count = reader.listLength(4)
   // Fails the reader if the last index is not a safe integer.
   if (count > 0) reader.checkedAdd(firstIndex, count - 1)

@@ -53,13 +53,13 @@ export class SimStream {
   private readonly inFlight: Array<Packet> = []
   /** The latest scheduled arrival. No later packet may arrive before it. */
   private lastArrivalMs = 0
-  /** Written but not yet read, whether in flight or in `receiveBuffer`. They fill the window. */
-  private unreadBytes = 0
+  /** Written but not yet read, whether in flight or in `receiveBuffer`. */
+  private windowUsedBytes = 0
   private receiveBuffer: Array<Uint8Array> = []
   private hasStoppedSending = false
   private readError: Socket.SocketError | undefined = undefined
   private resumeWriter: ((result: WriteResult) => void) | undefined = undefined
-  private resumeReader: ((read: ReadResult) => void) | undefined = undefined
+  private resumeReader: ((result: ReadResult) => void) | undefined = undefined
 
   constructor(route: Route, endpoints: Endpoints) {
     this.route = route
@@ -83,9 +83,9 @@ export class SimStream {
       // A process that has ended sends nothing, and its fiber is never resumed.
       if (!this.endpoints.sender.isAlive) return
       if (this.hasStoppedSending) return resume(Effect.fail(closedError))
-      this.unreadBytes += bytes.length
+      this.windowUsedBytes += bytes.length
       for (const payload of this.splitIntoPackets(bytes)) this.send(payload)
-      if (this.unreadBytes <= windowBytes) return resume(Effect.void)
+      if (this.windowUsedBytes <= windowBytes) return resume(Effect.void)
       this.resumeWriter = resume
       return Effect.sync(() => {
         if (this.resumeWriter === resume) this.resumeWriter = undefined
@@ -93,21 +93,21 @@ export class SimStream {
     })
   }
 
-  /** Ends the stream. Data written earlier still arrives. */
+  /** Ends the stream with a FIN. Data written earlier still arrives. */
   finish(): void {
     if (this.hasStoppedSending) return
     this.stopSending()
     this.send(undefined)
   }
 
-  /** Fails the blocked writer and later writes. Earlier releases took an error, and ignored it too. */
+  /** Fails the blocked writer and later writes. `_error` is ignored, and stays for compatibility. */
   stopSending(_error?: Socket.SocketError): void {
     if (this.hasStoppedSending) return
     this.hasStoppedSending = true
     this.wakeWriter(Effect.fail(closedError))
   }
 
-  /** Discards unread data and fails reads with `error`. It replaces `endOfStream`, but no earlier error. */
+  /** Discards unread data and fails reads with `error`. An earlier error stays, except `endOfStream`. */
   stopReading(error: Socket.SocketError): void {
     if (this.readError !== undefined && this.readError !== endOfStream) return
     this.receiveBuffer = []
@@ -145,10 +145,9 @@ export class SimStream {
     const { random } = this.route.forward
     const isSplit = random.chance(this.route.forward.profile.splitRatio)
     const splitOffset = random.below(bytes.length)
-    let offset = 0
-    if (isSplit && splitOffset > 0 && splitOffset < packetMaxBytes)
-      yield bytes.subarray(0, (offset = splitOffset))
-    for (; offset < bytes.length; offset += packetMaxBytes)
+    const headBytes = isSplit && splitOffset < packetMaxBytes ? splitOffset : 0
+    if (headBytes > 0) yield bytes.subarray(0, headBytes)
+    for (let offset = headBytes; offset < bytes.length; offset += packetMaxBytes)
       yield bytes.subarray(offset, offset + packetMaxBytes)
   }
 
@@ -209,9 +208,9 @@ export class SimStream {
    * link.
    */
   private freeWindow(chunks: ReadonlyArray<Uint8Array>): void {
-    const wasFull = this.unreadBytes > windowBytes
-    for (const { length } of chunks) this.unreadBytes -= length
-    if (!wasFull || this.unreadBytes > windowBytes) return
+    const wasFull = this.windowUsedBytes > windowBytes
+    for (const { length } of chunks) this.windowUsedBytes -= length
+    if (!wasFull || this.windowUsedBytes > windowBytes) return
     const { reverse } = this.route
     if (reverse.isCut) reverse.resendWhenRestored({ resend: () => this.sendWindowUpdate() })
     else this.sendWindowUpdate()
@@ -221,7 +220,7 @@ export class SimStream {
     const { reverse, networkProcess } = this.route
     const { kernel } = networkProcess
     kernel.setTimer(networkProcess, reverse.drawDelayMs(kernel.nowMs, 1), () => {
-      if (this.unreadBytes <= windowBytes) this.wakeWriter(Effect.void)
+      if (this.windowUsedBytes <= windowBytes) this.wakeWriter(Effect.void)
     })
   }
 

@@ -46,9 +46,9 @@ export class Machine {
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
   /** The services of the running node. `World` sets them once the node's layer is built. */
   services: Context.Context<any> | undefined = undefined
-  private readonly options: Options
-  /** Whether a crash is pending or a graceful shutdown has begun. */
+  /** Set by `crash` and `stop`. Cleared by the next start, or when `heal` cancels the crash. */
   isTerminating = false
+  private readonly options: Options
   private wallOffsetMs = 0
   /** The downtime before the next start. Set by `stop` and by a crash, and cleared by `boot`. */
   private restartAfterMs: number | undefined = undefined
@@ -121,6 +121,7 @@ export class Machine {
     process.kernel.enter(() => process.deliver(() => fiber.interruptUnsafe()))
   }
 
+  /** Pauses the process. `fault` only identifies this pause for `resume`. */
   pause(fault: object): void {
     this.pauseFaults.add(fault)
     this.process?.pause()
@@ -139,6 +140,7 @@ export class Machine {
   /** Cancels a pending crash, ends all pauses, and starts the process if it is waiting to restart. */
   heal(): void {
     this.process?.afterTasks(Infinity, () => {})
+    // A graceful shutdown continues.
     this.isTerminating = this.restartAfterMs !== undefined
     for (const fault of this.pauseFaults) this.resume(fault)
     if (this.process === undefined && this.restartAfterMs !== undefined) this.boot()
@@ -190,7 +192,8 @@ export class Machine {
     const { startCount, restartAfterMs } = this
     if (restartAfterMs === undefined) return
     net.kernel.setTimer(net.process, restartAfterMs, () => {
-      if (this.startCount === startCount) this.boot()
+      const hasRestarted = this.startCount !== startCount
+      if (!hasRestarted) this.boot()
     })
   }
 }

@@ -33,8 +33,8 @@ export const remove = Work.fn(function* (
 
 /**
  * Updates the matches. Once the updated documents add up to `selectionMaxBytes`, an update with a `limit`
- * stops and returns a cursor. It is refused instead if it has no `limit`, or is part of a batch, which
- * returns no cursor.
+ * stops and returns the cursor `next`. An update without a `limit` is refused at that point, and so is one in
+ * a batch, because a batch returns no cursor.
  *
  * @category combinators
  */
@@ -71,11 +71,14 @@ export const update = Work.fn(function* (
     modified += outcome.modified
     found.push(...(outcome.found ?? []))
   }
-  const last = matches[matched - 1]
-  const mayHaveMore = last !== undefined && (matched === op.limit || matched < matches.length)
-  const next = mayHaveMore ? yield* Work.wait(Selection.cursorAfter(selection, last)) : undefined
+  const lastUpdated = matches[matched - 1]
+  const mayHaveMore =
+    lastUpdated !== undefined && (matched === op.limit || matched < matches.length)
+  const next = mayHaveMore
+    ? yield* Work.wait(Selection.cursorAfter(selection, lastUpdated))
+    : undefined
   draft.returnedBytes += next?.length ?? 0
-  const id = op.limit === 1 ? last?.document["_id"] : undefined
+  const id = op.limit === 1 ? lastUpdated?.document["_id"] : undefined
   return {
     ...Draft.writtenResult(draft, matched, modified, id),
     ...(op.returning !== undefined && { found }),
@@ -83,12 +86,13 @@ export const update = Work.fn(function* (
   }
 })
 
-/** The size of the update's operands and constraints. `ofFilter` allows their dotted paths and `$` names. */
+/** The size of the update's operands and constraints, or `documentMaxBytes` if they cannot be serialized. */
 const bytesOfOperands = (op: typeof UpdateDocuments.Type): number => {
   const operands = [
     ...operatorNames.flatMap<unknown>((name) => op[name] ?? []),
     ...(op.constraints ?? []).map(({ filter }) => filter)
   ]
+  // Serialized like a filter, because they contain dotted paths and `$` names.
   const canonical = ofFilter(operands)
   return canonical._tag === "Canonical" ? canonical.bytes : documentMaxBytes
 }

@@ -46,6 +46,7 @@ export interface Grouping {
 /** @category models */
 export interface ComputedField {
   readonly name: string
+  /** Reads the value that a document adds to the accumulator. */
   readonly input: Getter
   readonly makeAccumulator: () => Accumulator
 }
@@ -74,12 +75,12 @@ export const parse = ({
   }
   const order = Sort.parse(sort)
   if (order._tag !== "Sort") return order
-  const names = ["_id", ...Object.keys(fields)]
-  const unknownSortIndex = sort.findIndex(([path]) => !names.includes(path.split(".")[0]!))
+  const groupFields = ["_id", ...Object.keys(fields)]
+  const unknownSortIndex = sort.findIndex(([path]) => !groupFields.includes(path.split(".")[0]!))
   if (unknownSortIndex >= 0)
     return invalidQuery(
       `sort[${unknownSortIndex}]`,
-      `a group has only the fields ${names.join(", ")}`
+      `a group has only the fields ${groupFields.join(", ")}`
     )
   const idsOf = (document: Fields) => [idOf(document) ?? null]
   return { _tag: "Grouping", idsOf, fields: computed, sort: order }
@@ -109,8 +110,8 @@ const parseGroupBy = (groupBy: Aggregation["groupBy"]): Getter | QueryRefused =>
   if (groupBy.length > groupPathsMax)
     return invalidQuery("groupBy", `documents are grouped by at most ${groupPathsMax} paths`)
   const getters: Array<Getter> = []
-  for (const [at, pathText] of groupBy.entries()) {
-    const getter = parseGetter(pathText, `groupBy[${at}]`)
+  for (const [index, pathText] of groupBy.entries()) {
+    const getter = parseGetter(pathText, `groupBy[${index}]`)
     if ("issue" in getter) return getter
     getters.push(getter)
   }
@@ -149,14 +150,15 @@ const parseGetter = (pathText: unknown, errorPath: string): Getter | QueryRefuse
 const resolve = (
   value: Value | undefined,
   segments: ReadonlyArray<Segment>,
-  at: number
+  depth: number
 ): Value | undefined => {
-  if (at === segments.length) return value
-  const segment = segments[at]!
+  if (depth === segments.length) return value
+  const segment = segments[depth]!
   const isArrayIndex = segment.index >= 0
-  if (isArrayIndex || !Array.isArray(value)) return resolve(step(value, segment), segments, at + 1)
+  if (isArrayIndex || !Array.isArray(value))
+    return resolve(step(value, segment), segments, depth + 1)
   return value
     .filter(isObject)
-    .map((item) => resolve(item, segments, at))
+    .map((item) => resolve(item, segments, depth))
     .filter((found) => found !== undefined)
 }

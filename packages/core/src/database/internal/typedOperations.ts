@@ -30,7 +30,7 @@ export const make = <S extends DocumentSchema>(
   codec: DocumentCodec<S["Type"]>
 ): Operations<S> => {
   const declaredFields = declaredFieldsOf(schema.ast)
-  // TypeScript cannot compare the path types of a generic schema with the untyped operation.
+  // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
   const build = (
     _tag: string,
     fields: object,
@@ -75,7 +75,7 @@ export const make = <S extends DocumentSchema>(
     updateAll,
     replace: (document, options) =>
       Effect.map(codec.encode(document), (encoded) => {
-        // Changes only the declared fields, so that the stored document keeps its others.
+        // If the schema lists its fields, change only those, so that the stored document keeps its others.
         const changes =
           declaredFields === undefined ? undefined : difference(declaredFields, encoded)
         return ReplaceDocument.buildOperation(collection, encoded, changes, options)
@@ -105,7 +105,7 @@ const alwaysForwardedOptions = [
   "arrayFilters"
 ]
 
-/** Keeps MongoDB-style names such as `$set`, so that validation rejects them instead of ignoring them. */
+/** Picks the update operators. Also keeps names such as `$set`, so that validation rejects them. */
 const operatorsOf = (changes: object): Operators => {
   const operators: Operators = pickDefined(changes, [
     ...operatorNames,
@@ -117,7 +117,7 @@ const operatorsOf = (changes: object): Operators => {
     : { ...operators, currentDate: Record.map(currentDate, toMillis) }
 }
 
-/** Converts a duration to milliseconds. Leaves any other value for the store to accept or refuse. */
+/** Converts an offset of `currentDate` to milliseconds if it is a duration. The store checks the rest. */
 const toMillis = (offset: Value): Value => {
   const duration = Option.getOrUndefined(Duration.fromInput(offset as Duration.Input))
   if (duration === undefined) return offset
@@ -147,13 +147,13 @@ const enforceSchema = Effect.fnUntraced(function* (
     yield* checkValue(schema, path, value)
   if (update._tag === "UpdateDocument" && update.upsert === true) {
     const nowMs = yield* Clock.currentTimeMillis
-    const added = applyUpdate({ _id: update.id }, update, {
+    const inserted = applyUpdate({ _id: update.id }, update, {
       nowMs,
       isInsert: true,
       language: Language.latest
     })
     // If the update fails here, leave it to the store to reject it with the full error.
-    if (added._tag === "Updated") yield* codec.check(added.document)
+    if (inserted._tag === "Updated") yield* codec.check(inserted.document)
   }
   const isUpsertByFilter = update._tag === "UpdateDocuments" && update.upsert === true
   // Constraints assume that the stored document fits the current schema. One that still needs an upgrade (a

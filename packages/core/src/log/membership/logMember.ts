@@ -45,16 +45,16 @@ export const make = (options: Options): LogMember["Service"] => {
     const raft = raftNode()
     if (raft === undefined) return false
     const isVoter = raft.view.configuration.voters.includes(id)
-    // `hasLeader` is true only on a member, so a replica has none even if `discovery` names the leader.
+    // `hasLeader` is true only on a member, so a learner that follows a leader has no final role yet.
     return isVoter || (!raft.hasLeader && discovery().isNeeded === false)
   }
   const optionsWithLeader = { ...options, leader: () => leaderOf(raftNode(), discovery()) }
   return {
     local,
-    status: Effect.sync(() => status(raftNode(), discovery(), id, nowMs())),
+    status: Effect.sync(() => statusOf(raftNode(), discovery(), id, nowMs())),
     unreachableSeeds: () => (raftNode() === undefined ? discovery().unreachable : []),
     receive: (from, bytes) => receive(raftNode(), from, bytes),
-    join: (request) => Effect.sync(() => join(options, request)),
+    join: (request) => Effect.sync(() => answerPoll(options, request)),
     recordSnapshotProgress: (member) => raftNode()?.transfers.recordProgress(member, nowMs()),
     awaitIsolated: pollUntil(options.isIsolated),
     awaitRole: pollUntil(hasRole),
@@ -90,18 +90,19 @@ const receive = (
 }
 
 /** Answers a `JoinLog` request, and tells the autopilot whether the caller is leaving or could join. */
-const join = (options: Options, request: JoinRequest): JoinResponse => {
+const answerPoll = (options: Options, request: JoinRequest): JoinResponse => {
   const { raftNode, durability, discovery, id, transport, autopilot } = options
   const raft = raftNode()
   // All members need the same durability, or an in-memory copy would count in a quorum like one on disk.
   if (request.durability === durability) {
     // Followers also record which nodes leave or could join, because any of them may be the next leader.
-    // If `leaves` is absent, an earlier mark stays.
-    if (request.leaves === false) autopilot.unmarkLeaving(request.id)
     if (request.leaves === true) autopilot.markLeaving(request.id)
-    // A node with a different log cannot become a member: it would drop this log's messages.
-    else if (request.log === undefined || request.log === raft?.log)
-      autopilot.addCandidate(request.id)
+    else {
+      // If `leaves` is absent, an earlier mark stays.
+      if (request.leaves === false) autopilot.unmarkLeaving(request.id)
+      // A node with a different log cannot become a member: it would drop this log's messages.
+      if (request.log === undefined || request.log === raft?.log) autopilot.addCandidate(request.id)
+    }
   }
   // The request shows that the caller is up, so the transport may redial it at once.
   transport.resetBackoff(nodeOf(request.id))
@@ -123,7 +124,7 @@ const join = (options: Options, request: JoinRequest): JoinResponse => {
 /** The `faultTolerance` while no leader is known. A negative value means that writes have stopped. */
 const leaderlessTolerance = -1
 
-const status = (
+const statusOf = (
   raftNode: RaftNode | undefined,
   discovery: Discovery,
   id: IncarnationId,
@@ -141,7 +142,7 @@ const status = (
       faultTolerance: leaderlessTolerance
     }
   const { configuration, log, role, term } = raftNode.view
-  // A replica has no configuration of its own, so it reports the members that the other nodes named.
+  // A replica has no configuration of its own, so it reports all discovered members as voters.
   const { learners, voters } =
     raftNode.hasLeader || configuration.voters.length > 0
       ? configuration
@@ -158,6 +159,7 @@ const status = (
     leader: leaderOf(raftNode, discovery),
     voters: voters.map(nodeOf),
     learners: learners.map(nodeOf),
+    // A replica's entries bypass Raft, so only `committed` has them.
     commit: Math.max(log.commit, raftNode.committed.lastIndex),
     retainedBytes: raftNode.committed.retainedBytes,
     faultTolerance:

@@ -8,7 +8,8 @@
  *
  * `TakeView` makes the cloud count the view, once per nonce, and return the secret share that decryption
  * needs. The steps that are likely to fail come before the view is counted (PE3). If the cloud's reply is
- * lost, or this process crashes, the next attempt finds the nonce on disk and gets the same reply (PE2).
+ * lost, or this process crashes, the next attempt finds the nonce on disk, and within 2 minutes gets the
+ * same reply (PE2).
  */
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
@@ -68,17 +69,18 @@ export const make = Effect.fnUntraced(function* (
     if (pendingNonce === undefined && status.state !== "active")
       return yield* Effect.andThen(removeLocalFiles, Effect.fail(grantEndedError(status.state)))
 
-    const cached = yield* cache.get(terms)
-    if (cached === undefined && publishedContentId !== terms.contentId)
-      return yield* publishedContentId === null
+    const cachedEnvelope = yield* cache.get(terms)
+    const isWithdrawn = publishedContentId === null
+    if (cachedEnvelope === undefined && publishedContentId !== terms.contentId)
+      return yield* isWithdrawn
         ? new NoSuchResource({ resource: name })
         : new ContentReplaced({ resource: name })
     const { file: envelope, path: fetchedVia } =
-      cached === undefined
+      cachedEnvelope === undefined
         ? yield* downloadPermits.withPermit(
             download({ cache, connections, signed: signedTerms, terms }, options)
           )
-        : ({ file: cached, path: "local" } as const)
+        : ({ file: cachedEnvelope, path: "local" } as const)
 
     const { remaining, share } = yield* call(TakeView, {
       grant: terms.id,

@@ -27,7 +27,7 @@ export const injectDiskBugs = (
   ...(injectedBugs.failedSyncRetried === true && {
     open: (path, mode) =>
       Effect.map(disk.open(path, mode), (file) => {
-        // Omit `writeDurably`: retrying it would write the data again and hide the bug.
+        // Without `writeDurably`, the log calls `writeAt` and `sync`, so the retry does not write again.
         const { writeDurably: _, ...rest } = file
         return { ...rest, sync: Effect.catchTag(file.sync, "DiskFailed", () => file.sync) }
       })
