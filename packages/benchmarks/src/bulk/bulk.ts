@@ -2,7 +2,7 @@
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { cpu, cpuByProcess, p99 } from "../metrics.ts"
 
-const clientAndServerCpu = cpuByProcess.slice(0, 2)
+const clientAndServerCpu = cpuByProcess.filter(({ name }) => name !== "broker")
 
 const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
   const options = { megabytes: String(megabytes) }

@@ -7,8 +7,8 @@ import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks"
 import "../log/node.ts"
 
 /**
- * The longest stall: the most CPU time that the main thread used between two timer ticks. `ms` excludes the
- * garbage collection that Node.js reports, but not incremental marking and sweeping.
+ * The longest step, measured as a stall: the most CPU time that the main thread used between two timer ticks.
+ * `ms` excludes the garbage collection that Node.js reports, but not incremental marking and sweeping.
  */
 export interface LongestStep {
   readonly ms: number
@@ -44,13 +44,10 @@ setInterval(() => {
 
 /** CPU time without garbage collection. GC is reported in wall time, so it is subtracted proportionally. */
 const cpuMsWithoutGc = ({ cpuMs, startMs, endMs }: Interval) => {
-  const gcEntriesInInterval = gcEntries.filter(
-    ({ startTime }) => startTime >= startMs && startTime < endMs
-  )
-  return (
-    cpuMs *
-    (1 - gcEntriesInInterval.reduce((sum, { duration }) => sum + duration, 0) / (endMs - startMs))
-  )
+  const gcMs = gcEntries
+    .filter(({ startTime }) => startTime >= startMs && startTime < endMs)
+    .reduce((sum, { duration }) => sum + duration, 0)
+  return cpuMs * (1 - gcMs / (endMs - startMs))
 }
 
 process.on("message", () => {

@@ -44,14 +44,14 @@ export const connect: Contender["connect"] = async () => {
     ])
     await sleep(steadyMs)
     const writeStats = await writer.stop()
-    await exited
-    nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
-    const markerWrite = await Effect.runPromise(collection.add({ _id: nextKey(), value }))
-    acknowledged += 1
-    await Cloud.awaitCaughtUp(client, nodes[leaderIndex], markerWrite)
-
     acknowledged += writeStats.written
     inDoubt += writeStats.failed
+    await exited
+    nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
+    const latestWrite = await Effect.runPromise(collection.add({ _id: nextKey(), value }))
+    acknowledged += 1
+    await Cloud.awaitCaughtUp(client, nodes[leaderIndex], latestWrite)
+
     const storedCount = await Effect.runPromise(collection.count())
     if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
       throw new Error(`${storedCount} stored, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
@@ -83,7 +83,7 @@ interface WriteSample {
 
 const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
   const samples: Array<Promise<WriteSample>> = []
-  let onAcknowledged: ((write: WriteSample) => void) | undefined
+  let onAcknowledged: ((sample: WriteSample) => void) | undefined
   const timeWrite = async (): Promise<WriteSample> => {
     const startMs = performance.now()
     const result = await Effect.runPromise(Effect.result(write()))
@@ -104,7 +104,7 @@ const startWriting = (write: () => Effect.Effect<unknown, unknown>) => {
     stop: async () => {
       clearInterval(timer)
       const writes = await Promise.all(samples)
-      const written = writes.filter((write) => write.isAcknowledged).length
+      const written = writes.filter(({ isAcknowledged }) => isAcknowledged).length
       const longestMs = Math.max(...writes.map(({ latencyMs }) => latencyMs))
       return { written, failed: writes.length - written, longestMs }
     }

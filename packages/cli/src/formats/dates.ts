@@ -17,12 +17,12 @@ const patterns = [
   /(?<monthName>[a-z]{3,9})\.? (?<day>\d\d?)(?:st|nd|rd|th)?,? (?<year>\d{4})/
 ].map(({ source }) => new RegExp(`^${weekday}${source}${time}$`, "i"))
 
-/** The form that exports use. `Date` reads it much faster than the patterns do. */
+/** A fast path for ISO 8601 in UTC, which `Date` reads much faster than the patterns do. */
 const isoUtc = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{3})?Z$/
 
 /**
- * Returns undefined for an invalid date, and for one such as 01/02/2026 if `order` is missing. A time without
- * an offset is in `timeZone` (default UTC).
+ * Returns undefined for an invalid date. A date such as 01/02/2026, or even 25/12/2026, needs `order`, or the
+ * result is undefined too. A time without an offset is in `timeZone` (default UTC).
  */
 export const parseDate = (
   text: string,
@@ -53,9 +53,10 @@ export const parseDate = (
     : (parts["month"] ?? (order === "dmy" ? right : left))
   // A year of two digits is between 1950 and 2049.
   const century = year.length === 4 ? "" : year < "50" ? "20" : "19"
+  const isPm = meridiem?.toLowerCase() === "pm"
   // Accepts the redundant "13:00 pm", but not "13:00 am".
-  if (meridiem && Number(hour) > (/p/i.test(meridiem) ? 23 : 12)) return undefined
-  const hour24 = meridiem ? (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0) : hour
+  if (meridiem && Number(hour) > (isPm ? 23 : 12)) return undefined
+  const hour24 = meridiem ? (Number(hour) % 12) + (isPm ? 12 : 0) : hour
   const iso = `${century}${year}-${pad(month)}-${pad(day)}T${pad(hour24)}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}Z`
   const asUtc = new Date(iso)
   if (!isOnDay(asUtc, day)) return undefined
@@ -66,8 +67,8 @@ export const parseDate = (
 }
 
 /**
- * Converts an Excel serial date (days since 30 December 1899) to ISO 8601. It must have five digits, as those
- * from May 1927 on do. Other text is unchanged.
+ * Converts an Excel serial date (days since 30 December 1899) to ISO 8601 without an offset. The serial
+ * must have five digits, as those from May 1927 on do. Other text is unchanged.
  */
 export const excelSerialToIso = (text: string): string => {
   if (!/^\d{5}([.,]\d+)?$/.test(text)) return text
@@ -84,6 +85,7 @@ const isOnDay = (date: Date, day: string | undefined) => date.getUTCDate() === N
 
 const pad = (part: string | number | undefined) => String(part).padStart(2, "0")
 
+/** Returns 0 for Z, UTC and GMT. */
 const offsetMinutes = (offset: string) => {
   const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(offset) ?? []
   return (sign === "-" ? -1 : 1) * (60 * Number(hours) + Number(minutes))

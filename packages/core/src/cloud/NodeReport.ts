@@ -82,7 +82,7 @@ export const statsForCaller = (
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
   Effect.zipWith(stats, PeerIdentity, (all, identity) => {
-    // An anonymous caller must be on this machine: a node that authenticates callers rejects anonymous Stats
+    // Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats
     // calls, and a node that does not authenticate listens on loopback only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
     return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
@@ -160,7 +160,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const processLoad = yield* Load
   const server = yield* Server
   const startMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
-  const tracker = yield* makeStateTracker
+  const { clientCount, outages, setState, state, trackClient } = yield* makeStateTracker
   const { address, incarnation, node } = options.self
   const nodeFields = {
     node,
@@ -168,24 +168,27 @@ export const make = Effect.fnUntraced(function* (options: {
     incarnation,
     capacity: options.capacity ?? processLoad.cores
   }
-  let seq = options.self.seq + 1
+  let nextSeq = options.self.seq + 1
 
   const load = Effect.map(processLoad.sample, (sample): LoadInfo => {
     const { queued, running, longLived } = server.requestStats()
     // Long polls and streams (`longLived`) do not count as load.
     return { ...sample, inFlight: running - longLived, queued }
   })
-  const liveStatus = { state: tracker.state, load, logStatus: member.status }
-  const { collections, digest, version } = database
+  const cheapStatus = { state, load, logStatus: member.status }
   // The digest is read first: computing it may yield to other fibers, which would make the rest stale.
-  const readStatus = Effect.all({ digest, ...liveStatus, collections })
+  const readStatus = Effect.all({
+    digest: database.digest,
+    ...cheapStatus,
+    collections: database.collections
+  })
 
   const current = Effect.gen(function* () {
     const { digest, logStatus, ...status } = yield* readStatus
     return UpdateInfo.truncated({
       ...nodeFields,
       ...status,
-      seq: seq++,
+      seq: nextSeq++,
       role: logStatus.role,
       version: digest.version,
       digest: { index: digest.version, value: digest.digest },
@@ -196,33 +199,41 @@ export const make = Effect.fnUntraced(function* (options: {
   })
 
   const isCurrent = (info: UpdateInfo) =>
-    Effect.map(Effect.all({ ...liveStatus, version }), ({ logStatus: { role }, ...now }) =>
-      // Only the number of services is compared, and that is fixed once the `Server` is built.
-      isUnchanged(info, { ...now, role, services: info.services })
+    Effect.map(Effect.all({ ...cheapStatus, version: database.version }), ({ logStatus, ...now }) =>
+      // Reuses `info.services`: only their number is compared, and that is fixed once the `Server` is built.
+      isUnchanged(info, { ...now, role: logStatus.role, services: info.services })
     )
 
   const stats = Effect.gen(function* () {
     const { counters, longLived: _, ...requestStats } = server.requestStats()
     const nowMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const { digest, logStatus, ...status } = yield* readStatus
     return new Stats({
       ...nodeFields,
-      ...(yield* Effect.map(readStatus, ({ digest, logStatus, ...status }) => ({
-        ...status,
-        ...digest,
-        ...logStatsOf(logStatus)
-      }))),
+      ...status,
+      ...digest,
+      ...logStatsOf(logStatus),
       ...counters,
       ...requestStats,
       refused: { ...counters.refused },
       release,
       uptimeMs: nowMonotonicMs - startMonotonicMs,
-      ...tracker.counts(),
+      connections: clientCount(),
+      outages: outages(),
       durability: log.info.durability
     })
   })
 
-  const { counts: _, ...trackerMethods } = tracker
-  const report: NodeReport = { ...trackerMethods, current, isCurrent, load, stats }
+  const report: NodeReport = {
+    state,
+    setState,
+    trackClient,
+    clientCount,
+    current,
+    isCurrent,
+    load,
+    stats
+  }
   return report
 })
 
@@ -260,6 +271,6 @@ const makeStateTracker = Effect.gen(function* () {
         () => Effect.sync(() => clientCount--)
       ),
     clientCount: () => clientCount,
-    counts: () => ({ connections: clientCount, outages })
+    outages: () => outages
   }
 })

@@ -65,8 +65,9 @@ export class UpdateScheduler extends Context.Service<
         const sendReportOrHeartbeat = Effect.gen(function* () {
           const needsReport = UpdateSchedule.needsReport(state)
           state = UpdateSchedule.recordReportStart(state, yield* nowMs)
-          if (!needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat))
-            return
+          const hasSentHeartbeat =
+            !needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat)
+          if (hasSentHeartbeat) return
           const info = yield* options.current
           const needsCollections = UpdateSchedule.needsCollections(state, info)
           const isSent = yield* options
@@ -84,23 +85,28 @@ export class UpdateScheduler extends Context.Service<
             : UpdateSchedule.recordInterrupted(state)
         })
 
-        yield* Effect.gen(function* () {
+        const sendOrWait = Effect.gen(function* () {
           // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
           yield* interruptBroadcast.close
           const waitMs = UpdateSchedule.dueAtMs(state) - (yield* nowMs)
           if (waitMs <= 0) return yield* sendReportOrHeartbeat
           yield* Effect.timeoutOption(wake.await, waitMs)
-        }).pipe(Effect.forever({ disableYield: true }), halt.guard, Effect.forkScoped)
+        })
+        yield* sendOrWait.pipe(
+          Effect.forever({ disableYield: true }),
+          halt.guard,
+          Effect.forkScoped
+        )
 
         return UpdateScheduler.of({
           signal: (signal) =>
             Effect.suspend(() => {
-              const dueAtMs = UpdateSchedule.dueAtMs(state)
+              const previousDueAtMs = UpdateSchedule.dueAtMs(state)
               state = UpdateSchedule.recordSignal(state, signal)
               if (state.urgency === "now") return Effect.andThen(wake.open, interruptBroadcast.open)
               // Most signals do not change the due time, and need not wake the fiber.
-              return UpdateSchedule.dueAtMs(state) === dueAtMs ? Effect.void : wake.open
+              return UpdateSchedule.dueAtMs(state) === previousDueAtMs ? Effect.void : wake.open
             })
         })
       })

@@ -3,8 +3,8 @@
  *
  * A node sends its own report (UpdateInfo) first on each connection. If the receiver is already connected to
  * another process with that name, it replies with the report of that process and closes the connection. The
- * newcomer dials the address in the report. If a process with its name answers there and has priority
- * (`NameConflict.mustStop`), the newcomer stops with `NameTaken`.
+ * rejected node dials the address in that report. If a process with its name answers there and has priority
+ * (`NameConflict.mustStop`), the rejected node stops with `NameTaken`.
  *
  * **Gotchas**: if a machine fails without closing its connections, its process keeps the name for 10 s.
  */
@@ -62,11 +62,11 @@ export class NamesNotKnown extends Schema.TaggedError<NamesNotKnown>()("NamesNot
 export class NameRegistry extends Context.Service<
   NameRegistry,
   {
-    /** The report that this node sends first on each connection. */
+    /** The report that this node sends first on each connection. It is not updated after the start. */
     readonly self: UpdateInfo
     /**
-     * Records the name that a node reports on an incoming connection. Fails if another process holds the
-     * name.
+     * Records the name that a node reports on an incoming connection. If another process holds the name,
+     * sends that process's report on the connection, and fails.
      */
     readonly claim: (
       inbound: InboundConnection,
@@ -106,20 +106,21 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { nodes } = yield* NodeTable
   /** The current report of this node. */
   const ownReport = () => SubscriptionRef.getUnsafe(nodes).get(self.node)?.info ?? self
-  const { claim, release, conflictingHolder } = yield* makeHolderTable(self, ownReport)
+  const { claim, release, findRival } = yield* makeHolderTable(self, ownReport)
   const unsupported = yield* Deferred.make<never, NamesNotKnown>()
 
   const rejectionReason = (report: UpdateInfo) => {
     const { address, node, protocol } = report
-    // Protocol version 1 is that of the first release, which has no names.
-    if (self.node !== self.address && protocol.max === 1) {
+    const hasCustomName = self.node !== self.address
+    const isFirstRelease = protocol.max === 1
+    if (hasCustomName && isFirstRelease) {
       const error = new NamesNotKnown({ name: self.node, address })
       Deferred.doneUnsafe(unsupported, Effect.fail(error))
       return error.message
     }
     // A conflict over this node's own name is handled by `checkOwnName`.
-    const holder = node === self.node ? undefined : conflictingHolder(report)
-    return holder === undefined ? undefined : conflictMessage(holder)
+    const rival = node === self.node ? undefined : findRival(report)
+    return rival === undefined ? undefined : conflictMessage(rival)
   }
 
   return NameRegistry.of({
@@ -145,7 +146,7 @@ const makeHolderTable = Effect.fnUntraced(function* (
   >()
 
   /** If a different, live process holds the name in `report`, returns the report of that process. */
-  const conflictingHolder = (report: UpdateInfo): UpdateInfo | undefined => {
+  const findRival = (report: UpdateInfo): UpdateInfo | undefined => {
     if (report.node === self.node)
       return NameConflict.isSame(report, self) ? undefined : ownReport()
     const holder = holders.get(report.node)
@@ -154,28 +155,28 @@ const makeHolderTable = Effect.fnUntraced(function* (
     const lastReceivedMs = Math.max(
       ...Array.from(holder.connections, (inbound) => inbound.lastReceivedMs())
     )
-    return nowMs() - lastReceivedMs < NameConflict.silentAfterMs ? holder.report : undefined
+    const isHolderLive = nowMs() - lastReceivedMs < NameConflict.silentAfterMs
+    return isHolderLive ? holder.report : undefined
   }
 
   const claim: NameRegistry["Service"]["claim"] = (inbound, report) =>
     Effect.suspend(() => {
-      const holder = conflictingHolder(report)
-      if (holder !== undefined) {
-        const reportAgeMs = 0
-        const { body, head } = encodeNode(holder, reportAgeMs)
-        const refusal = new MalformedFrame({ issue: conflictMessage(holder) })
+      const rival = findRival(report)
+      if (rival !== undefined) {
+        const { body, head } = encodeNode(rival, /* ageMs */ 0)
+        const refusal = new MalformedFrame({ issue: conflictMessage(rival) })
         return Effect.andThen(inbound.connection.send(head, body), refusal)
       }
-      const existing = holders.get(report.node)
-      if (existing !== undefined && NameConflict.isSame(report, existing.report)) {
-        existing.connections.add(inbound)
+      const holder = holders.get(report.node)
+      if (holder !== undefined && NameConflict.isSame(report, holder.report)) {
+        holder.connections.add(inbound)
         return Effect.void
       }
       holders.set(report.node, { report, connections: new Set([inbound]) })
       // Drop the previous holder's connections, so that it has to reconnect if it resumes. A graceful close
       // would wait for that silent process and delay the new holder.
       const disconnects = Array.from(
-        existing?.connections ?? [],
+        holder?.connections ?? [],
         ({ connection }) => connection.cut ?? connection.close
       )
       return Effect.all(disconnects, { concurrency: "unbounded", discard: true })
@@ -186,7 +187,7 @@ const makeHolderTable = Effect.fnUntraced(function* (
       if (connections.delete(inbound) && connections.size === 0) holders.delete(node)
   }
 
-  return { claim, release, conflictingHolder }
+  return { claim, release, findRival }
 })
 
 const conflictMessage = ({ address }: UpdateInfo) => `the node at ${address} already uses this name`
@@ -213,7 +214,7 @@ const makeConflictCheck = Effect.fnUntraced(function* (
 
   const verify = (address: Address.Address) =>
     ClientConnection.open(address, { cluster, node: self.node }, (report, _, from) =>
-      from === self.node && report.node === from ? stopIfOutranked(report) : Effect.void
+      from === self.node && report.node === self.node ? stopIfOutranked(report) : Effect.void
     ).pipe(
       Effect.andThen(Effect.sleep("3 seconds")),
       Effect.scoped,

@@ -58,6 +58,7 @@ export type CloudError = CallError | DatabaseError
 const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...errors: Own) =>
   Schema.Union([...errors, ...databaseErrors])
 
+/** `repeat: "pure"` makes the client retry a call whose outcome is unknown, a write included. */
 const baseOptions = { repeat: "pure", bodyBytesMax: 8192 } as const
 const peerOnlyOptions = {
   ...baseOptions,
@@ -100,7 +101,7 @@ export class Renew extends Service.make("distri/Renew", {
   error: withDatabaseErrors(Errors.NameInUse, ...signatureErrors)
 }) {}
 
-/** Finds a peer by id or by name. `edition` is the version of its catalog. */
+/** Finds a peer by id or by name. `edition` counts the changes to its catalog. */
 export class FindPeer extends Service.make("distri/FindPeer", {
   ...baseOptions,
   payload: Schema.String,
@@ -108,7 +109,7 @@ export class FindPeer extends Service.make("distri/FindPeer", {
   error: withDatabaseErrors(Errors.UnknownPeer)
 }) {}
 
-/** A request passes the `next` of the previous page as `after`. The last page has no `next`. */
+/** A call passes the `next` of the previous page as `after`. The last page has no `next`. */
 const pageCursor = Schema.optional(Schema.String)
 const pageOf = <Item extends Schema.Top>(item: Item) =>
   Schema.Struct({ items: Schema.Array(item), next: pageCursor })
@@ -135,11 +136,11 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
 /**
  * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
  * of a database batch, which holds at most 100. `Publish` adds two more: one deletes entries, and one
- * increments the catalog's version.
+ * increments the catalog's `edition`.
  */
 export const publishBatchMax = 96
 
-/** Changes the caller's catalog, if its version still equals `edition`. */
+/** Changes the caller's catalog, if `edition` is still the one that `FindPeer` returned. */
 export class Publish extends Service.make("distri/Publish", {
   ...peerOnlyOptions,
   payload: Schema.Struct({
@@ -166,7 +167,7 @@ export class DenyRequest extends Service.make("distri/DenyRequest", {
 }) {}
 
 /**
- * Finds a grant. `changes` is the grant's revision, which `ChangeGrant` expects. `contentId` identifies the
+ * Finds a grant. `changes` counts the owner's changes to it, for `ChangeGrant`. `contentId` identifies the
  * currently published version of the resource, or is `null` if the resource was withdrawn.
  */
 export class FindGrant extends Service.make("distri/FindGrant", {
@@ -202,7 +203,7 @@ export class CreateGrant extends Service.make("distri/CreateGrant", {
   )
 }) {}
 
-/** Changes a grant, if its revision still equals `changes`. `views` is the new total, used views included. */
+/** Changes a grant, if its count `changes` still matches. `views` is the new total, used views included. */
 export class ChangeGrant extends Service.make("distri/ChangeGrant", {
   ...peerOnlyOptions,
   payload: Schema.Struct({

@@ -1,9 +1,8 @@
 /**
  * The schemas of the records that the cloud stores for peers: catalog entries, requests and grants.
  *
- * Their strings come from untrusted peers. The schemas reject names that could act as paths, and any
- * terminal control characters. Both the node and the reading peer validate them. The fields are a wire
- * format.
+ * Their strings come from untrusted peers, so the schemas reject control characters, and names that could act
+ * as paths. Both the node and the reading peer validate the records. The fields are a wire format.
  */
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Effect from "effect/Effect"
@@ -22,11 +21,12 @@ const findNameIssue = (name: string): string | undefined => {
   return name === name.normalize() ? undefined : "it is not in Unicode form NFC"
 }
 
-/** 1 to 200 bytes in NFC, without control characters and slashes. @category schemas @since 0.1.0 */
+/** 1 to 200 bytes in NFC, not a path, no control characters. @category schemas @since 0.1.0 */
 export const ResourceName = Schema.String.check(Schema.makeFilter(findNameIssue))
 
 /** Normalizes a resource name to NFC, because macOS decomposes accents, and validates it. */
 export const parseResourceName = (rawName: string): Effect.Effect<string, InvalidName> => {
+  // A JavaScript caller may pass something other than a string.
   const name = String(rawName ?? "").normalize()
   const issue = findNameIssue(name)
   return issue === undefined ? Effect.succeed(name) : Effect.fail(new InvalidName({ issue }))
@@ -119,8 +119,8 @@ export type ListChange<A> =
   | { readonly kind: "entered" | "changed" | "left"; readonly item: A }
 
 /**
- * Emits each item that is in a list, and then each one that enters it or changes. A repeated `list` event
- * emits all items again.
+ * Emits each item that is in a list, and then each one that enters it or changes. After a repeated `list`
+ * event, emits all items again.
  *
  * @category combinators
  * @since 0.1.0

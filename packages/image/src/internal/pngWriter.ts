@@ -1,5 +1,5 @@
 /**
- * Writes RGB samples (one byte per colour) as a PNG without compressing them.
+ * Writes RGB samples (one byte per channel) as a PNG without compressing them.
  *
  * Encrypted bytes do not compress, yet a general encoder spends most of its time trying. So the rows go
  * unfiltered into "stored" (uncompressed) blocks of one zlib stream. The overhead is a filter byte per row
@@ -13,10 +13,10 @@ import type { Size } from "../pure/CoverSize.ts"
 const blockMaxBytes = 65_535
 const yieldEveryBytes = 1 << 19
 const signature = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
-const chunkOverhead = 12 // length, type, checksum
+const chunkOverheadBytes = 12 // length, type, checksum
 const ihdrBytes = 13
 // The zlib stream follows the signature, the IHDR chunk, and the length and type of the IDAT chunk.
-const zlibOffset = signature.length + chunkOverhead + ihdrBytes + 8
+const zlibOffset = signature.length + chunkOverheadBytes + ihdrBytes + 8
 
 const zlibBytes = ({ height, width }: Size): number => {
   const allRowsBytes = (width * 3 + 1) * height
@@ -26,7 +26,7 @@ const zlibBytes = ({ height, width }: Size): number => {
 
 /** The exact size of the file that `writeStoredPng` writes: headers, zlib stream, IDAT checksum, IEND. */
 export const storedPngBytes = (size: Size): number =>
-  zlibOffset + zlibBytes(size) + 4 + chunkOverhead
+  zlibOffset + zlibBytes(size) + 4 + chunkOverheadBytes
 
 /** `samples`: 3 bytes per pixel, row after row, without padding. Yields every half MiB. */
 export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void, Uint8Array> {
@@ -35,14 +35,14 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
   const view = new DataView(file.buffer)
   writeHeaders(file, view, size)
 
-  let offset = zlibOffset + 2
-  let remainingBytes = (stride + 1) * size.height // bytes of rows still to write
-  let blockFreeBytes = 0 // free bytes in the current block
+  let offset = zlibOffset + 2 // after the zlib header
+  let remainingBytes = (stride + 1) * size.height // of all rows, each with its filter byte
+  let blockFreeBytes = 0
   const openBlock = () => {
     blockFreeBytes = Math.min(blockMaxBytes, remainingBytes)
     file[offset] = blockFreeBytes === remainingBytes ? 1 : 0 // BFINAL: marks the last block
-    view.setUint16(offset + 1, blockFreeBytes, true)
-    view.setUint16(offset + 3, ~blockFreeBytes & 0xffff, true)
+    view.setUint16(offset + 1, blockFreeBytes, true) // LEN
+    view.setUint16(offset + 3, ~blockFreeBytes & 0xffff, true) // NLEN
     offset += 5
   }
   const adler = new Adler32()
@@ -61,10 +61,10 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
     blockFreeBytes--
     remainingBytes--
     adler.addZero()
-    const end = (y + 1) * stride
-    for (let from = end - stride; from < end;) {
+    const rowEnd = (y + 1) * stride
+    for (let from = y * stride; from < rowEnd;) {
       if (blockFreeBytes === 0) openBlock()
-      const length = Math.min(blockFreeBytes, end - from, yieldEveryBytes)
+      const length = Math.min(blockFreeBytes, rowEnd - from, yieldEveryBytes)
       file.set(samples.subarray(from, from + length), offset)
       adler.add(samples, from, from + length)
       offset += length
@@ -90,7 +90,7 @@ const writeHeaders = (file: Uint8Array, view: DataView, size: Size) => {
   const ihdr = new Uint8Array(ihdrBytes)
   new DataView(ihdr.buffer).setUint32(0, size.width)
   new DataView(ihdr.buffer).setUint32(4, size.height)
-  ihdr.set([8, 2], 8) // 8 bits per sample, RGB; deflate, the usual filters, not interlaced
+  ihdr.set([8, 2], 8) // 8 bits per sample, RGB; the compression, filter and interlace methods stay 0
   writeChunk(file, view, signature.length, "IHDR", ihdr)
   view.setUint32(zlibOffset - 8, zlibBytes(size))
   writeType(file, zlibOffset - 4, "IDAT")

@@ -34,7 +34,7 @@ import type { LogState } from "./logState.ts"
 import type { Manifest, Position, Snapshots } from "./snapshots.ts"
 import type { Streams } from "./streams.ts"
 
-/** A slow reader drops republished messages beyond this size, and fetches them later. */
+/** If its buffer of republished messages exceeds this size, a reader drops them all, and fetches later. */
 const bufferMaxBytes = 8 * entryMaxBytes
 const batchMaxEntries = 1024
 /** An idle reader checks this often whether it has missed the last messages. */
@@ -59,13 +59,15 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
 
   /** Where a reader of `from` starts: the newest earlier snapshot, or else the last compacted entry. */
   const positionBefore = Effect.fnUntraced(function* (from: number) {
-    for (; ; yield* Effect.sleep(retryDelay)) {
+    for (;;) {
       yield* ensureRunning
       const manifest = yield* Effect.orElseSucceed(snapshots.manifest, () => undefined)
-      if (manifest === undefined) continue
-      yield* failIfCompacted(manifest, from)
-      // The manifest lists the newest snapshot first.
-      return manifest.snapshots.find(({ index }) => index < from) ?? manifest.compacted
+      if (manifest !== undefined) {
+        yield* failIfCompacted(manifest, from)
+        // The manifest lists the newest snapshot first.
+        return manifest.snapshots.find(({ index }) => index < from) ?? manifest.compacted
+      }
+      yield* Effect.sleep(retryDelay)
     }
   })
 
@@ -78,7 +80,8 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
       const { api, log, offset } = streams
       const info = yield* attempt(() => api.info(log.name, { deleted_details: true }))
       const seq = index - offset
-      if (seq >= info.state.first_seq && !info.state.deleted?.includes(seq)) return
+      const isRemoved = seq < info.state.first_seq || info.state.deleted?.includes(seq)
+      if (!isRemoved) return
       // A plain read of the manifest may be stale. A no-op compare-and-swap returns the current one.
       yield* failIfCompacted(yield* snapshots.update(identity), index)
       state.regress(`entry ${index}`, `that it was removed from the stream ${log.name}`)
@@ -98,7 +101,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
     let mustCheckRollback = true
     // The epoch changes with each disconnect and reconnect.
     let { epoch } = connectionState
-    const arrivalOrNewEpoch = Effect.raceFirst(live.arrival, connectionState.changed)
+    const arrivalOrNewEpoch = Effect.raceFirst(live.awaitArrival, connectionState.changed)
     return Effect.gen(function* () {
       for (;;) {
         yield* ensureRunning
@@ -109,9 +112,10 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
           epoch = connectionState.epoch
         }
         let entries = entriesAfter(position, live.takeFrom(position.index + 1))
+        const hasGap = entries.length === 0 && live.hasMessages()
         if (entries.length > 0) mustFetch = false
-        else if (mustFetch || live.hasMessages()) {
-          const isBehind = state.commitIndex > position.index || live.hasMessages()
+        else if (mustFetch || hasGap) {
+          const isBehind = state.commitIndex > position.index || hasGap
           mustCheckRollback = true
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
@@ -130,6 +134,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
         if (epoch !== connectionState.epoch) continue
         position = entries.at(-1) ?? position
         state.observe(position.index)
+        // The reader starts at a snapshot, which may be far before `from`.
         const wanted = entries.filter(({ index }) => index >= from)
         if (Arr.isArrayNonEmpty(wanted)) return wanted
       }
@@ -144,7 +149,8 @@ const detectRollback = Effect.fnUntraced(function* (
   state: LogState,
   { index, time }: Position
 ) {
-  if (index <= offset) return
+  const isInStream = index > offset
+  if (!isInStream) return
   const stored = yield* attemptWhileConnected(connectionState, () =>
     api.getMessage(log.name, { seq: index - offset })
   ).pipe(
@@ -213,10 +219,10 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
     if (buffer.push(message) === 1) queueMicrotask(() => arrived.openUnsafe())
   }).pipe(Effect.mapError(state.makeUnavailableError))
   return {
-    arrival: arrived.await,
+    awaitArrival: arrived.await,
     clear,
     hasMessages: () => buffer.length > 0,
-    /** Removes and returns the buffered messages before the first gap after `index`, up to one batch. */
+    /** Removes and returns up to one batch of consecutive messages from `index` on, duplicates included. */
     takeFrom: (index: number) => {
       arrived.closeUnsafe()
       let count = 0
@@ -236,18 +242,18 @@ const fetchFrom = Effect.fnUntraced(function* (streams: Streams, index: number) 
   const { connectionState, log, nats, offset, prefix, settings } = streams
   const messages: Array<LogEntry> = []
   const ended = yield* Latch.make()
-  const reply = createInbox(settings.connection.inboxPrefix)
+  const inbox = createInbox(settings.connection.inboxPrefix)
   const request = JSON.stringify({
     seq: index - offset,
     next_by_subj: `${prefix}.log.>`,
     batch: batchMaxEntries,
     max_bytes: entryMaxBytes
   })
-  yield* subscribe(streams, reply, (message) =>
+  yield* subscribe(streams, inbox, (message) =>
     message ? messages.push(message) : ended.openUnsafe()
   ).pipe(
     Effect.andThen(
-      attempt(async () => nats.publish(`$JS.API.DIRECT.GET.${log.name}`, request, { reply }))
+      attempt(async () => nats.publish(`$JS.API.DIRECT.GET.${log.name}`, request, { reply: inbox }))
     ),
     Effect.andThen(ended.await),
     Effect.raceFirst(connectionState.changed),

@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 
-const renewInterval = "1 second"
+const retakeInterval = "1 second"
 
 /** Holds the `fcntl` lock until the scope closes. */
 export const lockFile = Effect.fnUntraced(function* (directory: string) {
@@ -32,10 +32,10 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
     (handle) => Effect.sync(() => handle.close())
   )
   const execute = (sql: string) => trySqlite(() => database.exec(sql))
-  // On a read-only file SQLite takes just a shared lock, and fails only at the first write. This write
-  // detects that case, and is never committed.
+  // `BEGIN EXCLUSIVE` takes the lock. On a read-only file it gets just a shared one, and only a write fails.
+  // Setting `user_version` is that write. It is never committed.
   yield* execute("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
-  // An open query holds a shared lock, which keeps the file locked between the two statements of `renew`.
+  // An open query holds a shared lock, which keeps the file locked between the two statements of `retake`.
   const query = yield* Effect.acquireRelease(
     trySqlite(() => database.prepare("SELECT count(*) FROM sqlite_schema").iterate()),
     (rows) => Effect.sync(() => rows.return?.())
@@ -43,10 +43,10 @@ export const lockFile = Effect.fnUntraced(function* (directory: string) {
   yield* trySqlite(() => query.next())
   // A new exclusive transaction retakes the lock. Errors are ignored: a statement can fail while another
   // process tries to take the lock.
-  const renew = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
+  const retake = Effect.forEach(["ROLLBACK", "BEGIN EXCLUSIVE"], (sql) =>
     Effect.ignore(execute(sql))
   )
-  yield* renew.pipe(Effect.delay(renewInterval), Effect.forever, Effect.forkScoped)
+  yield* retake.pipe(Effect.delay(retakeInterval), Effect.forever, Effect.forkScoped)
 })
 
 /** Holds the `flock` lock until `descriptor`, an open descriptor of the folder, is closed. */

@@ -20,7 +20,7 @@ const ALPNProtocols = ["distri/1"]
 /** The timeout of an incoming handshake. Equals the default dial timeout. */
 const handshakeTimeout = "5 seconds"
 
-/** Handshakes started per event loop tick. Each blocks for 1 to 3 ms, so more would starve Raft. */
+/** Handshakes started per event loop tick. Each blocks for 1 to 3 ms, so more would delay Raft. */
 const handshakesPerTickMax = 16
 
 /**
@@ -43,7 +43,7 @@ export const makeTransport = Effect.fnUntraced(function* (
 ) {
   const limits = yield* TransportLimits.current
   const lookup = yield* Lookup
-  const open = Effect.fnUntraced(function* (address: Address.Address) {
+  const openSocket = Effect.fnUntraced(function* (address: Address.Address) {
     const readBuffer = new NetSocket.ReadBuffer()
     const connectOptions = {
       ...Address.parts(address),
@@ -55,15 +55,13 @@ export const makeTransport = Effect.fnUntraced(function* (
     yield* NetTransport.awaitConnected(socket, "secureConnect", address, (error) =>
       describeDialError(error, keyMismatchMessage)
     )
-    return yield* NetSocket.fromNet(
-      socket,
-      readBuffer,
-      remoteKind === "node" ? nodeProof : proofOf(socket, getCredentials())
-    )
+    // For a node, `checkServerIdentity` has already verified that the certificate is a node's.
+    const proof = remoteKind === "node" ? nodeProof : proofOf(socket, getCredentials())
+    return yield* NetSocket.fromNet(socket, readBuffer, proof)
   })
   return Transport.make({
     isProven: true,
-    dial: NetTransport.dial(limits, open),
+    dial: NetTransport.dial(limits, openSocket),
     listen: (address) => NetTransport.listen(limits, makeAccept(limits, getCredentials), address)
   })
 })
@@ -143,8 +141,9 @@ const makeAccept = (
   { connectionsMax }: TransportLimits.TransportLimits,
   getCredentials: () => Credentials.Credentials
 ): NetTransport.Accept => {
-  // Each handshake holds a permit until the next tick and starts only then, which limits the starts per tick.
   const handshakePermits = Semaphore.makeUnsafe(handshakesPerTickMax)
+  // Holds a permit until the next tick, so that at most `handshakesPerTickMax` waits end in one tick.
+  const awaitTurn = handshakePermits.withPermit(yieldToEventLoop)
   let openCount = 0
   const countConnection = Effect.acquireRelease(
     Effect.sync(() => ++openCount),
@@ -156,7 +155,7 @@ const makeAccept = (
       connectionCount > connectionsMax + excessConnectionsMax
         ? Effect.fail(new TlsHandshakeFailed({ message: "there are too many connections" }))
         : awaitClientHello(rawSocket).pipe(
-            Effect.andThen(handshakePermits.withPermit(yieldToEventLoop)),
+            Effect.andThen(awaitTurn),
             Effect.andThen(serverHandshake(rawSocket, getCredentials())),
             Effect.timeoutOrElse({
               duration: handshakeTimeout,
@@ -175,9 +174,7 @@ const yieldToEventLoop = Effect.callback<void>(
 
 /** The first byte of every TLS handshake record. */
 const handshakeRecordType = 22
-/**
- * A fatal `protocol_version` alert, sent to a remote end that does not use TLS. OpenSSL would send nothing.
- */
+/** A fatal `protocol_version` alert, for a remote end that does not use TLS. OpenSSL would send nothing. */
 const protocolVersionAlert = Buffer.of(21, 3, 3, 0, 2, 2, 70)
 
 /** Waits for the first byte of a handshake, so that a silent connection allocates no TLS state. */
@@ -205,7 +202,7 @@ const serverHandshake = (rawSocket: Duplex, { context }: Credentials.Credentials
     const socket = new tls.TLSSocket(rawSocket, {
       ALPNProtocols,
       isServer: true,
-      // Anonymous clients may connect. `proofOf` verifies the certificate, if there is one.
+      // A client without a certificate may connect. `proofOf` verifies the certificate, if any.
       rejectUnauthorized: false,
       requestCert: true,
       secureContext: context

@@ -6,9 +6,7 @@ import type { IncarnationId } from "../IncarnationId.ts"
 import { sendAppend, sendTimeoutNow } from "../replication/send.ts"
 import type { State } from "../State.ts"
 
-/**
- * A leader starts the transfer, and a follower forwards the request. If no leader is known, does nothing.
- */
+/** A leader starts the transfer, and a follower forwards the request. If no leader is known, does nothing. */
 export const requestTransfer = (state: State, transferee: IncarnationId): void => {
   if (state.role === "leader") return startTransfer(state, transferee)
   if (state.role !== "follower" || state.leader === undefined) return
@@ -25,8 +23,10 @@ export const startTransfer = (state: State, transferee: IncarnationId): void => 
   const progress = state.tracker.get(transferee)
   if (progress === undefined || progress.isLearner) return
   if (state.transferee === transferee) return
-  state.transferee = undefined
-  if (transferee === state.id) return
+  if (transferee === state.id) {
+    state.transferee = undefined
+    return
+  }
   state.electionElapsed = 0
   state.transferee = transferee
   // `match` is the highest index that the transferee is known to have.

@@ -24,6 +24,7 @@ const respond = (
     index,
     hint
   }
+  // Tests inject this bug to prove that their checks find it.
   if (state.injectedBugs.answerAppendEarly === true) state.outbox.send(response)
   else state.outbox.sendAfterPersist(response)
 }
@@ -74,6 +75,7 @@ export const onHeartbeat = (state: State, message: Heartbeat): void => {
     from: state.id,
     to: message.from,
     term: state.term,
+    // Echoes the sequence number by which the leader confirms its pending reads.
     read: message.read
   })
 }

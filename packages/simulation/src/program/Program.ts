@@ -13,7 +13,7 @@ import type { Operation } from "../checker/Operation.ts"
 import type { Random } from "../random/Random.ts"
 
 /**
- * The services that the simulator provides to every process, in addition to its `Clock`, `Random` and
+ * The services that the simulator provides to every process, in addition to Effect's `Clock`, `Random` and
  * loggers.
  *
  * @category services
@@ -53,8 +53,8 @@ export interface SimClient<in out Input, in out Output> {
   readonly history: () => ReadonlyArray<Operation<Input, Output>>
   /**
    * Runs an operation and records its call and result for the checks. A failure is recorded as an unknown
-   * outcome, unless `isRefused` returns true, meaning that the operation had no effect and never will. Each
-   * client may run one call at a time.
+   * outcome, unless `isRefused` returns true, meaning that the operation had no effect and never will. A
+   * client must not run two calls at once.
    */
   readonly call: <A extends Output, E, R>(
     input: Input,
@@ -96,8 +96,8 @@ export interface Program<in out Input, in out Output, Extra = never> {
     client: SimClient<Input, Output>
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
   /**
-   * A final client that runs after the nodes have had `Options.livenessPhase` to recover from the faults,
-   * once all other clients have ended. If it fails, the run fails.
+   * A final client. It runs after the nodes have had the time `Options.livenessPhase` to recover from the
+   * faults, and all other clients have ended. If it fails, the run fails.
    */
   readonly verify?: (
     client: SimClient<Input, Output>

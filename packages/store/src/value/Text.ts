@@ -1,6 +1,6 @@
 /**
  * Measures and validates strings. The results decide which commands a node accepts, so they must be the same
- * in every release and runtime. So this file uses no regular expressions (ST5).
+ * in every release and runtime. The checks are written as loops, because ST5 forbids regular expressions.
  */
 
 /** The UTF-8 size of `text`, which must have no lone surrogates. @category getters */
@@ -79,7 +79,7 @@ const findLoneSurrogate = (text: string, from: number): number => {
     const unit = text.charCodeAt(at)
     if (!isSurrogate(unit)) continue
     if (isLowSurrogate(unit) || !isLowSurrogate(text.charCodeAt(at + 1))) return at
-    at += 1
+    at += 1 // skips the low half of the pair
   }
   return text.length
 }

@@ -33,12 +33,12 @@ export const tryReplace = <E>(
 const isConflict = (error: unknown): boolean =>
   Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
 
-const isUndecodable = (error: unknown): error is DocumentDecodeError =>
+const isDecodeError = (error: unknown): error is DocumentDecodeError =>
   Predicate.isTagged(error, "DocumentDecodeError")
 
 type Outcome = "skipped" | "rewritten" | "undecodable"
 
-interface Position {
+interface PageState {
   /** Absent for the first page. */
   readonly cursor?: string
   readonly progress: MigrationProgress
@@ -57,22 +57,23 @@ export const migrate = <E>(
     const replacement = yield* replacementOf(codec, found)
     if (replacement === undefined) return "skipped"
     if (yield* tryReplace(execute, replacement)) return "rewritten"
+    // A concurrent write changed or deleted the document.
     const latest = yield* get(collection, replacement.id)
     return Option.isSome(latest) ? yield* migrateOne(latest.value) : "skipped"
   })
 
   const migrateOrWarn = (found: Found) =>
-    Effect.catchIf(migrateOne(found), isUndecodable, ({ message }) =>
+    Effect.catchIf(migrateOne(found), isDecodeError, ({ message }) =>
       Effect.as(Effect.logWarning(`not migrated: ${message}`), "undecodable" as const)
     ) as Effect.Effect<Outcome, ReadError | WriteError | E>
 
-  const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: Position) {
-    const { found, next } = yield* read({ collection }, { cursor })
-    const outcomes = yield* Effect.forEach(found, migrateOrWarn, { concurrency: "unbounded" })
+  const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: PageState) {
+    const { found: page, next } = yield* read({ collection }, { cursor })
+    const outcomes = yield* Effect.forEach(page, migrateOrWarn, { concurrency: "unbounded" })
     const countOf = (outcome: Outcome) => outcomes.filter((each) => each === outcome).length
     const nextProgress: MigrationProgress = {
       total: progress.total,
-      scanned: progress.scanned + found.length,
+      scanned: progress.scanned + page.length,
       rewritten: progress.rewritten + countOf("rewritten"),
       undecodable: progress.undecodable + countOf("undecodable")
     }
@@ -86,7 +87,7 @@ export const migrate = <E>(
     Effect.map(
       Effect.suspend(() => count(collection)),
       (total) => {
-        const start: Position = { progress: { total, scanned: 0, rewritten: 0, undecodable: 0 } }
+        const start: PageState = { progress: { total, scanned: 0, rewritten: 0, undecodable: 0 } }
         return Stream.paginate(start, migratePage)
       }
     )

@@ -2,7 +2,7 @@
 
 type DefinedFields<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
 
-/** Copies the fields that have a value: all of them, or only those in `names`. */
+/** Copies the fields that are not `undefined`: all of them, or only those in `names`. */
 export function pickDefined<T extends object>(fields: T): DefinedFields<T>
 export function pickDefined(fields: object | undefined, names: ReadonlyArray<string>): {}
 export function pickDefined(fields: object | undefined, names?: ReadonlyArray<string>): {} {

@@ -1,4 +1,4 @@
-/** Serves the program's own routes (the option `routes`) with Effect's HTTP server. */
+/** Serves the application's routes (`GatewayOptions.routes`) with Effect's HTTP server. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as ByteSize from "effect/ByteSize"
 import * as Effect from "effect/Effect"
@@ -28,9 +28,9 @@ export const make = Effect.fnUntraced(function* (
   { bodyBytesMax }: GatewayLimits
 ) {
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
-  const router = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
-  const app = router.pipe(
-    // Gives an empty 404 the same body as the gateway's own.
+  const routeRequest = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
+  const app = routeRequest.pipe(
+    // Replaces a 404 that has no body with the gateway's own 404.
     Effect.filterOrElse(
       ({ body, status }) => status !== 404 || body._tag !== "Empty",
       () => notFoundResponse

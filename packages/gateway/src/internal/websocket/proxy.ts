@@ -28,20 +28,20 @@ export const make = Effect.fnUntraced(function* (
   ]
   const toHandler = ({ forward, service }: Forwarder) => {
     const handler = Effect.fnUntraced(function* (payload: never) {
-      const { name } = (yield* PeerIdentity) as { readonly name: string }
-      const user = users.get(name)!
+      const { name: connectionId } = (yield* PeerIdentity) as { readonly name: string }
+      const user = users.get(connectionId)!
       const sentKey = (yield* CurrentRequest).sent?.key
       const options = {
         timeout: yield* timeLeft,
         ...(sentKey && { idempotencyKey: scopedKey(user, sentKey) })
       }
       // The access check of an open stream is repeated, for the user of the latest authentication.
-      const latestUser = () => users.get(name) ?? user
+      const latestUser = () => users.get(connectionId) ?? user
       return yield* forward(payload, user, options, latestUser)
     }, Effect.catch(relayError))
     return [service._tag, handler]
   }
-  // The gateway replaces a service's own `callers`, `always` and `concurrency`, which the nodes enforce.
+  // The nodes enforce a service's own `callers`, `always` and `concurrency`, so the gateway overrides them.
   const group = RpcGroup.make(
     ...forwarders.map(({ service }) =>
       (service as unknown as Rpc.Rpc<string>).annotate(Service.OptionsAnnotation, {
@@ -61,7 +61,7 @@ const serviceForwarder = (
   service: Service.Any
 ): Forwarder => ({
   service,
-  forward: Effect.fnUntraced(function* (payload, _, options, latestUser) {
+  forward: Effect.fnUntraced(function* (payload, _user, options, latestUser) {
     const authorize = Effect.suspend(() => {
       const reason = auth.denialReason(latestUser(), {
         action: "call",
@@ -73,12 +73,13 @@ const serviceForwarder = (
         : Effect.fail(new NotAuthorized({ service: service._tag, reason }))
     })
     yield* authorize
-    const { streamKind, output: outputStreamItem } = Parts.of(service)
+    const { streamKind, output: outputItemSchema } = Parts.of(service)
     if (streamKind === undefined) return yield* client.call(service, payload, options)
     // The caller enforces the idle timeout of its stream.
     const noTimeout = { ...options, timeout: Infinity }
     const failOnRevocation = untilRevoked(authorize)
-    if (outputStreamItem === undefined)
+    const streamsInputOnly = outputItemSchema === undefined
+    if (streamsInputOnly)
       return yield* Effect.raceFirst(client.call(service, payload, noTimeout), failOnRevocation)
     return client.stream(service as Service.AnyStreaming, payload, noTimeout).pipe(
       Stream.interruptWhen(failOnRevocation),
@@ -101,10 +102,12 @@ const relayError = Effect.fnUntraced(function* (error: unknown): Effect.fn.Retur
     case "StreamBroken":
       return yield* redirect(error.message, { started: true })
     case "ServiceNotFound":
+      // Omits the list of the cloud's services, which may include some that the gateway does not expose.
       return yield* Effect.fail(
         new RpcFailure(new ServiceNotFound({ service: error.service, offered: [] }))
       )
     case "DeadlineExceeded": {
+      // Reports the key that the caller sent, not the scoped one.
       const { service, started } = error
       const idempotencyKey = (yield* CurrentRequest).sent?.key
       return yield* Effect.fail(
