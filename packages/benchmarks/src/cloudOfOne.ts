@@ -23,7 +23,7 @@ export const serve = async <R extends Rpc.Any>(
   return Number(address.split(":")[1])
 }
 
-/** The clients of a process share one platform layer, so that the process's load is sampled only once. */
+/** All clients share one `DistriNode.layer`, so that the process's load is sampled only once. */
 const memoMap = Layer.makeMemoMapUnsafe()
 
 /** `timeCalls`: whether the client records the duration of each call as a metric. */

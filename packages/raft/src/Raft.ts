@@ -9,9 +9,9 @@
  *        └── Persisted, Applied, SnapshotTaken, SnapshotSent ◀── the shell does it ┘
  * ```
  *
- * Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), here "Raft";
- * Ongaro's dissertation (2014), here "Ongaro". docs/raft.md maps each rule of Raft to the code that
- * implements it.
+ * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), cited as
+ * "Raft"; Ongaro's dissertation (2014), cited as "Ongaro". docs/raft.md maps each rule of Raft to the code
+ * that implements it.
  */
 import { campaign } from "./election/campaign.ts"
 import { drawElectionTimeout } from "./election/roles.ts"

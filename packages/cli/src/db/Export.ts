@@ -46,14 +46,16 @@ export const exportCommand = Command.make(
       return yield* failCommand(
         `cannot write the format of ${out}; name a .jsonl, .json or .csv file, or use a pipe`
       )
-    const format = flags.format ?? formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
-    const [query, options] = [yield* queryOf(flags), consistencyOf(local)]
-    const total = Math.min(
+    const formatOfExtension = formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
+    const format = flags.format ?? formatOfExtension ?? "jsonl"
+    const query = yield* queryOf(flags)
+    const readOptions = consistencyOf(local)
+    const expectedTotal = Math.min(
       limit,
-      yield* (yield* Client).documents.count(query.collection, query.filter, options)
+      yield* (yield* Client).documents.count(query.collection, query.filter, readOptions)
     )
     let exported = 0
-    const countedResults = streamDocuments(query, limit, { ...options, mode: "snapshot" }).pipe(
+    const counted = streamDocuments(query, limit, { ...readOptions, mode: "snapshot" }).pipe(
       Stream.mapArray((page) => {
         exported += page.length
         return page
@@ -63,8 +65,8 @@ export const exportCommand = Command.make(
     // A progress display would mix with the documents on the terminal.
     const writesToTerminal = writesToStdout && (yield* StandardStreams).stdout.isTTY
     const documents = writesToTerminal
-      ? countedResults
-      : Progress.ofItems(countedResults, "exporting", total)
+      ? counted
+      : Progress.ofItems(counted, "exporting", expectedTotal)
     const text =
       format === "csv"
         ? toCsv(documents, flags.fields)

@@ -152,8 +152,9 @@ export interface CloudNodeOptions<EngineError = never> {
     | Pick<DatabaseOptions, "maxBytes" | "maxDocuments" | "maxResultBytes" | "changesMax">
     | undefined
   /**
-   * The highest language of the log that this node lets the cloud enable. Default 2. With 1, the writes that
-   * need language 2 are refused, and the cloud can still be downgraded to a release that lacks it.
+   * The highest language (version of the log's commands) that this node lets the cloud enable. Default 2.
+   * With 1, the writes that need language 2 are refused, and the cloud can still be downgraded to a release
+   * that lacks it.
    */
   readonly language?: 1 | 2 | undefined
   /** Limits on the requests that the node accepts. Each field documents its unit and default. */
@@ -241,20 +242,21 @@ const assemble = Effect.fnUntraced(function* (
   group: RpcGroup.RpcGroup<never>,
   options: CloudNodeOptions
 ) {
+  // A JavaScript caller may omit `group`, which `servicesIssue` then reports.
   const issue = servicesIssue(group?.requests, builtInServices.requests) ?? optionsIssue(options)
   if (issue !== undefined) return yield* Effect.die(new Error(issue))
   const transport = yield* transportOf("a CloudNode")
-  const listen = yield* Effect.fromResult(Address.parse(options.listen))
+  const listenAddress = yield* Effect.fromResult(Address.parse(options.listen))
   const advertised = yield* Effect.fromResult(parseAdvertised(options.advertise))
   const seeds = yield* Effect.fromResult(Address.seeds(options.seeds ?? []))
-  const listener = yield* transport.listen(listen)
+  const listener = yield* transport.listen(listenAddress)
   const address = advertised ?? listener.address
   const node = NodeId.make(options.name ?? address)
   const otherSeeds = seeds.filter((seed) => seed !== listener.address && seed !== address)
   const cluster = options.cluster ?? "distri"
 
-  const self = NodeReport.initial(node, address, yield* Clock.currentTimeMillis)
-  const Table = NameRegistry.layer({ cluster, self }).pipe(
+  const initialReport = NodeReport.initial(node, address, yield* Clock.currentTimeMillis)
+  const Nodes = NameRegistry.layer({ cluster, self: initialReport }).pipe(
     Layer.provideMerge(NodeTable.layer),
     Layer.provideMerge(Halt.layer)
   )
@@ -294,7 +296,7 @@ const assemble = Effect.fnUntraced(function* (
     Layer.provide(OtherNodes.layer(node, isPinnedToLanguage1)),
     Layer.provide(Log),
     Layer.provide(Connections),
-    Layer.provide(Table),
+    Layer.provide(Nodes),
     Layer.provide(Layer.succeed(CurrentDenyList, new DenyList())),
     Layer.provide(Layer.succeed(ServiceLimits, Admission.limitsFor(budgets.bodies, options.limits)))
   )
@@ -308,7 +310,9 @@ const configuredCallers = (
   options: CloudNodeOptions,
   { hasCloudKey }: { readonly hasCloudKey: boolean }
 ) => {
-  const { database, backup = !hasCloudKey && database === "nodes" ? database : undefined } = options
+  const { database } = options
+  const backupDefault = !hasCloudKey && database === "nodes" ? database : undefined
+  const { backup = backupDefault } = options
   const callers = new Map<string, Callers>()
   if (database !== undefined)
     for (const name of DatabaseServices.requests.keys()) callers.set(name, database)

@@ -11,7 +11,7 @@ import type { Database } from "../database/Database.ts"
 import type { LogMember } from "../log/LogMember.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 
-type NodeDependencies = Database | LogMember | NodeTable
+type ProvidedByNode = Database | LogMember | NodeTable
 
 /**
  * An extra layer that a node builds alongside its built-in handlers. A node has at most one: the
@@ -19,7 +19,7 @@ type NodeDependencies = Database | LogMember | NodeTable
  *
  * @category references
  */
-export const Extension = Context.Reference<Layer.Layer<never, never, NodeDependencies>>(
+export const Extension = Context.Reference<Layer.Layer<never, never, ProvidedByNode>>(
   "@distri/core/cloud/Extension",
   { defaultValue: () => Layer.empty }
 )
@@ -32,7 +32,7 @@ export const Extension = Context.Reference<Layer.Layer<never, never, NodeDepende
  */
 export const buildInNode = <A, R>(
   layer: Layer.Layer<A, never, R>
-): Layer.Layer<A, never, Exclude<R, NodeDependencies>> =>
+): Layer.Layer<A, never, Exclude<R, ProvidedByNode>> =>
   Layer.effect(
     Extension,
     Effect.map(Effect.context<R>(), (outerContext) =>

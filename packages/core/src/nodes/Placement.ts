@@ -41,7 +41,7 @@ export type LoadReport = Algorithm.LoadReport
 
 /**
  * One request to `node`. It counts as in flight until `done` is called; further calls of `done` do nothing.
- * `report`: the load that came with the reply, if any. Unrelated to the ticket of a database session.
+ * `report` is the load that came with the reply, if any.
  *
  * @category models
  * @since 0.1.0
@@ -66,8 +66,8 @@ export class NoNodeAvailable extends Schema.TaggedError<NoNodeAvailable>()("NoNo
   retryAfterMs: Schema.optionalKey(Schema.Number)
 }) {
   override get message() {
-    const why = this.tried.map(({ node, why }) => `${node} ${why}`).join("; ")
-    return `no node can take "${this.service}": ${why || "no node is known"}. ${adviceFor(this)}`
+    const reasons = this.tried.map(({ node, why }) => `${node} ${why}`).join("; ")
+    return `no node can take "${this.service}": ${reasons || "no node is known"}. ${adviceFor(this)}`
   }
 }
 
@@ -127,7 +127,7 @@ export class Placement extends Context.Service<
       const state = Algorithm.make()
 
       /** Wraps `done` in a closure, so that callers of `pick` may call it without its ticket as `this`. */
-      const makeTicket = (service: string, node: NodeId): Ticket => {
+      const makeBoundTicket = (service: string, node: NodeId): Ticket => {
         const ticket = new DefaultTicket(state, now, service, node, now())
         return { node, done: (outcome, report) => ticket.done(outcome, report) }
       }
@@ -142,7 +142,7 @@ export class Placement extends Context.Service<
           candidates: viewsOf(views, candidates),
           exclude
         })
-        if (choice._tag === "Chosen") return makeTicket(service, choice.node)
+        if (choice._tag === "Chosen") return makeBoundTicket(service, choice.node)
         if (choice._tag === "None") return yield* noNodeError(service, choice, views, candidates)
         const probeAndRecord = ({ info: { node } }: NodeView) =>
           probe(node).pipe(
@@ -161,7 +161,7 @@ export class Placement extends Context.Service<
           random,
           nodes: choice.nodes
         })
-        return makeTicket(service, node)
+        return makeBoundTicket(service, node)
       })
 
       const pickNow: Placement["Service"]["pickNow"] = (service, candidates, nowMs = now()) => {
@@ -182,7 +182,7 @@ export class Placement extends Context.Service<
   )
 }
 
-/** A class, since nearly every request has one: a closure would take twice the memory. */
+/** The ticket of `Placement.layer`. A class, because a closure per request would take twice the memory. */
 class DefaultTicket implements Ticket {
   readonly node: NodeId
   readonly #state: Algorithm.State

@@ -18,10 +18,10 @@ export const make = Effect.fnUntraced(function* (
   state: LogState,
   { leads, members }: Pick<ReplicatedLog["Service"], "leads" | "members">
 ) {
-  const { cluster, id, settings } = streams
+  const { cluster, id: logId, settings } = streams
   const random = yield* SecureRandom.SecureRandom
   const snapshots = Snapshots.make(streams)
-  yield* requireInitialSnapshot(streams, snapshots)
+  yield* requireCompleteCopy(streams, snapshots)
   const writer = yield* Writer.make(streams, state)
   yield* Effect.addFinalizer(() => Effect.sync(() => (state.isClosed = true)))
   const readEntries = Reader.make(streams, snapshots, state)
@@ -29,6 +29,7 @@ export const make = Effect.fnUntraced(function* (
 
   const toUnavailable = (error: NatsError | Unavailable) =>
     error._tag === "NatsError" ? state.makeUnavailableError() : error
+  /** Runs `self` only if the log is running, and reports a NATS error as `Unavailable`. */
   const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
     Effect.andThen(state.ensureRunning, Effect.mapError(self, toUnavailable))
   const latestSnapshot = orUnavailable(
@@ -58,8 +59,8 @@ export const make = Effect.fnUntraced(function* (
   return ReplicatedLog.of({
     ...writer,
     info: { engine: "JetStream", cluster, durability: settings.syncAlways ? "disk" : "os" },
-    identity: Effect.as(state.ensureRunning, id),
-    identityNow: () => (state.isClosed ? undefined : id),
+    identity: Effect.as(state.ensureRunning, logId),
+    identityNow: () => (state.isClosed ? undefined : logId),
     entries: (from) =>
       Stream.mapArray(readEntries(from), (entries) => {
         lastDelivered = entries.at(-1)
@@ -83,7 +84,7 @@ export const make = Effect.fnUntraced(function* (
  * `offset`, so a snapshot must cover the entries up to it. The copy records that snapshot in the manifest as
  * its last step (JS6).
  */
-const requireInitialSnapshot = (
+const requireCompleteCopy = (
   { log: logStream, offset, settings, state: stateStream }: Streams,
   { manifest }: Snapshots.Snapshots
 ) =>

@@ -18,6 +18,7 @@ import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 export const advanceCommit = (state: State): boolean => {
   const index = state.tracker.quorumIndex()
   if (index <= state.log.commit) return false
+  // Tests inject this bug to check that the simulation finds it.
   if (state.injectedBugs.commitEarlierTerms === true) state.log.commitTo(index)
   else if (!state.log.maybeCommit(index, state.term)) return false
   releaseDeferredReads(state)
@@ -34,8 +35,8 @@ export const onAppendResponse = (state: State, message: AppResp): void => {
 }
 
 /**
- * Searches backwards for the entry at which the logs match. Skips a whole term of the follower's log at a
- * time, instead of one entry (Raft §5.3, at its end).
+ * Searches backwards for the entry at which the logs match. Skips the leader's entries whose term is above
+ * the hint's, since they cannot match, instead of going back one entry at a time (Raft §5.3, at its end).
  */
 const onRejected = (
   state: State,
@@ -58,12 +59,13 @@ const onAccepted = (state: State, progress: Progress, message: AppResp): void =>
   const confirmsProbe = progress.match === index && progress.state === "probe"
   if (!hasAdvanced && !confirmsProbe) return
   resumeReplication(state, progress, index)
+  const isSelf = from === state.id
   if (advanceCommit(state)) {
     broadcastAppend(state)
-  } else if (from !== state.id && progress.canBumpCommit(state.log.commit)) {
+  } else if (!isSelf && progress.canBumpCommit(state.log.commit)) {
     sendAppend(state, progress, /* sendIfEmpty */ true)
   }
-  if (from === state.id) return
+  if (isSelf) return
   // Fewer messages are in flight now, so several more may fit within the limit.
   while (sendAppend(state, progress, /* sendIfEmpty */ false)) {}
   if (from === state.transferee && progress.match === state.log.lastIndex) {

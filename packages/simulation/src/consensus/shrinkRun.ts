@@ -10,6 +10,7 @@ type FailingRun = RunOptions & { readonly faults: ReadonlyArray<Fault>; readonly
 const clusterSizes = [1, 3, 5] as const
 const clientsMin = 0
 
+/** Tries the smallest cluster first, without the faults that are not valid for it. */
 const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
   for (const size of clusterSizes) {
     const names = nodeNames(size)

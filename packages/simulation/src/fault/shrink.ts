@@ -1,7 +1,7 @@
 /**
  * Shrinks a failing case (the options of a simulated run) to the parts that the failure needs, by greedy
  * delta debugging (Zeller and Hildebrandt 2002). It removes a whole list, then halves, and so on down to
- * single items, and keeps each removal after which the case still violates the same rule.
+ * single items, and keeps each removal after which the case still fails.
  *
  * A shrinker is one way to make a case smaller, such as fewer faults or fewer clients. Shrinkers are tried in
  * the given order. One may enable another, so passes repeat until one removes nothing.

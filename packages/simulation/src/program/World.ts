@@ -32,8 +32,8 @@ export class World {
   readonly violations: Array<Violation> = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
-  /** The node addresses that clients are given. If a fault can change a node's address, the whole pool. */
-  private readonly nodeAddresses: ReadonlyArray<string>
+  /** What clients dial: the nodes' addresses, or the whole pool if a fault can move a node within it. */
+  private readonly addressesForClients: ReadonlyArray<string>
 
   constructor(options: AnyOptions) {
     const { seed, interleave = seed, rounds: roundsMax = Infinity } = options
@@ -47,13 +47,13 @@ export class World {
     this.net = new SimNet(this.kernel, seed, { ...netProfile, ...options.network })
     this.journal = new Journal(this.kernel)
     this.recorder = new HistoryRecorder(this.kernel, this.journal, roundsMax)
-    const names = makeNames("n", options.nodes)
-    this.addressPool = new AddressPool(this.net, names)
+    const nodeNames = makeNames("n", options.nodes)
+    this.addressPool = new AddressPool(this.net, nodeNames)
     const hasMoveFault = faultsOf(options).some(({ kind }) => kind === "move")
-    this.nodeAddresses = hasMoveFault
+    this.addressesForClients = hasMoveFault
       ? this.addressPool.addresses
-      : names.map((name) => this.addressPool.addressOf(name))
-    this.nodes = names.map((name, index) => this.makeNode(name, index))
+      : nodeNames.map((name) => this.addressPool.addressOf(name))
+    this.nodes = nodeNames.map((name, index) => this.makeNode(name, index))
     this.clients = makeNames("c", options.clients).map((name, index) =>
       this.makeClient(name, index, options.client)
     )
@@ -82,7 +82,9 @@ export class World {
   ): Machine {
     return this.makeMachine(name, this.options.nodes + clientIndex, {
       program: () =>
-        Effect.suspend(() => program(this.recorder.client(name, clientIndex, this.nodeAddresses))),
+        Effect.suspend(() =>
+          program(this.recorder.client(name, clientIndex, this.addressesForClients))
+        ),
       onExit: (_, exit) => {
         if (Exit.isFailure(exit))
           this.recordViolation(rule, `${name} failed: ${describeExit(exit)}`)
@@ -91,7 +93,7 @@ export class World {
   }
 
   private makeNode(name: string, index: number): Machine {
-    const { node } = this.options
+    const { node: nodeLayer } = this.options
     return this.makeMachine(name, index, {
       program: (machine) =>
         Effect.suspend(() => {
@@ -99,7 +101,7 @@ export class World {
           const others = this.addressPool.otherAddresses(name)
           const { startCount } = machine
           return Layer.build(
-            node({ name, address, others, life: startCount }) as Layer.Layer<unknown, unknown>
+            nodeLayer({ name, address, others, life: startCount }) as Layer.Layer<unknown, unknown>
           )
         }).pipe(
           Effect.tap((services) =>

@@ -23,8 +23,8 @@ type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
 
 /**
  * Returns the stored result of the command, or a refusal if that result is already acknowledged or the key
- * belongs to another command. A node may reply with either instead of appending the command again. If this
- * returns undefined, the command may still be in a part of the log that is not applied yet.
+ * belongs to another command. A node may reply with either instead of appending the command again. Undefined
+ * does not prove that the command is new: it may be in a part of the log that is not applied yet.
  *
  * @category getters
  */
@@ -45,10 +45,10 @@ export const findStoredResult = (state: State, sender: Sender): Result | undefin
 }
 
 const findInSession = (
-  { lowest, results }: Session,
+  { lowest: lowestUnacknowledged, results }: Session,
   { seq, session }: SessionSender
 ): Result | undefined =>
-  seq < lowest ? { _tag: "Stale", session, seq } : Tree.get(results, seq)?.result
+  seq < lowestUnacknowledged ? { _tag: "Stale", session, seq } : Tree.get(results, seq)?.result
 
 /**
  * Refusals that are not stored. They apply to one attempt only: another attempt of the same command may
@@ -78,9 +78,8 @@ export const resultWithoutApplying = (state: State, sender: Sender): Result | un
 }
 
 /**
- * Whether the command acknowledges at least one stored result, or its session's results take at most
- * `quotaBytes`. While stored results are at their memory limit, a node appends a session's command to the log
- * only if this is true.
+ * While stored results are at their memory limit, a node appends a session's command to the log only if this
+ * is true: the command acknowledges a stored result, or its session's results take at most `quotaBytes`.
  *
  * @category predicates
  */
@@ -148,6 +147,7 @@ const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, 
 
 /** Counts the results with a sequence number above `ack`. */
 const countAfter = (results: Session["results"], ack: number) => {
+  // `within` returns -1 for a key before the range, and 0 for one inside it.
   const scan = Tree.scan(results, { within: (seq) => (seq <= ack ? -1 : 0) })
   let count = 0
   while (scan.next()) count += 1

@@ -28,13 +28,14 @@ export class TopK {
   /** The size of `after`, for estimating the cost of a comparison with it. */
   private readonly afterBytes: number
   private readonly compareEntries: (a: Entry, b: Entry) => number
+  /** The documents with short sort values: unsorted, and fewer than twice `limit`. */
   private buffer: Array<Entry> = []
   /** The documents with long sort values: sorted, and at most `limit`. */
   private readonly longEntries: Array<Entry> = []
   /** The position of the last document that the latest truncation kept. Undefined before the first one. */
   private cutoff: Position | undefined
 
-  /** Documents at or before the position `after` are ignored. */
+  /** `limit` must be at least 1. Documents at or before the position `after` are ignored. */
   constructor(sort: Sort.Sort, limit: number, after?: Position) {
     this.sort = sort
     this.limit = limit
@@ -75,7 +76,7 @@ export class TopK {
     )
   }
 
-  /** Inserts into `longEntries` by binary search. The first probe is the last element, not the middle one. */
+  /** Inserts into `longEntries` by binary search, from the last entry: most input sorts after a full list. */
   private insert(
     entry: Entry,
     low = 0,

@@ -19,6 +19,7 @@ export interface Change {
    * dropped and created again.
    */
   readonly uid: LogIndex
+  /** The document's `_id`. */
   readonly id: string
   readonly kind: "added" | "updated" | "deleted" | "expired"
   readonly before?: Stored

@@ -1,6 +1,6 @@
 /**
  * Gives each read and write a span, by OpenTelemetry's conventions for databases. The attributes name the
- * operation and its collection, and never hold a document, id or filter.
+ * operation and its collection, and never hold a document, id or filter. `watch` and `live` get no span here.
  */
 import type * as Effect from "effect/Effect"
 import { withChildSpan } from "../../rpc/Tracing.ts"

@@ -72,7 +72,8 @@ export const make = Effect.fnUntraced(function* (
       runUnlessFailed("the log could not be initialized", () => {
         invariant(state === undefined, "WA1: a log is initialized only once")
         // `before` is the state without `entries`, so it ends just before the first of them.
-        const lastIndex = (entries[0]?.index ?? snapshot.index + 1) - 1
+        const firstIndex = entries[0]?.index ?? snapshot.index + 1
+        const lastIndex = firstIndex - 1
         const before: LogState = { log: id, hardState, snapshot, previousSnapshot: "", lastIndex }
         const firstBatch = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
         state = assertConsistent(afterBatch(before, firstBatch))
@@ -90,10 +91,11 @@ export const make = Effect.fnUntraced(function* (
         }
         const appendAll = Effect.forEach(
           mergeBatches(batches),
-          (merged) => append(merged, merged.batches.reduce(applyBatch, currentState())),
+          (body) => append(body, body.batches.reduce(stateAfterBatch, currentState())),
           { discard: true }
         )
-        return batches.some(({ snapshot }) => snapshot !== undefined)
+        const hasSnapshot = batches.some(({ snapshot }) => snapshot !== undefined)
+        return hasSnapshot
           ? Effect.andThen(appendAll, () => removeObsoleteFiles(currentState().snapshot.index + 1))
           : appendAll
       }),
@@ -108,7 +110,7 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-const applyBatch = (state: LogState, batch: Batch): LogState =>
+const stateAfterBatch = (state: LogState, batch: Batch): LogState =>
   assertConsistent(afterBatch(state, batch))
 
 /** Unwraps a state transition. Raft's output is always consistent, so an error string here is a bug. */

@@ -27,8 +27,8 @@ import { hex } from "./pure/SnapshotLayout.ts"
  */
 export interface Options {
   /**
-   * The size limit of one snapshot. Default 1 GiB. Memory holds two snapshots, and temporarily those that
-   * are being written or received.
+   * The size limit of one snapshot. Default 1 GiB. Memory holds the two latest snapshots of the log, and
+   * those that are being written or received, or that the log does not refer to yet.
    */
   readonly snapshotMaxBytes?: number | undefined
 }
@@ -72,7 +72,7 @@ interface MemorySnapshot {
   readonly chunks: ReadonlyArray<Uint8Array>
 }
 
-/** Stores snapshots of up to `maxBytes` each, by reference (their name). The reference "" means no data. */
+/** Stores snapshots of up to `maxBytes` each, by reference (their name). */
 const makeSnapshots = (maxBytes: number) => {
   const snapshots = new Map<string, MemorySnapshot>()
   let retention: SnapshotRetention = { referenced: [], pending: [] }
@@ -82,7 +82,7 @@ const makeSnapshots = (maxBytes: number) => {
   }
 
   return {
-    /** Records that the log now refers to this snapshot. The previous one is retained too. */
+    /** Retains the log's new snapshot and the previous one. A snapshot without data has the reference "". */
     retain: (reference: string) => {
       const [previous] = retention.referenced
       if (reference === previous || reference === "") return

@@ -45,7 +45,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
       // On a retry, the request is already stored.
       .pipe(Effect.catchTag("DuplicateKey", () => Effect.void))
   )
-  const firstMatch = yield* connectRequests
+  const firstAnswered = yield* connectRequests
     .watch({ filter: { _id, from, answer: { $ne: null } }, from: "start" })
     .pipe(
       Stream.filter((event) => event.kind !== "ready"),
@@ -53,14 +53,14 @@ export const connectPeer = Effect.fnUntraced(function* ({
       Stream.timeout(answerTimeout),
       Stream.runHead
     )
-  const answered = Option.getOrUndefined(firstMatch)
+  const answered = Option.getOrUndefined(firstAnswered)
   return {
     name,
     answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
   }
 }, retryOnConflict)
 
-/** Ignores a request that has expired, is already answered, or is for another peer. */
+/** Stores the answer, unless the request has expired, is already answered, or is for another peer. */
 export const answerPeer = Effect.fnUntraced(function* ({
   addresses,
   session
@@ -72,8 +72,8 @@ export const answerPeer = Effect.fnUntraced(function* ({
 }, retryOnConflict)
 
 /**
- * Picks the node that forwards frames if the peers cannot dial each other. Prefers a node other than
- * `failedRelay`. The leader is the last choice, because relaying would take time from its work on the log.
+ * Picks the node that forwards frames if the peers cannot dial each other. Avoids `failedRelay`, and
+ * avoids the leader even more, because relaying would take time from its work on the log.
  */
 const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)

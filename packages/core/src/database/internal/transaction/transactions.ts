@@ -1,6 +1,6 @@
 /**
- * Implements `RunTransaction`, and an `execute` that checks updates against their schema (`validators.ts`),
- * for clients and nodes alike.
+ * Implements `RunTransaction`, and an `execute` that also validates the documents that an update would
+ * produce (`validators.ts`). Clients and nodes both use it, each with its own `Backend`.
  *
  * Transactions are optimistic. An attempt buffers its writes, and runs each read as a preview: a dry run of
  * the writes so far on one snapshot, followed by the read. It then commits the writes and the hashes of the
@@ -50,7 +50,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   ) {
     const { aborted, end, toBatch, tx } = begin(random, preview)
     const value = yield* Effect.ensuring(
-      Effect.raceFirst(toEffect(body(tx)), aborted),
+      Effect.raceFirst(bodyToEffect(body(tx)), aborted),
       Effect.sync(end)
     )
     let batch = toBatch()
@@ -78,7 +78,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   return { execute, transaction }
 })
 
-const toEffect = (result: unknown): Effect.Effect<unknown> => {
+/** `result` is what the body returned: an Effect or a generator. */
+const bodyToEffect = (result: unknown): Effect.Effect<unknown> => {
   if (Effect.isEffect(result)) return result as Effect.Effect<unknown>
   return Symbol.iterator in Object(result)
     ? Effect.gen(() => result as Generator<never>)
@@ -103,7 +104,7 @@ const checkRead = (query: Read) =>
 /**
  * Begins one attempt. After `end`, any read or write of `tx` is a defect. `toBatch` returns the batch that
  * commits the attempt: the writes, and the reads to validate. Each read records how many writes preceded it
- * (`position`) and the `hash` of its result. The hash of a count is the count itself.
+ * (`position`) and the `hash` of its result.
  */
 const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   const operations: Array<TransactionWrite> = []
@@ -135,13 +136,14 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     collection: (collection) => typedCollection(collection as Any, tx, findStored) as never,
     find: (query) =>
       Effect.map(findStored(query), (found) => found.map(({ document }) => document)),
+    // For a count, the reply's `hash` is the count itself.
     count: (collection, filter = {}) =>
       Effect.map(runRead({ collection, filter, count: true }), ({ hash }) => hash),
     execute: Effect.fnUntraced(function* (operation) {
       yield* ensureOpen
       const write = (yield* withIds(random, operation)) as TransactionWrite
-      const refused =
-        write._tag === "AddDocument" || "id" in write ? Validate.check(write) : notByIdError
+      const isSingleDocument = write._tag === "AddDocument" || "id" in write
+      const refused = isSingleDocument ? Validate.check(write) : notByIdRefusal
       if (refused !== undefined) return yield* refuse(refused)
       // If the document has an older schema, first replace it with its upgraded form. The replacement needs
       // no `ifRev`, because the commit validates the read that found the document.
@@ -158,7 +160,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   return { tx, end, toBatch, aborted: Deferred.await(failure) }
 }
 
-const notByIdError: Refused = {
+const notByIdRefusal: Refused = {
   _tag: "InvalidCommand",
   path: "",
   issue:
