@@ -58,17 +58,17 @@ const natsOptions = Effect.fnUntraced(function* (
   return { servers, credentials, maxBytes, replicas: replicas && (Number(replicas) as 1 | 3 | 5) }
 })
 
-/** Restores the backup in `source` to the destination `--to`. Error messages call the source `name`. */
+/** Restores the backup in `source` to the destination `--to`. */
 const restoreToDestination = Effect.fnUntraced(function* <E, R>(
   source: Stream.Stream<Uint8Array, E, R>,
-  name: string,
+  sourceName: string,
   args: Flags
 ) {
   const bytes = Progress.ofBytes(source, "reading")
-  if (!isUrl(args.to)) return yield* prepareFolder(args.to, bytes, name)
+  if (!isUrl(args.to)) return yield* prepareFolder(args.to, bytes, sourceName)
   const { restore } = yield* loadJetStream
   const options = yield* natsOptions(args.to, args)
-  const backup = yield* Backup.read(bytes, Files.inputNameOf(name))
+  const backup = yield* Backup.read(bytes, Files.inputNameOf(sourceName))
   const addProgress = yield* Progress.counter("writing", undefined, formatBytes)
   yield* restore(options, {
     ...backup,
@@ -99,8 +99,12 @@ const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
   const { from } = args
   if (from === undefined) return yield* copyRunningCloud(args)
   if (!isUrl(from)) return yield* restoreToDestination(Files.read(from), from, args)
-  const { take } = yield* loadJetStream
-  return yield* restoreToDestination(take(yield* natsOptions(from, args)), "the snapshot", args)
+  const { take: takeBackup } = yield* loadJetStream
+  return yield* restoreToDestination(
+    takeBackup(yield* natsOptions(from, args)),
+    "the snapshot",
+    args
+  )
 }, Effect.provide(SecureRandom.layerWebCrypto))
 
 const copy = Command.make(

@@ -16,16 +16,16 @@ export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 export const connect: Contender["connect"] = async (port) => {
   const leader = await fetchLeader(port)
+  // The load of this benchmark is its number of nodes. There are no requests, and so no latencies.
   return async ({ inFlight: nodeCount, durationMs }) => {
     const startMs = performance.now()
     await sleep(durationMs)
     const seconds = (performance.now() - startMs) / 1000
-    // This benchmark's load is its number of nodes. There are no requests, and so no latencies.
     return { operations: nodeCount, seconds, p50Us: 0, p99Us: 0, leader }
   }
 }
 
-/** Disconnects right after asking: a connected client would make the nodes send an update every 2 s. */
+/** Disconnects right after asking: a connected client would make the nodes send it a report every 2 s. */
 const fetchLeader = (port: number): Promise<string> => {
   const clientLayer = Client.layer({ seeds: [Cloud.addressOf(port)] })
   return Effect.flatMap(Client, (client) => Effect.promise(() => Cloud.leaderOf(client))).pipe(

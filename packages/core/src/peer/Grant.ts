@@ -78,19 +78,20 @@ export type Terms = typeof TermsSchema.Type
 /** The fields that the wrapping key depends on. `contentId` is the hash of the encrypted resource. */
 type KeyBinding = Pick<Terms, "contentId" | "id" | "owner" | "viewer">
 
+/** Begins the HKDF info, and is the associated data of the wrapped key. */
 const label = "distri/grant/1"
 
 /** Wraps the content key for the viewer, with a new ephemeral key and a new share. @category functions */
 export const wrap = Effect.fnUntraced(function* (
   binding: KeyBinding,
-  key: Envelope.ContentKey,
+  contentKey: Envelope.ContentKey,
   viewerPublicKey: Uint8Array
 ) {
-  const privateKey = yield* randomBytes(32)
+  const ephemeralPrivateKey = yield* randomBytes(32)
   const share = yield* randomBytes(32)
-  const wrappingKey = yield* deriveWrappingKey(binding, privateKey, viewerPublicKey, share)
-  const wrapped = yield* seal(wrappingKey, label, Redacted.value(key))
-  return { share, wrapped, ephemeral: yield* publicKeyOf(privateKey) }
+  const wrappingKey = yield* deriveWrappingKey(binding, ephemeralPrivateKey, viewerPublicKey, share)
+  const wrapped = yield* seal(wrappingKey, label, Redacted.value(contentKey))
+  return { share, wrapped, ephemeral: yield* publicKeyOf(ephemeralPrivateKey) }
 })
 
 /**

@@ -4,25 +4,26 @@ import * as path from "node:path"
 const mebibyte = 1024 * 1024
 
 /**
- * The limit of V8's old generation, at which the process crashes. V8 reports only `totalBytes`, which
- * includes the young generation: by default less than a tenth, but 192 of 320 MiB with
+ * The limit of V8's old generation, at which the process crashes. V8 reports only the limit of the whole
+ * heap. The young generation is less than a tenth of that by default, but 192 of 320 MiB with
  * `--max-old-space-size=128`.
  */
 export const findOldSpaceLimitBytes = (
-  totalBytes: number,
+  heapLimitBytes: number,
   flags: string,
-  machineBytes: number
+  containerLimitBytes: number
 ): number => {
+  /** The last value given for a flag, or 0 if it is absent. */
   const flagValue = (name: string) => {
     const matches = flags.replaceAll("_", "-").matchAll(new RegExp(`--${name}[= ]"?([\\d.]+)`, "g"))
     return Number(Array.from(matches).at(-1)?.[1] ?? 0)
   }
   const configuredBytes =
-    (flagValue("max-old-space-size-percentage") / 100) * machineBytes ||
+    (flagValue("max-old-space-size-percentage") / 100) * containerLimitBytes ||
     flagValue("max-old-space-size") * mebibyte
-  // V8 reserves three semi-spaces for the young generation. Without that flag, assume just under a tenth.
-  const youngBytes = 3 * flagValue("max-semi-space-size") * mebibyte || totalBytes / 11
-  return Math.min(totalBytes, configuredBytes || totalBytes - youngBytes)
+  // V8 reserves three semi-spaces for the young generation. Without their size, assume just under a tenth.
+  const youngBytes = 3 * flagValue("max-semi-space-size") * mebibyte || heapLimitBytes / 11
+  return Math.min(heapLimitBytes, configuredBytes || heapLimitBytes - youngBytes)
 }
 
 /**
@@ -45,6 +46,7 @@ export const usableCores = (reportedCores: number, read: (file: string) => strin
           ? file("cpu.max").split(" ")
           : [file("cpu.cfs_quota_us"), file("cpu.cfs_period_us")]
       const quotaCores = Number(quota) / Number(period)
+      // Without a quota, v2 has "max" (here NaN), and v1 has -1.
       if (quotaCores > 0) cores = Math.min(cores, Math.ceil(quotaCores))
     }
   }

@@ -8,7 +8,7 @@ type Log = ReplicatedLog["Service"]
 
 export const encodeText = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** The data of the entries that `append` added, as strings. Omits the log's internal entries. */
+/** The texts that `append` added, which must be ASCII. Omits the log's internal entries. */
 export const textsOf = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string> =>
   entries.filter(({ kind }) => kind === "command").map(({ data }) => String.fromCharCode(...data))
 

@@ -18,7 +18,7 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 
-/** The result of a read. A count has no `matches`, and its `hash` is the count. @category models */
+/** If the read only counts, `matches` is empty and `hash` is the count itself. @category models */
 export interface ReadResult {
   readonly _tag: "ReadResult"
   readonly matches: ReadonlyArray<Stored>
@@ -77,8 +77,8 @@ const addToHash = (hash: number, draft: Draft.Draft, collection: string, stored:
 }
 
 /** The document's revision before the current entry, or 0 if it was absent or has expired. */
-const previousRevision = ({ before, state }: Draft.Draft, name: string, id: string) => {
-  const collection = Tree.get(before.collections, name)
+const previousRevision = ({ before, state }: Draft.Draft, collectionName: string, id: string) => {
+  const collection = Tree.get(before.collections, collectionName)
   const stored = collection && Tree.get(collection.documents, id)
   return stored === undefined || stored.expiresMs <= state.time ? 0 : stored.rev
 }

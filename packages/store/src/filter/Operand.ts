@@ -35,13 +35,14 @@ export const parseTest = (name: string, operand: unknown): Test | Issue.Issue =>
       if (!isRangeValue(operand))
         return Issue.make("a range is over numbers, texts, booleans, dates or bytes")
       return { _tag: "Range", op: name, value: normalizeValue(operand) as RangeValue }
+    // `$prefix` compares exactly. `$contains` and `$startsWith` ignore case and accents.
     case "$prefix":
       if (typeof operand !== "string") return Issue.make("it takes a text")
       return { _tag: "Prefix", prefix: operand }
     case "$contains":
-      return textTest("Contains", operand)
+      return foldedTextTest("Contains", operand)
     case "$startsWith":
-      return textTest("StartsWith", operand)
+      return foldedTextTest("StartsWith", operand)
     case "$all":
       return checkList(operand) ?? allTest(operand as ReadonlyArray<Value>)
     case "$size":
@@ -83,7 +84,7 @@ const inTest = (operand: unknown): Test => ({
 })
 const not = (negated: Test): Test => ({ _tag: "Not", tests: [negated] })
 
-const textTest = (_tag: "Contains" | "StartsWith", operand: unknown): Test | Issue.Issue => {
+const foldedTextTest = (_tag: "Contains" | "StartsWith", operand: unknown): Test | Issue.Issue => {
   if (typeof operand !== "string") return Issue.make("the operand must be a string")
   const folded = foldForSearch(operand)
   return _tag === "Contains" && folded.length > containsMax

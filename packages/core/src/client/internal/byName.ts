@@ -39,7 +39,7 @@ const exemptFromLimits: ReadonlySet<string> = new Set(
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(
-    [body, service, params, options]: CallArguments,
+    [data, service, params, options]: CallArguments,
     decodeReply: DecodeReply<A, unknown>,
     streamKind?: StreamKind,
     onOpen?: Request["onOpen"]
@@ -49,7 +49,7 @@ export const make = (runCall: RunCall): Calls => {
         throw new TypeError(
           `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
-      if (!isBytes(body)) return Effect.fail(notBytesError(service, body))
+      if (!isBytes(data)) return Effect.fail(notBytesError(service, data))
       const { codecs, target: defaultTarget } = targetAndCodecsOf(service)
       // An untyped call has no schema to fingerprint, so `fingerprint` carries its stream kind instead.
       const target: EncodedRequest["target"] =
@@ -59,7 +59,7 @@ export const make = (runCall: RunCall): Calls => {
       const countsTowardLimits = !streamKind && !exemptFromLimits.has(service)
       return runCall(
         context,
-        { request: { target, body, codecs }, countsTowardLimits, onOpen },
+        { request: { target, body: data, codecs }, countsTowardLimits, onOpen },
         options,
         decodeReply
       )
@@ -76,6 +76,7 @@ export const make = (runCall: RunCall): Calls => {
       service,
       input,
       timeout: options?.timeout,
+      // `Streaming` needs the request, for its codecs, instead of the decoded reply.
       open: (onOpen) =>
         send(openingArgs, (_, request) => Effect.succeed(request), streamKind, onOpen)
     })
@@ -120,7 +121,7 @@ const targetAndCodecsOf = (service: string) => {
 }
 
 const codecsOf = (service: string): Codecs => {
-  const items = unbatched({
+  const itemCodec = unbatched({
     encode: (item) =>
       isBytes(item) ? Effect.succeed(item) : Effect.fail(notBytesError(service, item)),
     decode: Effect.succeed
@@ -130,8 +131,8 @@ const codecsOf = (service: string): Codecs => {
       head.outcome === "success"
         ? Effect.succeed(body)
         : Effect.fail(new ServiceError({ service, error: parseJsonOrNull(body) })),
-    input: items,
-    output: items
+    input: itemCodec,
+    output: itemCodec
   }
 }
 

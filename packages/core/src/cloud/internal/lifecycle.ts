@@ -55,9 +55,9 @@ export const startNode = Effect.fnUntraced(function* (
     self: names.self,
     capacity: options.capacity
   })
-  const stats = NodeReport.detailedStats(server, report, cluster)
+  const detailedStats = NodeReport.detailedStats(server, report, cluster)
   // The handlers of the stats services were built earlier, and wait for this value.
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, stats)
+  yield* Deferred.succeed(yield* NodeReport.StatsSource, detailedStats)
   yield* registerMetrics(node, report)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
@@ -67,8 +67,8 @@ export const startNode = Effect.fnUntraced(function* (
     ServerConnection.serve(connectionContext, connection, ++lastConnectionId)
   yield* Effect.forkScoped(listener.run((connection) => halt.guard(accept(connection))))
 
-  const recipients = yield* NodeList.start(node)
-  const announceState = yield* Reporting.startReporting(report, recipients)
+  const reportRecipients = yield* NodeList.start(node)
+  const announceState = yield* Reporting.startReporting(report, reportRecipients)
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
   // name and another node's release does not support names.
@@ -148,8 +148,8 @@ const leaveIfNeeded = (
 ): Effect.Effect<void, Unavailable> => {
   if (leaveOnStop !== undefined) return leaveOnStop ? leaveForShutdown : Effect.void
   if (data === undefined) return leaveForShutdown
-  // A voter stays a voter, unless it is the only one: then all writes would wait for its return. A replica
-  // is not a member, but its leaving tells the leader not to promote it now.
+  // A voter stays, unless it is the only one: all writes would wait for its return. A replica is not a
+  // member, but its leaving tells the leader not to promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
     role === "replica" || (voters.length === 1 && voters[0] === node)
       ? leaveForShutdown
@@ -161,8 +161,8 @@ const leaveIfNeeded = (
 const catchUpTimeout = "1 minute"
 
 /**
- * Waits until this node has its intended role in the log, and has applied all entries committed by then. If
- * no other node is running, the wait ends early, because services work without the log.
+ * Waits until this node has a settled role in the log, and has applied all entries committed by then. If
+ * every known address refuses connections, the wait ends early, because services work without the log.
  */
 const catchUp = Effect.gen(function* () {
   const { barrier } = yield* Database

@@ -16,19 +16,21 @@ import * as Sha256 from "../../sha256.ts"
  */
 export const initialState = Effect.fnUntraced(function* (restorePath: string | undefined) {
   const { backupFile, begun: recoveredLog } = yield* LogStorage
-  const path = restorePath ?? (recoveredLog === undefined ? backupFile : undefined)
-  if (path === undefined) return undefined
-  if (recoveredLog === undefined) return yield* verifyBackup(path)
+  if (recoveredLog === undefined) {
+    const path = restorePath ?? backupFile
+    return path === undefined ? undefined : yield* verifyBackup(path)
+  }
+  if (restorePath === undefined) return undefined
   // The folder already has a log. The option is then allowed only if that log began with the same backup.
-  const restoredFrom = initialStateOf(recoveredLog.log)
-  // After a restore the file may be deleted, even if the option is still set.
-  const backupId = yield* verifyBackup(path).pipe(
+  const restoredBackupId = initialStateOf(recoveredLog.log)
+  // An unusable file counts as the same backup: it may have been deleted after the restore.
+  const backupId = yield* verifyBackup(restorePath).pipe(
     Effect.map(({ id }) => id),
-    Effect.orElseSucceed(() => restoredFrom)
+    Effect.orElseSucceed(() => restoredBackupId)
   )
-  if (restoredFrom !== undefined && backupId === restoredFrom) return undefined
+  if (restoredBackupId !== undefined && backupId === restoredBackupId) return undefined
   return yield* new Backup.BackupError({
-    issue: `the data folder holds a cloud that was not restored from ${path}; to restore, give every node an empty folder; to keep the folder's data, leave out restore (DISTRI_RESTORE)`
+    issue: `the data folder holds a cloud that was not restored from ${restorePath}; to restore, give every node an empty folder; to keep the folder's data, leave out restore (DISTRI_RESTORE)`
   })
 }, Effect.orDie)
 

@@ -65,7 +65,7 @@ export const make = <E>(
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
     const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined
-    // `mergedPaths` lists the objects whose fields the update sets one by one.
+    // Another update helps only if this one set the fields at `path` one by one.
     if (path === undefined || !changes?.mergedPaths.includes(path))
       return yield* Effect.fail(failure)
     // The database stores the rejection under `idempotencyKey`, so the next update needs its own key. A
@@ -93,8 +93,8 @@ export const make = <E>(
     return Effect.flatMap(
       // A `get` cannot fail with the query and cursor errors of `ReadError`.
       readStored as Effect.Effect<Effect.Success<typeof readStored>, WriteError | E>,
-      (before) => {
-        const hints = { stored: Option.getOrUndefined(before)?.document }
+      (found) => {
+        const hints = { stored: Option.getOrUndefined(found)?.document }
         return write(document, difference(declaredFields!, document, hints), options, hints)
       }
     )
@@ -108,5 +108,6 @@ export const make = <E>(
 const nonObjectPath = ({ issue, path }: InvalidDocument): string | undefined => {
   if (issue === "a value that has no fields") return path
   if (issue !== "a name, where an array has numbers") return undefined
+  // Here `path` ends with the field's name, so the array is its parent.
   return path.slice(0, path.lastIndexOf("."))
 }

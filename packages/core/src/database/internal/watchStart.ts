@@ -19,7 +19,7 @@ type Read<E> = (
   ...args: Parameters<Documents<E>["read"]>
 ) => Effect.Effect<SnapshotPage, ReadError | E>
 
-/** Where the changes after a snapshot begin. */
+/** The version of a snapshot, with its log id if known. The changes begin after it. */
 type StartPosition = Exclude<WatchPoll["after"], ResumeToken | undefined>
 
 /**

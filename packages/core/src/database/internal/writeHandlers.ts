@@ -18,8 +18,8 @@ export const writeOptions = {
 } as const
 
 /**
- * The idempotency key as the caller sent it. If the server has prefixed `idempotencyKey` with the caller's
- * identity, `sent` holds the original.
+ * The idempotency key as the caller sent it. The server may have prefixed `idempotencyKey` with the caller's
+ * identity, but the database keeps the keys of different callers apart itself.
  */
 const unprefixedKey = Effect.map(CurrentRequest, ({ idempotencyKey, sent }) =>
   sent === undefined ? idempotencyKey : sent.key
@@ -48,7 +48,7 @@ export const makeWriteHandlers = ({
       openSession(sessionId, timeout)
     ).pipe(
       Effect.tapErrorTag("Unavailable", redirectUnavailable),
-      // Without a session id, a retry at worst leaves an unused session.
+      // A retry is safe even without a session id: at worst it leaves an unused session.
       Effect.tapErrorTag("Ambiguous", () => redirectAmbiguous)
     ),
   executeAll: Effect.fnUntraced(
@@ -56,10 +56,10 @@ export const makeWriteHandlers = ({
       const results = yield* executeAll(commands, yield* timeLeft)
       const outcomes = results.map(Result.merge)
       const unavailable = outcomes.find((outcome) => outcome._tag === "Unavailable")
-      // A redirect makes the client retry on another node, which deduplicates the writes that ran here.
       const mayHaveTakenEffect = outcomes.some(
         ({ _tag }) => _tag === "Written" || _tag === "Ambiguous"
       )
+      // A redirect ends this handler. The client retries on another node, which deduplicates the writes.
       if (unavailable !== undefined) yield* redirectUnavailable(unavailable, mayHaveTakenEffect)
       if (outcomes.some(({ _tag }) => _tag === "Ambiguous")) yield* redirectAmbiguous
       return outcomes

@@ -32,7 +32,7 @@ type VaultEffect<A> = Effect.Effect<
 export class Vault extends Context.Service<
   Vault,
   {
-    /** `grant` is the associated data, so the share decrypts for that grant only. */
+    /** The grant's id is the associated data, so the share decrypts for that grant only. */
     readonly seal: (grant: GrantId, share: Uint8Array) => VaultEffect<SealedShare>
     /** Returns `None` if the current cloud key cannot decrypt the share. */
     readonly unseal: (grant: GrantId, share: SealedShare) => VaultEffect<Option.Option<Uint8Array>>
@@ -50,9 +50,9 @@ const make = Effect.gen(function* () {
   /** The data keys that this node has decrypted, by id. */
   const dataKeys = new Map<string, Uint8Array>()
 
-  const sealDataKey = (_id: string, key: Uint8Array) =>
+  const sealDataKey = (_id: string, dataKey: Uint8Array) =>
     Effect.map(
-      Effect.forEach(masterKeys, (masterKey) => seal(masterKey, _id, key)),
+      Effect.forEach(masterKeys, (masterKey) => seal(masterKey, _id, dataKey)),
       (sealed) => ({ _id, sealed })
     )
 
@@ -60,11 +60,11 @@ const make = Effect.gen(function* () {
     const attempts = masterKeys.flatMap((masterKey) =>
       sealed.map((ciphertext) => unseal(masterKey, _id, ciphertext))
     )
-    const key = yield* Effect.option(Effect.firstSuccessOf(attempts))
-    if (Option.isSome(key)) dataKeys.set(_id, key.value)
+    const dataKey = yield* Effect.option(Effect.firstSuccessOf(attempts))
+    if (Option.isSome(dataKey)) dataKeys.set(_id, dataKey.value)
   })
 
-  /** Loads each stored data key that a master key decrypts. Returns the number of all stored keys. */
+  /** Loads each stored data key that a master key decrypts. Returns the number of keys, decrypted or not. */
   const loadKeys = Effect.flatMap(storedKeys.read(), ({ found }) =>
     Effect.as(
       Effect.forEach(found, (stored) => loadKey(stored.document)),
@@ -86,7 +86,7 @@ const make = Effect.gen(function* () {
   const resealKeys = Effect.gen(function* () {
     yield* awaitCollections
     yield* loadKeys
-    for (const [id, key] of dataKeys) yield* storedKeys.replace(yield* sealDataKey(id, key))
+    for (const [id, dataKey] of dataKeys) yield* storedKeys.replace(yield* sealDataKey(id, dataKey))
   })
   yield* Effect.forkScoped(Effect.retry(resealKeys, Schedule.spaced("1 second")))
 

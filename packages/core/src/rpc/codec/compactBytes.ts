@@ -39,8 +39,8 @@ const inPlaceLengthMax = 4096
 /**
  * Messages are written one after the other into a slab of this size, and each is returned as a view of it:
  * creating a view takes a tenth of the time of allocating an array. The price is that a small message keeps
- * its whole slab in memory, which is why the slab is small. A message larger than a slab has a buffer of its
- * own, up to twice its size.
+ * its whole slab in memory, which is why the slab is small. A message that needs more than a slab gets a
+ * buffer of its own.
  */
 const slabBytes = 16 * 1024
 
@@ -82,9 +82,9 @@ export class Writer {
   /** The offset of the current message in `#bytes`. */
   #start = 0
   #position = 0
-  /** The current block of characters, and the full blocks. `finish` writes them after the values. */
+  /** The characters of the strings so far. `finish` writes them after the values. */
   #block = ""
-  #blocks: Array<string> = []
+  #earlierBlocks: Array<string> = []
 
   byte(value: number): void {
     const position = this.#reserve(1)
@@ -127,7 +127,7 @@ export class Writer {
       blockLength > 0 &&
       (blockLength + value.length > sharedBlockLengthMax || isLowSurrogate(value.charCodeAt(0)))
     ) {
-      this.#blocks.push(this.#block)
+      this.#earlierBlocks.push(this.#block)
       this.#block = value
     } else this.#block += value
   }
@@ -153,15 +153,15 @@ export class Writer {
   reset(): void {
     this.#position = this.#start
     this.#block = ""
-    this.#blocks = []
+    this.#earlierBlocks = []
   }
 
   #writeBlocks(): void {
     this.#writeBlock(this.#block)
     this.#block = ""
-    if (this.#blocks.length === 0) return
-    for (const block of this.#blocks.toReversed()) this.#writeBlock(block)
-    this.#blocks = []
+    if (this.#earlierBlocks.length === 0) return
+    for (const block of this.#earlierBlocks.toReversed()) this.#writeBlock(block)
+    this.#earlierBlocks = []
   }
 
   #writeBlock(block: string): void {
@@ -198,18 +198,18 @@ export class Writer {
 
   /** Ensures capacity for `size` more bytes, and returns the write position. May replace `#bytes`. */
   #reserve(size: number): number {
-    if (this.#position + size > this.#bytes.length) this.#grow(size)
+    if (this.#position + size > this.#bytes.length) this.#moveToNewBuffer(size)
     return this.#position
   }
 
-  #grow(size: number): void {
+  #moveToNewBuffer(size: number): void {
     const written = this.#bytes.subarray(this.#start, this.#position)
     const needed = written.length + size
-    const larger = new Uint8Array(
+    const bytes = new Uint8Array(
       needed <= slabBytes ? slabBytes : Math.max(2 * written.length, needed + slabBytes)
     )
-    larger.set(written)
-    this.#replaceBuffer(larger)
+    bytes.set(written)
+    this.#replaceBuffer(bytes)
     this.#position = written.length
   }
 
@@ -221,7 +221,7 @@ export class Writer {
   }
 }
 
-/** Creating a `DataView` per message would cost more than copying the bytes. */
+/** Copying a float's bytes here costs less than creating a `DataView` for each message. */
 const floatScratch = new DataView(new ArrayBuffer(8))
 
 const int32At = (bytes: Uint8Array, position: number): number =>
@@ -294,7 +294,7 @@ export class Reader {
     return this.#bytes.subarray(from, from + length)
   }
 
-  /** Fails if bytes are left. */
+  /** Fails if bytes or characters are left unread. */
   end(): void {
     if (this.#position !== this.#end || this.#blockPosition !== this.#block.length) fail()
   }

@@ -41,7 +41,7 @@ export interface Forwarder {
     payload: never,
     user: User,
     options: CallOptions,
-    /** Returns the user as of the connection's latest authentication. */
+    /** Differs from `user` if the connection has authenticated again since the request arrived. */
     latestUser: () => User
   ) => Effect.Effect<unknown, unknown>
 }
@@ -129,7 +129,10 @@ const transactionForwarders = (
 
 const isWriteError: (error: unknown) => boolean = Schema.is(WriteError)
 
-/** On this error the client retries, or reports the unknown outcome with its own idempotency key. */
+/**
+ * On this error the client retries, or reports the unknown outcome with its own idempotency key. The two
+ * fields are placeholders.
+ */
 const failWithUnknownOutcome = () =>
   Effect.fail(new UnknownOutcome({ service: "a write", node: "a node" }))
 
@@ -151,8 +154,8 @@ const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder>
         })
       )
     const { operation, sender } = decoded.command
-    const key = `session/${sender.session}/${sender.seq}`
-    return write(operation, user, { ...options, idempotencyKey: scopedKey(user, key) })
+    const commandKey = `session/${sender.session}/${sender.seq}`
+    return write(operation, user, { ...options, idempotencyKey: scopedKey(user, commandKey) })
   }
   const execute: Forwarder["forward"] = (
     { operation }: Service.Payload<typeof Execute>,
@@ -170,10 +173,14 @@ const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder>
       { concurrency: 32 }
     )
     // A `WriteError` is the result of one command. Any other error fails the whole request.
-    const failed = results.filter(Result.isFailure).find(({ failure }) => !isWriteError(failure))
-    if (failed === undefined) return results.map(Result.merge)
+    const requestFailure = results
+      .filter(Result.isFailure)
+      .find(({ failure }) => !isWriteError(failure))
+    if (requestFailure === undefined) return results.map(Result.merge)
     // With several commands, the others may have taken effect.
-    return yield* commands.length === 1 ? Effect.fail(failed.failure) : failWithUnknownOutcome()
+    return yield* commands.length === 1
+      ? Effect.fail(requestFailure.failure)
+      : failWithUnknownOutcome()
   })
   return [
     {

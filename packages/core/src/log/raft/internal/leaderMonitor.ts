@@ -39,13 +39,13 @@ export class LeaderMonitor {
     if (this.change.update(leader) && leader !== undefined) this.failureDetector.reset()
   }
 
-  /** Returns true if `peer` is the leader and is now considered dead. */
+  /** Returns true if `peer` is the leader, and this failure is the one that declares it dead. */
   onSendFailed(peer: IncarnationId): boolean {
     const { id, nowMs, view } = this.#options
     if (peer !== this.#remoteLeader) return false
-    const others = view.configuration.voters.filter((voter) => voter !== peer)
+    const survivors = view.configuration.voters.filter((voter) => voter !== peer)
     // Voters campaign in this order. A learner gets -1, which is harmless: Raft does not let it campaign.
-    const rank = others.indexOf(id)
+    const rank = survivors.indexOf(id)
     return this.failureDetector.onSendFailed(nowMs(), rank)
   }
 
@@ -104,17 +104,14 @@ const campaignTicks = 10
  */
 export class LeaderFailureDetector {
   /** The time of the first failed send since `reset`. */
-  #failedSinceMs: number | undefined = undefined
-  /**
-   * Ticks since this node was due to start campaigning; negative before that. Undefined until the leader is
-   * declared dead.
-   */
-  #ticks: number | undefined = undefined
+  #failingSinceMs: number | undefined = undefined
+  /** Negative until this node is due to campaign. Undefined until the leader is declared dead. */
+  #ticksSinceDue: number | undefined = undefined
 
   /** Called when a message from the leader arrives, or a new leader is elected. */
   reset(): void {
-    this.#failedSinceMs = undefined
-    this.#ticks = undefined
+    this.#failingSinceMs = undefined
+    this.#ticksSinceDue = undefined
   }
 
   /**
@@ -122,17 +119,19 @@ export class LeaderFailureDetector {
    * voters that campaign before this one.
    */
   onSendFailed(nowMs: number, rank: number): boolean {
-    this.#failedSinceMs ??= nowMs
-    if (this.#ticks !== undefined || nowMs - this.#failedSinceMs < deadAfterMs) return false
-    this.#ticks = -rank * staggerTicks
+    this.#failingSinceMs ??= nowMs
+    if (this.#ticksSinceDue !== undefined || nowMs - this.#failingSinceMs < deadAfterMs)
+      return false
+    this.#ticksSinceDue = -rank * staggerTicks
     return true
   }
 
   /** Advances one tick, and returns whether this node should campaign now. */
   tick(role: Role): boolean {
-    if (this.#ticks === undefined) return false
-    const ticks = this.#ticks++
-    // A candidate retries only once: votes wait for disk syncs, and a new campaign invalidates them.
+    if (this.#ticksSinceDue === undefined) return false
+    const ticks = this.#ticksSinceDue++
+    // A candidate has passed the pre-vote. It retries only once: real votes wait for disk syncs, and a new
+    // campaign invalidates them.
     return role === "candidate" ? ticks === splitVoteTicks : ticks >= 0 && ticks < campaignTicks
   }
 }
