@@ -22,17 +22,17 @@ export const summarize = (
   file: string,
   { cluster, collections, digest, time, version }: Backup.Backup
 ) => {
-  const lastEntry = new Date(time).toISOString()
+  const lastEntryTime = new Date(time).toISOString()
   return {
     json: {
       file,
       cluster,
       version,
       digest,
-      lastEntry,
+      lastEntry: lastEntryTime,
       collections: collections.map(({ count, name }) => ({ name, documents: count }))
     },
-    text: `${plural(countDocuments(collections), "document")} in ${plural(collections.length, "collection")}, version ${formatNumber(version)} of ${lastEntry}, digest ${digest}`
+    text: `${plural(countDocuments(collections), "document")} in ${plural(collections.length, "collection")}, version ${formatNumber(version)} of ${lastEntryTime}, digest ${digest}`
   }
 }
 
@@ -50,11 +50,13 @@ export const backup = Command.make(
     force
   },
   Effect.fnUntraced(function* ({ file, force, node }) {
-    if (file === "-" && (yield* StandardStreams).stdout.isTTY)
+    const isStdout = file === "-"
+    if (isStdout && (yield* StandardStreams).stdout.isTTY)
       return yield* failCommand("the backup would go to this terminal; name a file, or use a pipe")
     const bytes = (yield* Client).stream(TakeBackup, {}, yield* atNode(node))
     const saved = yield* save(bytes, file, force).pipe(
-      Effect.retry({ times: 2, while: ({ _tag }) => file !== "-" && _tag === "StreamBroken" }),
+      // A retry starts from the first byte, and standard output cannot be rewound.
+      Effect.retry({ times: 2, while: ({ _tag }) => !isStdout && _tag === "StreamBroken" }),
       Effect.catchTags({
         Unavailable: ({ reason }) =>
           failCommand(
@@ -65,7 +67,7 @@ export const backup = Command.make(
       })
     )
     const { json, text } = summarize(file, saved)
-    yield* report(json, `saved and verified ${text}`, file === "-" ? warn : print)
+    yield* report(json, `saved and verified ${text}`, isStdout ? warn : print)
   })
 ).pipe(
   describe(
@@ -92,7 +94,8 @@ export const restore = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ all, check, data, file, names, newName, ...options }) {
-    if ([check, data !== undefined, all, names.length > 0].filter(Boolean).length !== 1)
+    const modes = [check, data !== undefined, all, names.length > 0]
+    if (modes.filter(Boolean).length !== 1)
       return yield* failCommand(
         "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
       )
@@ -130,7 +133,7 @@ export const restore = Command.make(
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
     const selected = collections.filter(({ name }) => all || names.includes(name))
     yield* restoreIntoRunningCloud(
-      selected.map((one) => ({ ...one, name: newName ?? one.name })),
+      selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
       options
     )
   })
@@ -162,7 +165,8 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
     return yield* failCommand(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
-  return yield* Files.writeTo(path.join(folder, backupName), false, (write) =>
+  const mayOverwrite = false
+  return yield* Files.writeTo(path.join(folder, backupName), mayOverwrite, (write) =>
     Backup.read(Stream.tap(bytes, write), Files.inputNameOf(sourceFile))
   )
 })
@@ -178,6 +182,7 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     ),
     Effect.scoped,
     Effect.catchTags({
+      // The cloud already has documents, and no flag says what to do with them.
       BackupError: ({ message }) =>
         failCommand(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
       AddAllFailed: ({ reason }) =>

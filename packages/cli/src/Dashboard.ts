@@ -17,7 +17,10 @@ export const listenFlag = textFlag(
   "Where the dashboard listens. Default 127.0.0.1:7300"
 )
 
-/** Returns the URL of the page. Imports the dashboard lazily, so that other commands start faster. */
+/**
+ * Serves the page until the scope closes, and returns its URL. Imports the dashboard lazily, so that other
+ * commands start faster.
+ */
 export const serveDashboard = (options: DashboardOptions) =>
   Effect.gen(function* () {
     const { Dashboard } = yield* Effect.promise(() => import("@distri/dashboard"))

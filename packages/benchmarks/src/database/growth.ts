@@ -12,19 +12,23 @@ import { selectSizedTask } from "./task.ts"
 const updateById = { _tag: "UpdateDocument", collection: "people" } as const
 const updateByFilter = { _tag: "UpdateDocuments", collection: "people" } as const
 
-/** A task that applies one write per call. `make` gets a random id, the call count and the current state. */
+/** A task that applies one write per call. `id` is that of a random document. */
 const writeTask =
-  (make: (id: string, count: number, state: State) => Operation) =>
+  (makeOperation: (id: string, callCount: number, state: State) => Operation) =>
   (state: State, size: number) => {
     let current = state
-    let count = 0
+    let callCount = 0
     return () =>
-      (current = applyOperation(current, make(idOf(randomBelow(size)), ++count, current)))
+      (current = applyOperation(
+        current,
+        makeOperation(idOf(randomBelow(size)), ++callCount, current)
+      ))
   }
 
 /** Each task returns the operation to measure on a state of `size` documents. */
 const tasks: Readonly<Record<string, (state: State, size: number) => () => unknown>> = {
   get: (state, size) => () => get(state, "people", idOf(randomBelow(size))),
+  // Each city has 10 documents.
   find: (state, size) => () =>
     readFirstPage(state, { city: `city ${randomBelow(Math.ceil(size / 10))}` }),
   page: (state) => () => readFirstPage(state, { age: { $gte: 18, $lt: 65 } }),
@@ -38,27 +42,27 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
       current = applyOperation(current, { _tag: "AddDocument", collection: "people", document })
     }
   },
-  update: writeTask((id, count) => ({ ...updateById, id, set: { age: count } })),
+  update: writeTask((id, callCount) => ({ ...updateById, id, set: { age: callCount } })),
   // A conditional update.
   guard: writeTask((id) => ({ ...updateById, id, inc: { age: 1 }, if: { age: { $gte: 0 } } })),
   push: writeTask((id) => ({ ...updateById, id, push: { tags: { $each: [id], $slice: -5 } } })),
   // As in a job queue: returns the first document by age, and moves it to the end.
-  take: writeTask((_, count) => ({
+  take: writeTask((_, callCount) => ({
     ...updateByFilter,
     filter: {},
     sort: [["age", 1]],
     limit: 1,
-    set: { age: 100 + count },
+    set: { age: 100 + callCount },
     returning: "after"
   })),
-  updateAll: writeTask((id, count) => ({
+  updateAll: writeTask((id, callCount) => ({
     ...updateByFilter,
     filter: { _id: { $gte: id } },
     limit: 10,
-    set: { age: count }
+    set: { age: callCount }
   })),
   // Reads one document in a preview (a dry run), then commits an update if that read's hash is unchanged.
-  transaction: writeTask((id, count, state) => {
+  transaction: writeTask((id, callCount, state) => {
     const read = { collection: "people", filter: { _id: id } }
     const nowMs = 0
     const noWrites = { _tag: "Batch", operations: [] } as const
@@ -66,7 +70,7 @@ const tasks: Readonly<Record<string, (state: State, size: number) => () => unkno
     return {
       _tag: "Batch",
       reads: [{ ...read, position: 0, hash }],
-      operations: [{ ...updateById, id, set: { age: count } }]
+      operations: [{ ...updateById, id, set: { age: callCount } }]
     }
   })
 }

@@ -10,13 +10,14 @@ export interface Options {
 
 type Side = "client" | "server"
 
+/** One percent of a core is 10,000 µs of CPU time per second. */
 const percentOfCore = (cpuUs: number, seconds: number) => cpuUs / seconds / 10_000
 
 const cpuPercent = (name: string, side: Side): Metric => ({
   name: `${name}, % of a core`,
   compute: (run: MeasuredRun) => percentOfCore(run[side].cpuUs, run.seconds)
 })
-/** The idle contender reports its number of clients as `operations`. */
+/** CPU time per second, divided by the number of clients, which the contender reports as `operations`. */
 const cpuUsPerClientSecond = (name: string, side: Side): Metric => ({
   name: `${name}, us/s each`,
   compute: (run: MeasuredRun) => run[side].cpuUs / run.seconds / run.operations

@@ -14,8 +14,8 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
  * - `received`: requests for the application's services and the database, counted on the node that got them.
  * - `accepted`: the admitted requests. `refused`: the rejected ones, by reason.
  * - `completed`: ended with a result or a typed error. `failed`: ended in a defect or at the deadline.
- * - `cancelled`: cancelled by the caller. `handedBack`: not started when the node began to drain, so the
- *   client was told to try another node.
+ * - `cancelled`: cancelled by the caller. `handedBack`: queued requests and long polls that a drain ended,
+ *   so that the client tries another node.
  * - `outages`: how often the node stopped being `ready`, other than to drain.
  * - `taskTimeMs`: handler time of the completed requests.
  *
@@ -25,12 +25,12 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
 export class Stats extends Schema.Class<Stats>("Stats")({
   node: NodeId,
   address: Schema.String,
-  /** The start time of the process, in ms. Unlike a member's incarnation, it changes at every restart. */
+  /** The start time of the process, in ms. Unrelated to the incarnation in a member's id. */
   incarnation: Schema.Number,
   /** The version of Distri that the node runs. */
   release: Schema.String,
   state: NodeState,
-  /** This node's role in the log. `leader`, `term` and `voters` are also this node's view. */
+  /** This node's role in the log. Like `leader`, `term` and `voters`, it is what this node last knew. */
   role: LogRole,
   /** Absent while this node knows no leader. */
   leader: Schema.optionalKey(Schema.String),
@@ -55,7 +55,10 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   taskTimeMs: Schema.Number,
   /** Open connections of clients. */
   connections: Schema.Number,
-  /** The requests completed since the node started, and their handler times. Omits `always` services. */
+  /**
+   * The requests completed since the node started, and their handler times. Omits the services with the
+   * option `always`, such as `Stats` itself.
+   */
   services: Schema.Array(
     Schema.Struct({
       name: Schema.String,
@@ -137,7 +140,7 @@ export const rate = (
  * @since 0.1.0
  */
 export const render = (stats: Stats): string => {
-  const average = stats.completed === 0 ? 0 : stats.taskTimeMs / stats.completed
+  const averageMs = stats.completed === 0 ? 0 : stats.taskTimeMs / stats.completed
   const refusals = Object.entries(stats.refused)
     .map(([reason, count]) => `${count} ${reason}`)
     .join(", ")
@@ -149,7 +152,7 @@ export const render = (stats: Stats): string => {
     ["Server Fails", `${stats.outages} outages, ${stats.failed} failed tasks`],
     ["Cancelled / Handed Back", `${stats.cancelled} / ${stats.handedBack}`],
     ["Total Task Time", `${(stats.taskTimeMs / 1000).toFixed(2)} s`],
-    ["Avg Completion Time", `${average.toFixed(2)} ms`],
+    ["Avg Completion Time", `${averageMs.toFixed(2)} ms`],
     ...stats.services
       .filter(({ completed }) => completed > 0)
       .map(
@@ -182,9 +185,9 @@ const describeVoters = (stats: Stats): string => {
   return `none: ${reason}`
 }
 
-const describeFaultTolerance = (faultTolerance: number): string =>
-  faultTolerance < 0
+const describeFaultTolerance = (survives: number): string =>
+  survives < 0
     ? "too few of them answer: writes wait"
-    : faultTolerance === 0
+    : survives === 0
       ? "none of them may be lost"
-      : `${faultTolerance} of them may be lost`
+      : `${survives} of them may be lost`

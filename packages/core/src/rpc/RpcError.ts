@@ -38,7 +38,7 @@ export class Overloaded extends Schema.TaggedError<Overloaded>()("Overloaded", {
 }
 
 /**
- * The node is shutting down. The request did not start; any other node may serve it.
+ * The node is shutting down. The request did not start, or is a long poll; any other node may serve it.
  *
  * @category errors
  * @since 0.1.0
@@ -65,8 +65,8 @@ export class NotReady extends Schema.TaggedError<NotReady>()("NotReady", {
   started: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
-    const ran = this.started === true ? "; the request may have taken effect" : ""
-    return `${this.node} is not ready (${this.state})${ran}`
+    const caveat = this.started === true ? "; the request may have taken effect" : ""
+    return `${this.node} is not ready (${this.state})${caveat}`
   }
 }
 
@@ -104,9 +104,9 @@ export class NotAuthorized extends Schema.TaggedError<NotAuthorized>()("NotAutho
 }
 
 /**
- * The two sides are incompatible. `what` names the difference: the protocol, the cloud name, the kind of a
- * service (whether and which way it streams), or a path in its schemas. If `started` is true, the handler
- * ran, and a result, error or stream item did not match the schema of the side that received it.
+ * The two sides are incompatible. `what` names the difference, such as `protocol`, `cloud` (its name),
+ * `the kind of <service>` (whether and which way it streams), or a path in a service's schemas. If `started`
+ * is true, the handler ran, and a result, error or stream item did not match the receiver's schema.
  *
  * @category errors
  * @since 0.1.0
@@ -128,7 +128,8 @@ const adviceFor = (what: string): string => {
   if (what === "cloud") return "give both sides the same cloud name (cluster)"
   if (what.startsWith("the kind"))
     return "call it as the other side defines it: when calling by name, pass an input stream as the data, and read an output stream with streamData"
-  return /^(payload|input|result|error)/.test(what)
+  const isSchemaPath = /^(payload|input|result|error)/.test(what)
+  return isSchemaPath
     ? "upgrade the older side, or change the schema so that both fit (distri compat compares two releases)"
     : "run the same release on both sides"
 }

@@ -6,7 +6,7 @@
  *
  *   client                                     node
  *   Request (head, body up to 64 KiB)   -->
- *                                       <--    Proceed      admits a larger body; Chunks may be sent first
+ *                                       <--    Proceed      admits a larger body; Chunks may precede it
  *   Chunk ...                           -->
  *                                       <--    Reply (head, first part of the body), Chunk ...
  *   Items, Credit, End                  <->                 items and flow control of a stream: `Duplex.ts`
@@ -32,14 +32,13 @@ import { UpdateInfo } from "./UpdateInfo.ts"
 import { invariant } from "../invariant.ts"
 import { crc32 } from "../crc32.ts"
 import { binaryCodec, type HeadCodec, LoadHead, type ReplyHead, type RequestHead } from "./Head.ts"
-import * as Bytes from "./internal/headBytes.ts"
+import * as HeadBytes from "./internal/headBytes.ts"
 import type { Amount } from "./pure/Window.ts"
 import * as Effect from "effect/Effect"
 import type { FrameHandler } from "../transport/Transport.ts"
 
 export * from "./Head.ts"
 
-const ProbeHead = Schema.Struct({ service: Schema.String })
 /**
  * @category models
  * @since 0.1.0
@@ -117,7 +116,7 @@ const headMaxBytes = 0xffff
 const ageMaxMs = 0xffffffff
 const empty = new Uint8Array()
 
-const probeCodec = binaryCodec(ProbeHead)
+const probeCodec = binaryCodec(Schema.Struct({ service: Schema.String }))
 const loadCodec = binaryCodec(LoadHead)
 const infoCodec = binaryCodec(UpdateInfo)
 
@@ -139,8 +138,8 @@ const encodePrefixAndHead = (
   return out
 }
 
-/** The shared output buffer of `writeRequest` and `writeReply`. Copy the bytes before the next write. */
-export const headBuffer = Bytes.buffer
+/** The output of `writeRequest` and `writeReply`. Any `write` or `encode` function may overwrite it. */
+export const headBuffer = HeadBytes.buffer
 
 /** Writes the prefix before the head that ends at offset `end` of `headBuffer`. Returns `end`. */
 const writePrefix = (kind: number, id: number, end: number): number => {
@@ -182,7 +181,7 @@ const encodeNumbersAsHead = (
   id: number,
   ...numbers: ReadonlyArray<number>
 ) => {
-  const end = numbers.reduce((at, number) => Bytes.writeNumber(at, number), prefixBytes)
+  const end = numbers.reduce((at, number) => HeadBytes.writeNumber(at, number), prefixBytes)
   return headBuffer.slice(0, writePrefix(kinds.indexOf(kind) + 1, id, end))
 }
 /** The encoded stream items follow as the body. */
@@ -237,7 +236,7 @@ const decodeInfo = (body: Uint8Array): Result.Result<UpdateInfo, MalformedFrame>
   )
 }
 
-/** Reads the request id from a Chunk frame's prefix. For other frames returns 0, which is no request's id. */
+/** Reads the request id from the prefix of a Chunk, which has no head. Otherwise returns 0, an unused id. */
 export const chunkRequestId = (prefix: Uint8Array): number =>
   prefix[0] === chunkKind && prefix[5] === 0 && prefix[6] === 0
     ? ((prefix[1]! << 24) | (prefix[2]! << 16) | (prefix[3]! << 8) | prefix[4]!) >>> 0
@@ -256,19 +255,19 @@ export const decode = (
   // Faster than `subarray`, which looks up the species constructor on every call.
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + headEnd, bytes.length - headEnd)
   if (kind === "Request" || kind === "Reply" || kind === "Items" || kind === "Credit") {
-    Bytes.setInput(bytes, prefixBytes, headEnd)
+    HeadBytes.setInput(bytes, prefixBytes, headEnd)
     try {
-      return Result.succeed(decodeFromInput(headCodec, kind, id, body))
+      return Result.succeed(decodeWithHeadBytes(headCodec, kind, id, body))
     } catch (error) {
-      return failMalformed(Bytes.issueOf(error))
+      return failMalformed(HeadBytes.issueOf(error))
     }
   }
   const head = bytes.subarray(prefixBytes, headEnd)
   switch (kind) {
     case "Probe":
-      return toMessage(probeCodec.decode(head), ({ service }) => ({ _tag: kind, id, service }))
+      return mapDecodedHead(probeCodec.decode(head), ({ service }) => ({ _tag: kind, id, service }))
     case "Load":
-      return toMessage(loadCodec.decode(head), (head) => ({ _tag: kind, id, head }))
+      return mapDecodedHead(loadCodec.decode(head), (head) => ({ _tag: kind, id, head }))
     case "Node":
       return Result.map(decodeInfo(body), (info) => ({ _tag: kind, info, ageMs: id }))
     case "Log":
@@ -284,8 +283,8 @@ export const decode = (
   }
 }
 
-/** Decodes a frame whose head was passed to `Bytes.setInput`. Throws if the head is malformed. */
-const decodeFromInput = (
+/** Decodes a frame whose head was passed to `HeadBytes.setInput`. Throws if the head is malformed. */
+const decodeWithHeadBytes = (
   headCodec: HeadCodec,
   _tag: "Request" | "Reply" | "Items" | "Credit",
   id: number,
@@ -297,15 +296,15 @@ const decodeFromInput = (
     case "Reply":
       return { _tag, id, head: headCodec.readReply(), body }
     case "Items":
-      return { _tag, id, items: Bytes.readNumber(), body }
+      return { _tag, id, items: HeadBytes.readNumber(), body }
     case "Credit":
-      return { _tag, id, items: Bytes.readNumber(), bytes: Bytes.readNumber() }
+      return { _tag, id, items: HeadBytes.readNumber(), bytes: HeadBytes.readNumber() }
   }
 }
 
 const failMalformed = (issue: string) => Result.fail(new MalformedFrame({ issue }))
 
-const toMessage = <A>(
+const mapDecodedHead = <A>(
   decoded: Result.Result<A, { readonly message: string }>,
   f: (head: A) => Message
 ): Result.Result<Message, MalformedFrame> =>

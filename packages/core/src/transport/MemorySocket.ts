@@ -11,6 +11,7 @@ import * as Latch from "effect/Latch"
 import * as Socket from "effect/socket/Socket"
 
 const segmentMaxBytes = 16 * 1024
+/** While more bytes than this are unread, a write completes only after the next read. */
 const unreadMaxBytes = 64 * 1024
 
 /**
@@ -116,7 +117,7 @@ const makeSocket = (incoming: Pipe, outgoing: Pipe, reset: Effect.Effect<void>):
     reader: Effect.acquireRelease(Effect.succeed(reader), () =>
       Effect.sync(() => {
         outgoing.end()
-        // Once the reader is closed, further writes by the other side fail.
+        // Drops the unread bytes, and makes further writes by the other side fail.
         incoming.reset()
       })
     ),

@@ -1,9 +1,9 @@
 /**
  * The limits of a transport. A layer reads them once, when it is built.
  *
- * Together they bound the memory of a listener: it has at most `ConnectionsMax` connections. Each buffers
- * `OutgoingMaxBytes` or one longer frame for sending, and one incomplete frame for receiving. The buffer of
- * that frame is at most eight times the bytes received so far (`growthFactor` in `pure/Framing.ts`).
+ * Together they bound the memory of a listener: it has at most `ConnectionsMax` connections. For sending,
+ * each buffers up to `OutgoingMaxBytes`, or one longer frame. For receiving, it buffers one incomplete frame,
+ * in at most eight times the bytes received so far (`growthFactor` in `pure/Framing.ts`).
  */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"

@@ -27,13 +27,13 @@ const readOnlyRow = accordion(() => ({
   ]
 }))
 
-/** The minimum top of the sparklines' scale, in calls per second. */
-const scaleMin = 10
+/** The sparklines' scale reaches at least this many calls per second. */
+const scaleTopMin = 10
 
 export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
   const scale = scaleOf(
     services.map(({ calls }) => calls),
-    scaleMin
+    scaleTopMin
   )
   const rows = services.flatMap((service) => {
     const { calls: callRates, isBuiltIn, name, p50Ms, p99Ms, versions: versionCount } = service
@@ -67,7 +67,7 @@ class CallPanel implements Panel {
   #isRepeating = false
   #progress = ""
   #replyView: View
-  #error: string | undefined
+  #lastError: string | undefined
   #downloadUrl = ""
 
   constructor(service: string, closeSignal: AbortSignal) {
@@ -91,19 +91,21 @@ class CallPanel implements Panel {
         h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
         this.#isRepeating && button("Stop", () => (this.#isRepeating = false))
       ),
+      // Screen readers announce each change of a `status`, which is too often while calls repeat.
       h("p", { role: this.#isRepeating ? undefined : "status" }, this.#progress),
       this.#replyView,
-      errorMessage(this.#error)
+      errorMessage(this.#lastError)
     ]
   }
 
   async #submit(data: FormData) {
     if (this.#isBusy) return
     const file = data.get("file") as File
-    const body = file.name ? file : data.get("payload")!
+    const hasChosenFile = file.name !== ""
+    const body = hasChosenFile ? file : data.get("payload")!
     this.#isBusy = true
     this.#isRepeating = data.has("repeat")
-    this.#replyView = this.#error = undefined
+    this.#replyView = this.#lastError = undefined
     this.#progress = "Calling…"
     let [succeeded, failed] = [0, 0]
     do {
@@ -125,7 +127,7 @@ class CallPanel implements Panel {
       this.#replyView = await this.#renderReply(await response.blob())
       return true
     } catch (error) {
-      this.#error = (error as Error).message
+      this.#lastError = (error as Error).message
       return false
     }
   }

@@ -41,23 +41,24 @@ export type Clauses = ReadonlyMap<string, PathConditions>
 export const none: Clauses = new Map()
 
 /** @category constructors */
-export const of = (node: Expression): Clauses => {
+export const of = (filter: Expression): Clauses => {
   const clauses = new Map<string, PathConditions>()
   const add = (path: string, test: Test) => {
     const conditions = addTest(clauses.get(path) ?? noConditions, test)
     if (conditions !== undefined) clauses.set(path, conditions)
   }
-  for (const each of node._tag === "And" ? node.nodes : [node]) {
-    if (each._tag !== "Field") continue
-    const { path, test } = each
-    if (test._tag !== "StartsWith" && test._tag !== "Contains") {
+  for (const conjunct of filter._tag === "And" ? filter.nodes : [filter]) {
+    if (conjunct._tag !== "Field") continue
+    const { path, test } = conjunct
+    const isTextSearch = test._tag === "StartsWith" || test._tag === "Contains"
+    if (!isTextSearch) {
       add(path.text, test)
       continue
     }
     if (test._tag === "StartsWith")
       add(`${path.text}.$folded`, { _tag: "Prefix", prefix: test.folded })
     // A prefix is a substring too, so the suffix index serves both searches. It cannot serve a search for "":
-    // an empty text matches that, but has no suffix.
+    // an empty text matches that, but has no suffix. `suffixAt` cuts the text to the indexed length.
     if (test.folded !== "")
       add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
   }

@@ -34,17 +34,18 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
   if (!hasFilter) {
     let runStep = () => countUnexpired(collection, state)
     const next = (): More | Counted => {
-      const work = runStep()
-      if (!Work.isPaused(work)) return { _tag: "Counted", count: work }
-      runStep = work.resume
+      const countOrPaused = runStep()
+      if (!Work.isPaused(countOrPaused)) return { _tag: "Counted", count: countOrPaused }
+      runStep = countOrPaused.resume
       return more
     }
     return { _tag: "Reader", next }
   }
   const { access, fallback } = plan(collection, search.clauses, Sort.byId)
-  // A multikey index (`multi`) can yield a document twice, so its scan keeps a set of seen ids. To bound that
-  // set, after `sortMax` matches the count starts again on `fallback`, which yields no duplicates.
-  const accessPlan = { access, fallback: access.index?.multi === true ? fallback : undefined }
+  // A multikey index can yield a document twice, so its scan keeps a set of seen ids. To bound that set,
+  // after `sortMax` matches the count starts again on `fallback`, which is in id order and needs no such set.
+  const isMultikey = access.index?.multi === true
+  const accessPlan = { access, fallback: isMultikey ? fallback : undefined }
   return new CountingReader(search, accessPlan, Sort.byId, ({ matched }) => ({
     _tag: "Counted",
     count: matched
@@ -54,8 +55,8 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
 /**
  * Runs the query, and returns its plan with the numbers of documents scanned and matched.
  *
- * If the plan needs an in-memory sort (`sorted` is false) and more than `sortMax` documents match, `explain`
- * still succeeds, but a read of the query is refused with `SortTooLarge`.
+ * If no index provides the sort order and more than `Limits.sortMax` documents match, `explain` still
+ * succeeds, but a read of the query is refused with `SortTooLarge`.
  *
  * @category constructors
  */

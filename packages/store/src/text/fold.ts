@@ -9,6 +9,8 @@ import { isAscii } from "../value/Text.ts"
 import * as Work from "../Work.ts"
 import { foldTable } from "./foldTable.ts"
 
+let replacements: ReadonlyMap<number, string> | undefined
+
 /** @category combinators */
 export const fold = (text: string): string => {
   // Reports the cost, so that a long scan can pause (see `Work.ts`).
@@ -29,8 +31,6 @@ export const fold = (text: string): string => {
   return folded + text.slice(copiedTo)
 }
 
-let replacements: ReadonlyMap<number, string> | undefined
-
 /** Parses `foldTable`, whose header describes the format, and adds the Hangul syllables. */
 const loadReplacements = () => {
   const loaded = new Map<number, string>()
@@ -41,7 +41,7 @@ const loadReplacements = () => {
     for (let offset = 0; first + offset <= last; offset += 1)
       loaded.set(first + offset, String.fromCodePoint(...codePoints.map((base) => base + offset)))
   }
-  // A Hangul syllable is an initial consonant, a vowel and an optional final consonant (Unicode §3.12).
+  // A Hangul syllable folds to its initial consonant, vowel and optional final consonant (Unicode §3.12).
   let syllable = 0xac00
   for (let initial = 0x1100; initial <= 0x1112; initial += 1)
     for (let vowel = 0x1161; vowel <= 0x1175; vowel += 1) {

@@ -1,8 +1,8 @@
 /**
  * Implements a client's writes and transactions as calls of the database services.
  *
- * An operation that language 1 cannot express (`requiresLatest`) goes to a `V2` service, which nodes of
- * earlier releases lack.
+ * The log's commands have a version, their language. An operation that language 1 cannot express
+ * (`requiresLatest`) goes to a `V2` service, which nodes of earlier releases lack.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -98,29 +98,30 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
 
   /**
-   * Queues the write at once. `prepared` is an operation whose documents have their ids. Falls back to
-   * `slowPath` if the session cannot issue a ticket without waiting, or has expired.
+   * Queues the write at once. Falls back to `slowPath` if the session cannot issue a ticket without waiting,
+   * or has expired.
    */
-  const fastPath = (prepared: UserOperation, timeout: Duration.Input) =>
+  const fastPath = (operationWithIds: UserOperation, timeout: Duration.Input) =>
     Effect.withFiber<Written, Failure>((fiber) => {
-      const refused = Validate.check(prepared)
+      const refused = Validate.check(operationWithIds)
       if (refused !== undefined) return refuse(refused)
       const request = Context.get(fiber.context, CurrentRequest)
       return Effect.callback((resume) => {
         const ticket = session.take()
-        if (ticket === undefined) return resume(slowPath(prepared, { timeout }))
+        if (ticket === undefined) return resume(slowPath(operationWithIds, { timeout }))
         const timeoutMs = cappedTimeoutMs(timeout, request)
         const deadlineMs = nowMs() + timeoutMs
-        // `release` returns true if the write did not run because its session had expired.
-        const onExit = (exit: WriteBatcher.WriteExit) =>
+        const onExit = (exit: WriteBatcher.WriteExit) => {
+          const hadSessionExpired = session.release(ticket, exit)
           resume(
-            session.release(ticket, exit)
-              ? slowPath(prepared, { timeout: Math.max(0, deadlineMs - nowMs()) })
+            hadSessionExpired
+              ? slowPath(operationWithIds, { timeout: Math.max(0, deadlineMs - nowMs()) })
               : exit
           )
+        }
         const key = WriteSession.keyOf(ticket)
-        const command = encode(prepared, ticket)
-        const cancel = batcherFor(prepared).enqueue(
+        const command = encode(operationWithIds, ticket)
+        const cancel = batcherFor(operationWithIds).enqueue(
           key,
           command,
           timeoutMs,
@@ -139,33 +140,33 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
     operation: UserOperation,
     { idempotencyKey, timeout = defaultTimeoutMs }: WriteOptions = {}
   ): Effect.fn.Return<Written, Failure> {
-    const prepared = yield* withIds(random, operation)
-    const refused = Validate.check(prepared)
+    const operationWithIds = yield* withIds(random, operation)
+    const refused = Validate.check(operationWithIds)
     if (refused !== undefined) return yield* refuse(refused)
-    // `session` passes no ticket if the database has too many sessions, or too many writes have followed
-    // one that is still pending.
+    // Calling `session` waits for a ticket. It passes none if the database has too many sessions, or too many
+    // writes have followed one that is still pending.
     if (idempotencyKey === undefined)
       return yield* session(timeout, (ticket, remaining) =>
         ticket === undefined
-          ? writeWithoutSession(prepared, { timeout: remaining })
-          : writeInSession(prepared, ticket, remaining)
+          ? writeWithoutSession(operationWithIds, { timeout: remaining })
+          : writeInSession(operationWithIds, ticket, remaining)
       )
     // A caller that retries after `UnknownOutcome` passes a key that encodes the first attempt's ticket.
     const ticket = WriteSession.ticketOf(idempotencyKey)
     return yield* ticket === undefined
-      ? writeWithoutSession(prepared, { timeout, idempotencyKey })
-      : writeInSession(prepared, ticket, timeout)
+      ? writeWithoutSession(operationWithIds, { timeout, idempotencyKey })
+      : writeInSession(operationWithIds, ticket, timeout)
   })
 
   return (operation: UserOperation, options: WriteOptions = {}) => {
     const { idempotencyKey, timeout = defaultTimeoutMs } = options
     // Only `slowPath` resends an operation in language 1 after an outdated node has refused it.
     if (idempotencyKey !== undefined || canDowngrade(operation)) return slowPath(operation, options)
-    const prepared = withIds(random, operation)
+    const addIds = withIds(random, operation)
     // If `withIds` has finished synchronously, skip the `flatMap`.
-    return Exit.isExit(prepared) && Exit.isSuccess(prepared)
-      ? fastPath(prepared.value as UserOperation, timeout)
-      : Effect.flatMap(prepared, (operation) => fastPath(operation, timeout))
+    return Exit.isExit(addIds) && Exit.isSuccess(addIds)
+      ? fastPath(addIds.value as UserOperation, timeout)
+      : Effect.flatMap(addIds, (operationWithIds) => fastPath(operationWithIds, timeout))
   }
 })
 

@@ -70,11 +70,11 @@ export const make =
     Stream.suspend(() => {
       const prepared = checkSkipAndLimit(skip, limit) ?? prepare(query)
       if (prepared._tag !== "Prepared") return Stream.fromEffect(reject(prepared))
-      if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLarge())
-      // One more than the maximum reveals a result that is too large.
-      const count = limit === undefined ? documentsMax + 1 : skip + limit
+      if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLargeError())
+      // Without a limit, one more than the maximum reveals a result that is too large.
+      const resultSize = limit === undefined ? documentsMax + 1 : skip + limit
       const follow = (readOptions: ReadOptions) =>
-        Stream.unwrap(followView(source, query, prepared, count, readOptions))
+        Stream.unwrap(followView(source, query, prepared, resultSize, readOptions))
       return follow(options).pipe(
         // Each time `follow` ends, read again. With `session` consistency, that read is never older than a
         // result that was already emitted.
@@ -85,23 +85,24 @@ export const make =
     })
 
 /**
- * Fills a view, and emits its first `count` matches as they change. The stream ends when the query must be
- * read again: the view has run out of spare documents, or the watch has missed changes.
+ * Fills a view, and emits its first `resultSize` matches as they change. The stream ends when the query must
+ * be read again: the view has run out of spare documents, or the watch has missed changes.
  */
 const followView = Effect.fnUntraced(function* <E>(
   source: Source<E>,
   query: Query,
   prepared: Prepared,
-  count: number,
+  resultSize: number,
   options: ReadOptions
 ) {
-  const view = new LiveView(prepared, count + spareDocuments)
+  const view = new LiveView(prepared, resultSize + spareDocuments)
   const [firstPageVersion, lastPageVersion] = yield* fill(source, view, query, options)
   const poll = source.openChanges(query, firstPageVersion)
   let version = firstPageVersion
   let isConsistent = firstPageVersion === lastPageVersion
 
-  const resultIfConsistent = () => (isConsistent ? [{ found: view.first(count), version }] : [])
+  const resultIfConsistent = () =>
+    isConsistent ? [{ found: view.first(resultSize), version }] : []
   const advance = Effect.fnUntraced(function* (wait: boolean) {
     const { events, token } = yield* poll(wait)
     yield* applyToView(source, view, events, (event) => applyChange(view, event))
@@ -125,7 +126,7 @@ const followView = Effect.fnUntraced(function* <E>(
     // `view.first` returns undefined once the view has run out of spare documents.
     Stream.takeWhile((result): result is LiveResult => result.found !== undefined),
     Stream.tap(({ found }) =>
-      found.length > documentsMax ? Effect.fail(tooLarge()) : Effect.void
+      found.length > documentsMax ? Effect.fail(tooLargeError()) : Effect.void
     ),
     Stream.catch((error) =>
       isGap(error) ? Stream.fromEffectDrain(backOff) : Stream.fail(error as LiveError | E)
@@ -147,8 +148,8 @@ const fill = Effect.fnUntraced(function* <E>(
   for (;;) {
     yield* applyToView(source, view, page.found, (found) => view.put(found))
     if (page.next === undefined || view.freeSlots === 0) break
-    const rest = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
-    page = yield* source.read(query, { ...options, ...rest })
+    const nextPage = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
+    page = yield* source.read(query, { ...options, ...nextPage })
   }
   // `truncate` removes nothing: it records that more matches follow the view's last document.
   if (page.next !== undefined) view.truncate()
@@ -165,7 +166,7 @@ const applyToView = <A>(
   Effect.filterOrFail(
     pacer.run(() => Work.reduce<A, void>(items, undefined, (_, item) => apply(item))),
     () => view.bytes <= viewMaxBytes,
-    tooLarge
+    tooLargeError
   )
 
 const applyChange = (view: LiveView, { after, id, kind, version }: WatchedChange) =>
@@ -181,7 +182,7 @@ const isSameResult = (a: LiveResult, b: LiveResult) =>
 
 const isSameDocument = (a: Found, b: Found) => a.rev === b.rev && equals(a.document, b.document)
 
-const tooLarge = () =>
+const tooLargeError = () =>
   new InvalidQuery({
     path: "limit",
     issue: `a live query holds at most ${documentsMax} documents and ${viewMaxBytes / 2 ** 20} MiB, including the skipped documents; set a lower limit, narrow the filter, or use watch`

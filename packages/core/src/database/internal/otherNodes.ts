@@ -4,11 +4,11 @@ import * as Effect from "effect/Effect"
 import type { Reservation } from "./transaction/protocol.ts"
 
 export interface OtherNodes {
-  /** One message for each node that prevents the latest command language: its name, and the reason. */
+  /** One message for each node that is not known to support the latest language, with its name and why. */
   readonly outdatedReasons: Effect.Effect<ReadonlyArray<string>>
   /**
    * Waits for a transaction's advisory lock (reservation) on the leader. Returns true once it is granted, and
-   * false if this node leads, reaches no leader, or sees the leader change.
+   * false if this node leads or knows no leader, if the call fails, or if the leader changes.
    */
   readonly reserveOnLeader: (reservation: Reservation) => Effect.Effect<boolean>
 }

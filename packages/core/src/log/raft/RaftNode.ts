@@ -63,6 +63,7 @@ export interface Options {
    */
   readonly retainedMaxBytes: number
   readonly tickMs: number
+  /** Overrides of Raft's default settings. */
   readonly raft: Partial<RaftConfig>
   readonly injectedBugs: InjectedBugs
   /** Schedules a task to run after the work that is already queued. */
@@ -128,8 +129,8 @@ export class RaftNode {
     this.lastContactMs = this.#monitor.lastContactMs
     this.leaderChanged = this.#monitor.change.next
     this.#electionTimeoutMs = options.tickMs * config.electionTicks
-    const onDurable = (durable: CompletedWrite) => {
-      this.#output.addCompletedWrite(durable)
+    const onDurable = (write: CompletedWrite) => {
+      this.#output.addCompletedWrite(write)
       this.#loop.runNow()
     }
     this.disk = new GroupCommit(storage, onDurable, injectedBugs, {
@@ -212,6 +213,7 @@ export class RaftNode {
   /** Records that the storage holds `snapshot` and has compacted the entries before `keepFrom`. */
   recordSnapshot(snapshot: SnapshotMeta, keepFrom: LogIndex): void {
     this.#snapshots.recordSnapshot(snapshot)
+    // `awaitSnapshot` waits for a change of `committed`.
     this.committed.hasChanges = true
     this.enqueue({ _tag: "SnapshotTaken", snapshot, keepFrom })
   }
@@ -246,9 +248,9 @@ export class RaftNode {
 
   /** Queues incoming messages. Drops them under overload, which is safe because Raft resends. */
   receive(messages: ReadonlyArray<Message>): void {
-    const now = this.#options.nowMs()
+    const nowMs = this.#options.nowMs()
     for (const message of messages) {
-      this.#monitor.onMessage(message.from, now)
+      this.#monitor.onMessage(message.from, nowMs)
       if (this.#inbox.length >= inboxMax || this.#isDiskTooSlowFor(message)) continue
       if (this.#isLogTooFullFor(message)) {
         this.#options.defer(this.#options.onFull)
@@ -257,7 +259,7 @@ export class RaftNode {
       // Raft sees the offer of a snapshot that it needs only once the download has finished.
       if (
         message._tag === "Snap" &&
-        this.#isAheadOfCommit(message) &&
+        this.#needsSnapshot(message) &&
         !this.#options.checkOrFetchSnapshot(message)
       )
         continue
@@ -322,7 +324,7 @@ export class RaftNode {
     })
   }
 
-  /** Fails all pending proposals and reads, and wakes the readers. */
+  /** Fails all pending proposals and reads, and wakes the readers. Only the reads fail with `reason`. */
   close(reason: "Stopping" | "NoLeader"): void {
     this.#isClosed = true
     this.#proposals.close()
@@ -333,7 +335,7 @@ export class RaftNode {
 
   #iterate(): void {
     const { nowMs, senders } = this.#options
-    const hadTick = this.#isTickDue
+    const includesTick = this.#isTickDue
     const events = this.#inbox.splice(0, eventsPerIterationMax)
     if (this.#inbox.length > 0) this.#loop.schedule()
     this.#output.reportCompletedWrites()
@@ -347,7 +349,7 @@ export class RaftNode {
     senders.flush()
     // This comes last, because woken fibers run synchronously. Wake the readers before replying, so that
     // callers see a database that has applied the new entries.
-    if (this.#output.shouldWakeReaders(hadTick)) this.committed.wakeIfChanged()
+    if (this.#output.shouldWakeReaders(includesTick)) this.committed.wakeIfChanged()
     this.#output.sendReplies()
   }
 
@@ -385,7 +387,7 @@ export class RaftNode {
     if (isCampaignDue && !this.hasLeader) this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
     this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
-    // After an election timeout, a new leader would have committed or overwritten the pending proposals.
+    // An election timeout after stepping down, the proposals that are still undecided fail as `Ambiguous`.
     if (!this.isLeader && nowMs - this.#steppedDownAtMs > this.#electionTimeoutMs)
       this.#proposals.abandon()
     for (const { index, peer } of this.transfers.expire(nowMs, this.view.progress))
@@ -397,8 +399,8 @@ export class RaftNode {
     return isVoter(configuration, id) || isLearner(configuration, id)
   }
 
-  /** Raft can answer a stale snapshot offer without the data, so only newer ones are downloaded. */
-  #isAheadOfCommit({ snapshot, term }: Snap): boolean {
+  /** False for an offer from an old term or of committed entries, which Raft answers without the data. */
+  #needsSnapshot({ snapshot, term }: Snap): boolean {
     return term >= this.view.term && snapshot.index > this.view.log.commit
   }
 

@@ -1,6 +1,4 @@
-/**
- * The node-side handlers for the catalog, which lists the resources that owners have published.
- */
+/** The node-side handlers for the catalog, which lists the resources that owners have published. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Payload } from "../../rpc/Service.ts"
@@ -31,10 +29,12 @@ export const publish = Effect.fnUntraced(function* ({
   const putById = new Map(put.map((content) => [resourceIdOf(owner, content.name), content]))
   const touchedIds = [...putById.keys(), ...remove.map((name) => resourceIdOf(owner, name))]
   const untouchedCount = yield* resources.count({ owner, _id: { $nin: touchedIds } })
+  // A call that only removes is allowed even if the catalog stays over the limit.
   if (putById.size > 0 && untouchedCount + putById.size > resourcesMax)
     return yield* new PeerLimitReached({ what: "resources", max: resourcesMax })
   yield* commit(
     peers.operations.update(owner, { inc: { edition: 1 } }, { ifRev: peerRev }),
+    // `put` replaces a resource by deleting it and adding it again.
     resources.operations.deleteAll({ owner, _id: { $in: touchedIds } }),
     ...Array.from(putById, ([_id, content]) =>
       resources.operations.add({ ...content, _id, owner, ownerName })
@@ -44,8 +44,8 @@ export const publish = Effect.fnUntraced(function* ({
 }, retryOnConflict)
 
 /**
- * Deletes viewers' requests for resources that are no longer in the catalog. These deletes would not fit into
- * the batch of `publish`, so they run after it. If the node fails in between, the next `publish` runs them.
+ * Deletes viewers' requests for grants on resources that have left the catalog. These deletes would not fit
+ * into the batch of `publish`, so they follow it. If the node fails in between, the next `publish` runs them.
  */
 const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
   const { requests, resources } = yield* Directory

@@ -24,7 +24,7 @@ export interface ServerTelemetry {
     endedMs: number,
     response: Response | undefined
   ) => void
-  /** The duration at `quantile` (0 to 1), in ms. Omits requests with one of the `incompleteErrorTypes`. */
+  /** The duration at `quantile` (0 to 1), in ms, over all requests that `Stats` counts as completed. */
   readonly percentile: (service: string, quantile: number) => number
   /** The latency of each service, over its requests that ended in the last 30 to 60 s with any outcome. */
   readonly recentLatencies: (nowMs: number) => ReadonlyArray<Latency>
@@ -50,7 +50,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   const clock = yield* Clock.Clock
   const instruments = yield* Instruments.make(node)
   const hasTracer = Tracing.hasTracer(context)
-  /** By service, then by error type. */
+  /** By service, then by error type, which is undefined for a success. */
   const durations = new Map(
     Array.from(services, (name) => [name, new Map<string | undefined, Histogram.Histogram>()])
   )
@@ -61,7 +61,8 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
 
   const addHistogram = (service: string, errorType: string | undefined) => {
     const byErrorType = durations.get(service)!
-    if (byErrorType.size >= errorTypesMax && errorType !== undefined && errorType !== Tracing.other)
+    const isExemptFromLimit = errorType === undefined || errorType === Tracing.other
+    if (byErrorType.size >= errorTypesMax && !isExemptFromLimit)
       return histogramOf(service, Tracing.other)
     const histogram = Histogram.make()
     byErrorType.set(errorType, histogram)
@@ -73,7 +74,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
   }
 
   /** Catches and logs an exception in the tracer, which would otherwise stop the node. The span is lost. */
-  const runIsolated = <A>(effect: Effect.Effect<A>) =>
+  const callTracer = <A>(effect: Effect.Effect<A>) =>
     Effect.runSyncExitWith(context)(
       Effect.tapDefect(effect, (defect) => Effect.logError("the tracer failed", defect))
     )
@@ -83,11 +84,11 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
       const parent = hasTracer && traceparent && Tracing.fromTraceparent(traceparent)
       if (!parent) return undefined
       const attributes = { ...Tracing.rpcAttributes(service), "distri.node": node }
-      const exit = runIsolated(Effect.makeSpan(service, { parent, kind: "server", attributes }))
+      const exit = callTracer(Effect.makeSpan(service, { parent, kind: "server", attributes }))
       return Exit.isSuccess(exit) ? exit.value : undefined
     },
     endSpan: (span, response) =>
-      void runIsolated(
+      void callTracer(
         Effect.sync(() => {
           const cause = causeOf(response)
           if (cause !== undefined) span.attribute("error.type", Tracing.errorTypeOf(cause))

@@ -49,7 +49,7 @@ function* changesOf(
     if (newStats.state === "draining") yield ["unknown", "began to drain"]
     if (newStats.state === "failed") yield ["critical", "failed"]
   }
-  const beganToRefuse =
-    node.row.metrics.refused && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs
+  const isRefusing = Boolean(node.row.metrics.refused)
+  const beganToRefuse = isRefusing && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs
   if (beganToRefuse) yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]
 }

@@ -19,6 +19,7 @@ export const exactlyOnce: Invariant = {
   make: () => {
     const appliedByIndex = new Map<LogIndex, AppliedCommand>()
     const executionIndexByCommand = new Map<string, LogIndex>()
+    /** Each has an `index`, which came with its reply. */
     const acknowledgedWrites: Array<Operation> = []
     return (world, event) => {
       switch (event._tag) {
@@ -40,7 +41,7 @@ export const exactlyOnce: Invariant = {
         case "Answered":
           if (event.operation.kind === "read") return undefined
           acknowledgedWrites.push(event.operation)
-          return checkApplied(appliedByIndex, event.operation)
+          return checkAppliedAtItsIndex(appliedByIndex, event.operation)
         case "Ended":
           for (const node of world.nodes) {
             const isDown = node.raft === undefined
@@ -63,17 +64,17 @@ const recordExecution = (
 ): string | undefined => {
   const name = `${session}/${seq}`
   const previous = executionIndexByCommand.get(name)
-  if (previous === undefined) executionIndexByCommand.set(name, index)
-  return previous === undefined
-    ? undefined
-    : `command ${seq} of session ${session} took effect at ${previous} and at ${index}`
+  if (previous !== undefined)
+    return `command ${seq} of session ${session} took effect at ${previous} and at ${index}`
+  executionIndexByCommand.set(name, index)
+  return undefined
 }
 
-const checkApplied = (
+const checkAppliedAtItsIndex = (
   appliedByIndex: ReadonlyMap<LogIndex, AppliedCommand>,
   { session, seq, index }: Operation
 ): string | undefined => {
-  const command = appliedByIndex.get(index ?? 0)?.command
+  const command = appliedByIndex.get(index!)?.command
   if (command?.session === session && command.seq === seq) return undefined
   return `command ${seq} of session ${session} was acknowledged at ${index}, where no node applied it`
 }
@@ -88,6 +89,7 @@ const checkSessions = (
     if (state === undefined || state.seq < seq) {
       return `${name} lacks the acknowledged command ${seq} of session ${session}`
     }
+    // A session numbers its commands from 1, so at most `state.seq` of them can have taken effect.
     if (state.executedCount > state.seq)
       return `${name} applied more commands of session ${session} than its client sent`
   }

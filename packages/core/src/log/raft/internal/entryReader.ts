@@ -54,9 +54,10 @@ export const readBatch = (
       return from >= committed.firstIndex
         ? Effect.succeed(committed.read(from))
         : failCompacted(raftNode)
-    // `hasLeader` is true only for a member, so a replica pulls from a member.
+    // `hasLeader` is always false on a replica.
     const target = hasLeader ? undefined : randomMember(options)
     if (target === undefined) {
+      // Waits for the leader's next commit, or until a member may be known.
       const changed = Effect.timeoutOption(
         committed.changed,
         hasLeader ? leaderCheckInterval : retryDelay
@@ -65,7 +66,7 @@ export const readBatch = (
     }
     return remote.entries(target, from).pipe(
       Effect.catchTag(["CallFailed", "Unavailable"], () => Effect.as(Effect.sleep(retryDelay), [])),
-      // This node may become a member during the request.
+      // If this node finds a leader during the request, its own log changes, and `retry` reads from there.
       Effect.raceFirst(Effect.as(committed.changed, [])),
       Effect.flatMap((entries) => {
         // Discard the entries if this node has abandoned their log meanwhile (`membership/bootstrap.ts`).
@@ -113,6 +114,7 @@ export const consume = (
         // Keep listening only if caught up and still a member: a removed node receives no more entries.
         if (pendingEffect === undefined && next > committed.lastIndex && raftNode.hasLeader) return
         committed.listeners.delete(onCommitted)
+        // Yields between the batches of a backlog, so that other fibers run.
         resume(pendingEffect === undefined ? Effect.yieldNow : Effect.void)
       }
       committed.listeners.add(onCommitted)
