@@ -15,7 +15,7 @@ export interface Options {
   readonly rounds: number
   /** Length of one run. */
   readonly durationMs: number
-  /** The time limit for the warm-up of one contender under one load. */
+  /** The time limit for the JIT warm-up of one contender under one load. */
   readonly warmUpMaxMs: number
   /** The folder for the CPU profiles of Distri's client and server. Default: no profiles. */
   readonly profileFolder?: string | undefined
@@ -39,6 +39,7 @@ interface Runner {
   readonly stop: () => Promise<void>
 }
 
+/** Where the benchmark sets `durationMs` or `rounds`, it overrides `options`. */
 export const measure = async (
   benchmark: Benchmark,
   options: Options
@@ -101,7 +102,7 @@ const warmUpJit = async ({ run }: Runner, load: Load, operationsMin: number, max
 const runRounds = async (
   runners: ReadonlyArray<Runner>,
   load: Load,
-  rounds: number,
+  measuredRounds: number,
   warmUpRounds: number
 ) => {
   const contenders = runners.map(({ name, run, version }) => ({
@@ -114,7 +115,7 @@ const runRounds = async (
       error: ""
     }
   }))
-  for (let round = 0; round < warmUpRounds + rounds; round++) {
+  for (let round = 0; round < warmUpRounds + measuredRounds; round++) {
     for (const { result, run } of orderForRound(contenders, round)) {
       if (result.error !== "") continue
       try {
@@ -136,8 +137,8 @@ const runRounds = async (
  */
 const orderForRound = <A>(contenders: ReadonlyArray<A>, round: number): ReadonlyArray<A> =>
   contenders.map((_, index) => {
-    const step = index % 2 === 0 ? -index / 2 : (index + 1) / 2
-    return contenders[(round + step + contenders.length) % contenders.length]!
+    const offset = index % 2 === 0 ? -index / 2 : (index + 1) / 2
+    return contenders[(round + offset + contenders.length) % contenders.length]!
   })
 
 /** A placeholder for a contender that failed to start. Its line in the table shows the error. */
@@ -150,7 +151,7 @@ const makeFailedRunner = (name: string, error: unknown): Runner => ({
 const startRunner = async (name: string, module: URL, profileFolder?: string): Promise<Runner> => {
   const contender: Contender = await import(module.href)
   const children: Array<ChildProcess> = []
-  const launch = (...args: ReadonlyArray<string>) => {
+  const startChild = (...args: ReadonlyArray<string>) => {
     const child = startProcess([module.href, ...args], profileFolder)
     // Newest first, so that `stop` ends the client before its server.
     children.unshift(child)
@@ -160,9 +161,9 @@ const startRunner = async (name: string, module: URL, profileFolder?: string): P
     for (const child of children) await stopProcess(child)
   }
   try {
-    const server = contender.serve === undefined ? undefined : launch("serve")
+    const server = contender.serve === undefined ? undefined : startChild("serve")
     const port = server === undefined ? 0 : (await awaitReply(server, "port")).port
-    const client = launch("connect", String(port))
+    const client = startChild("connect", String(port))
     // From a client, this reply only signals that it is ready.
     await awaitReply(client, "port")
     const run = async (load: Load) => {
@@ -224,9 +225,9 @@ type ReplyKind = "port" | "usage" | "run"
 const sendRequest = <K extends ReplyKind>(
   child: ChildProcess,
   request: HarnessRequest,
-  kind: K
+  replyKind: K
 ) => {
-  const reply = awaitReply(child, kind)
+  const reply = awaitReply(child, replyKind)
   child.send(request)
   return reply
 }

@@ -29,8 +29,8 @@ export const services = Command.make(
   "services",
   { all: booleanFlag("all", "Includes the built-in services") },
   Effect.fnUntraced(function* ({ all }) {
-    const running = (yield* discoverViews).filter(({ status }) => status === "up")
-    const offers = running
+    const upNodes = (yield* discoverViews).filter(({ status }) => status === "up")
+    const offers = upNodes
       .flatMap(({ info }) => info.services.map((service) => ({ ...service, node: info.node })))
       .filter(({ name }) => all || !isBuiltIn(name))
       .toSorted((a, b) => a.name.localeCompare(b.name) || a.node.localeCompare(b.node))
@@ -46,7 +46,7 @@ export const services = Command.make(
       SERVICE: ({ name }) => name,
       REPEAT: ({ repeat }) => repeat,
       SCHEMA: ({ fingerprint }) => fingerprint,
-      NODES: ({ nodes }) => (nodes.length === running.length ? "all" : nodes.join(", "))
+      NODES: ({ nodes }) => (nodes.length === upNodes.length ? "all" : nodes.join(", "))
     })
   })
 ).pipe(
@@ -110,7 +110,8 @@ export const call = Command.make(
       body instanceof Uint8Array
         ? sendDataWithParams(body, service, params, options)
         : sendDataWithParams(body, service, params, options)
-    const kindWithOutputStream = streamKindOf(streamMode !== undefined, true)
+    const hasInputStream = streamMode !== undefined
+    const kindWithOutputStream = streamKindOf(hasInputStream, /* hasOutput */ true)
     // If the call and the service differ in their streams, the node rejects the call before it runs, with a
     // `VersionMismatch` about "the kind". `theirs` is the service's kind.
     yield* Effect.flatMap(callForOneReply, (reply) => printReply(reply, { isItem: false })).pipe(
@@ -127,7 +128,7 @@ export const call = Command.make(
         (error) => error._tag === "VersionMismatch" && error.what.startsWith("the kind"),
         () =>
           failCommand(
-            streamMode
+            hasInputStream
               ? `${service} takes no stream; leave out --stream`
               : `${service} takes a stream; add --stream lines or --stream bytes`
           )
@@ -152,8 +153,9 @@ const linesOf = (chunks: Files.Bytes): Files.Bytes =>
   )
 
 /**
- * With `--json`, prints one line of JSON. Otherwise a terminal gets text only, and a pipe gets the raw bytes,
- * with a newline after each JSON item of a stream.
+ * With `--json`, prints one line: the reply if it is a line of JSON, `null` if it is empty, or else its bytes
+ * as Extended JSON. Without it, a terminal gets text only, and a pipe gets the raw bytes, with a newline
+ * after each JSON item of a stream.
  */
 const printReply = Effect.fnUntraced(function* (
   reply: Uint8Array,
@@ -161,13 +163,13 @@ const printReply = Effect.fnUntraced(function* (
 ) {
   const { stdout } = yield* StandardStreams
   const text = isUtf8(reply) ? Buffer.from(reply).toString() : undefined
-  const isJson =
+  const isJsonLine =
     text !== undefined &&
     !text.includes("\n") &&
     Result.isSuccess(Result.try(() => JSON.parse(text)))
   if (yield* JsonFlag)
-    return yield* Files.toStdout(`${isJson ? text : stringify(text === "" ? null : reply)}\n`)
-  if (!stdout.isTTY) return yield* Files.toStdout(isJson && isItem ? `${text}\n` : reply)
+    return yield* Files.toStdout(`${isJsonLine ? text : stringify(text === "" ? null : reply)}\n`)
+  if (!stdout.isTTY) return yield* Files.toStdout(isJsonLine && isItem ? `${text}\n` : reply)
   yield* text === undefined
     ? note(`${formatBytes(reply.length)} of binary data; to keep it, redirect the output to a file`)
     : Files.toStdout(`${text}\n`)

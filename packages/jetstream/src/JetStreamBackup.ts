@@ -17,8 +17,11 @@ import * as Snapshots from "./internal/snapshots.ts"
 import * as Streams from "./internal/streams.ts"
 import { JetStreamError, type JetStreamOptions } from "./JetStreamOptions.ts"
 
-/** Opens the streams. If they do not exist and `ifMissing` is given, creates them with that identity. */
-const open = Effect.fnUntraced(function* (options: JetStreamOptions, ifMissing?: Streams.Identity) {
+/** Opens the log stream and the state stream. If neither exists and `ifMissing` is given, creates them. */
+const openStreams = Effect.fnUntraced(function* (
+  options: JetStreamOptions,
+  ifMissing?: Streams.Identity
+) {
   const settings = yield* resolve(options)
   const connection = yield* Connection.open(settings, "distri backup")
   return yield* Streams.open(connection, ifMissing).pipe(Connection.retryAtStart(settings))
@@ -36,7 +39,7 @@ export const take = (
   Effect.gen(function* () {
     // Runs a temporary database that only reads the log: it never acts as the leader.
     const neverLeader = { leads: Effect.succeed(false), members: Stream.never }
-    const log = Log.make(yield* open(options), new LogState(), neverLeader)
+    const log = Log.make(yield* openStreams(options), new LogState(), neverLeader)
     const context = yield* Layer.build(
       Layer.fresh(Layer.provide(Database.layer(), [Layer.effect(ReplicatedLog, log), Halt.layer]))
     )
@@ -69,12 +72,12 @@ export const restore: (
   backup
 ) {
   const newLogId = yield* (yield* SecureRandom.SecureRandom).ulid
-  const streams = yield* open(
+  const streams = yield* openStreams(
     options,
     Streams.newIdentity(newLogId, backup.cluster, backup.version)
   )
   const { api, log: logStream, state: stateStream } = streams
-  // `open` uses the new id only if it creates the streams.
+  // `openStreams` uses the new id only if it creates the streams.
   if (streams.id !== newLogId)
     return yield* failWithIssue(
       `the stream ${logStream.name} already holds a database, so nothing was copied; name another stream, or delete ${logStream.name} and ${stateStream.name}`
@@ -96,9 +99,9 @@ const install = Effect.fnUntraced(function* (
   streams: Streams.Streams,
   { bytes, digest, state, version }: Backup.Backup
 ) {
-  const { client, id, prefix } = streams
+  const { client, id: logId, prefix } = streams
   const snapshots = Snapshots.make(streams)
-  const snapshot = yield* snapshots.upload(state, id, bytes)
+  const snapshot = yield* snapshots.upload(state, logId, bytes)
   const stored = yield* Backup.read(snapshots.download(snapshot), "the stored snapshot")
   if (stored.version !== version || stored.digest !== digest)
     return yield* failWithIssue(

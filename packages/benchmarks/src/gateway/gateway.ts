@@ -4,16 +4,16 @@ import { cpu, cpuByProcess, p50, p99, perSecond } from "../metrics.ts"
 
 const clientAndServerCpu = cpuByProcess.slice(0, 2)
 
-const benchmark = (service: "remote" | "local", title: string): Benchmark => ({
-  name: `gateway-${service}`,
+const benchmark = (location: "remote" | "local", title: string): Benchmark => ({
+  name: `gateway-${location}`,
   title,
   loads: [1, 64],
   warmUpOperations: 50_000,
   metrics: [perSecond("requests/s"), p50, p99, cpu, ...clientAndServerCpu],
   contenders: [
-    ["distri", contenderUrl(import.meta.url, "distri", { service })],
+    ["distri", contenderUrl(import.meta.url, "distri", { service: location })],
     ["node:http alone", contenderUrl(import.meta.url, "nodeHttp")],
-    ["moleculer-web", contenderUrl(import.meta.url, "moleculerWeb", { service })]
+    ["moleculer-web", contenderUrl(import.meta.url, "moleculerWeb", { service: location })]
   ]
 })
 

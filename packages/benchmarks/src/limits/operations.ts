@@ -10,9 +10,10 @@ import * as Predicate from "effect/Predicate"
 import * as Stream from "effect/Stream"
 
 type Action = Effect.Effect<unknown, unknown>
-/** `watchers`: additional clients, because one connection allows at most 4,096 watches. */
+/** Returns the scenario's operations by label. They run in this order. */
 export type Scenario = (
   client: Client["Service"],
+  /** Additional clients, because one connection allows at most 4,096 watches. */
   watchers: ReadonlyArray<Client["Service"]>
 ) => Record<string, Action>
 
@@ -35,6 +36,7 @@ export const makeFields = (count: number, name = (n: number) => `f${n.toString(3
 export const largestOrFilter = (clause: (n: number) => Fields) => ({
   $or: times(Limits.filterClausesMax - 2, clause)
 })
+/** An index that is named after its keys. The key `name.$suffixes` gives the name `name-suffixes`. */
 export const indexOn = (...keys: ReadonlyArray<string>) => ({
   name: keys.join("-").replace(".$", "-"),
   keys
@@ -49,7 +51,7 @@ export const rejected = (tag: string, action: Action) =>
 
 export const makeOperations = (
   client: Client["Service"],
-  watchers: Parameters<Scenario>[1] = [client]
+  watchers: ReadonlyArray<Client["Service"]> = [client]
 ) => {
   const { documents } = client
   const execute = (operation: UserOperation) => documents.execute(operation, longTimeout)
@@ -80,6 +82,7 @@ export const makeOperations = (
     /** Opens `count` watches, runs `write` once all have emitted `ready`, and waits until all see it. */
     watch: (count: number, filter: (n: number) => Fields, write: Action) => {
       const allOpen = Latch.makeUnsafe()
+      // Each watch takes `ready` and one change, so the first `count` events are all `ready`.
       let events = 0
       const runWatch = (n: number) =>
         watchers[n % watchers.length]!.documents.watch({ collection, filter: filter(n) }).pipe(

@@ -58,7 +58,12 @@ export interface TransactionOptions {
   readonly timeout?: Duration.Input | undefined
 }
 
-/** Runs a generator function, or a function that returns an effect, as a transaction. @category models */
+/**
+ * Runs a generator function, or a function that returns an effect, as a transaction. In a client, `E` is
+ * `CallError`.
+ *
+ * @category models
+ */
 export type RunTransaction<E = never> = <A, Yielded extends Effect.Effect<any, any, any>>(
   body: (tx: Transaction) => { [Symbol.iterator](): Iterator<Yielded, A, never> },
   options?: TransactionOptions

@@ -45,12 +45,12 @@ export class EventHeap {
 
   /** Removes and returns the earliest task. The heap must not be empty. */
   pop(): Task {
-    const first = this.tasks[0]!
-    const time = this.times.pop()!
-    const sequence = this.sequenceNumbers.pop()!
-    const task = this.tasks.pop()!
-    if (this.tasks.length > 0) this.siftDown(time, sequence, task)
-    return first
+    const earliest = this.tasks[0]!
+    const lastTime = this.times.pop()!
+    const lastSequence = this.sequenceNumbers.pop()!
+    const lastTask = this.tasks.pop()!
+    if (this.tasks.length > 0) this.siftDown(lastTime, lastSequence, lastTask)
+    return earliest
   }
 
   /** Replaces the root with the given task, and moves that down to its place. */

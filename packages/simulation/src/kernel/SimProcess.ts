@@ -43,7 +43,7 @@ export class SimProcess {
     this.clock = simClock(this)
     const dispatcher: Scheduler.SchedulerDispatcher = {
       // The priority is ignored, because programs must not rely on task order.
-      scheduleTask: (run) => kernel.schedule(this, run),
+      scheduleTask: (task) => kernel.schedule(this, task),
       flush: () => kernel.drain()
     }
     this.scheduler = {
@@ -69,11 +69,11 @@ export class SimProcess {
    * Runs a task (a scheduler, timer or network callback) of this process. Buffers the task if the process is
    * paused, and drops it if it has ended.
    */
-  deliver(run: () => void): void {
+  deliver(task: () => void): void {
     if (this.state === "running") {
-      run()
+      task()
       if (--this.taskCountdown <= 0) this.endCountdown()
-    } else if (this.state === "paused") this.bufferedTasks.push(run)
+    } else if (this.state === "paused") this.bufferedTasks.push(task)
   }
 
   /** Ends the process without running any further task or finalizer. */
@@ -84,7 +84,7 @@ export class SimProcess {
     this.taskCountdown = Infinity
   }
 
-  /** Calls `callback` after `count` more tasks have run. Used to crash a process in mid-operation. */
+  /** Calls `callback` after `count` more tasks, for a crash in mid-operation. Replaces any countdown. */
   afterTasks(count: number, callback: () => void): void {
     this.taskCountdown = count
     this.onCountdownEnd = callback
@@ -101,7 +101,7 @@ export class SimProcess {
     const tasks = this.bufferedTasks
     this.bufferedTasks = []
     this.kernel.enter(() => {
-      for (const run of tasks) this.kernel.schedule(this, run)
+      for (const task of tasks) this.kernel.schedule(this, task)
     })
   }
 

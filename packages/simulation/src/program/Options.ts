@@ -42,6 +42,7 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly rounds?: number
   /** The checks that the run must pass. Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
+  /** Overrides the limits on the run's events and real time. */
   readonly budget?: Partial<Budget>
   /** Overrides the network's properties, which are otherwise drawn from the seed. */
   readonly network?: Partial<NetProfile>
@@ -109,10 +110,9 @@ export const validateOptions = (options: AnyOptions): string | undefined => {
   }
   if (clients > 250) return `clients has to be a whole number up to 250, and is ${clients}`
   if (!(rounds >= 0)) return `rounds has to be a number of 0 or more, and is ${rounds}`
-  for (const [name, ms] of Object.entries({
-    duration: durationMs(options),
-    [options.livenessPhase === undefined ? "healing" : "livenessPhase"]: livenessPhaseMs(options)
-  })) {
+  const livenessOption = options.livenessPhase === undefined ? "healing" : "livenessPhase"
+  const durations = { duration: durationMs(options), [livenessOption]: livenessPhaseMs(options) }
+  for (const [name, ms] of Object.entries(durations)) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
   return isFaultList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
@@ -120,7 +120,7 @@ export const validateOptions = (options: AnyOptions): string | undefined => {
 
 const isClient = (name: string): boolean => !name.startsWith("n")
 
-/** A move restarts its nodes at their new addresses. */
+/** A crashed node restarts after its `downMs`. A move restarts its nodes at their new addresses. */
 const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
   fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
     ? machinesOf(fault)

@@ -172,12 +172,13 @@ const describeRefusal = (what: string, refused: Refused) =>
 const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let sessions = emptyState.sessions
-  let resultBytes = 0
+  let totalResultBytes = 0
   let open:
     | { readonly id: string; readonly session: Omit<Session, "results" | "resultBytes"> }
     | undefined
   let results: Array<readonly [number, StoredResult]> = []
 
+  /** Stores the open session with its results. Leaves `open` set, so that `begin` can check the order. */
   const close = () => {
     if (open === undefined) return
     const session = {
@@ -185,7 +186,7 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
       results: Tree.fromSorted(emptyResults.compare, results),
       resultBytes: results.reduce((sum, [, result]) => sum + bytesOfResult(result), 0)
     }
-    resultBytes += session.resultBytes
+    totalResultBytes += session.resultBytes
     sessions = Tree.set(sessions, open.id, session, edit)
     // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
     // hash all sessions without a pause.
@@ -198,9 +199,9 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
       close()
       const decoded = decodeSession(record)
       if (decoded._tag === "Failure") return decoded.failure.message
-      const [, id, owner, lowest, seen] = decoded.success
+      const [, id, owner, lowestUnacknowledged, lastUsed] = decoded.success
       if (open !== undefined && open.id >= id) return "sessions are out of order"
-      open = { id, session: { owner, lowest, seen } }
+      open = { id, session: { owner, lowest: lowestUnacknowledged, seen: lastUsed } }
       return
     },
     addResult: (record: Value): string | undefined => {
@@ -218,7 +219,7 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
     },
     finish: (): Pick<State, "sessions" | "resultBytes"> => {
       close()
-      return { sessions, resultBytes }
+      return { sessions, resultBytes: totalResultBytes }
     }
   }
 }
@@ -227,28 +228,29 @@ const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
 const makeKeysBuilder = (snapshotIndex: LogIndex) => {
   const edit = Tree.makeEdit()
   let { keys, keysFootprint, keysSum } = emptyState
-  const order: Array<readonly [number, string]> = []
+  const keysByLogIndex: Array<readonly [number, string]> = []
   return {
     add: (record: Value): string | undefined => {
       const decoded = decodeKey(record)
       if (decoded._tag === "Failure") return decoded.failure.message
       const [, ownerAndKey, index, time, fingerprint, result] = decoded.success
-      if (!comesAfter(order, index)) return "results of one-shot commands are out of order"
+      if (!comesAfter(keysByLogIndex, index)) return "results of one-shot commands are out of order"
       if (index > snapshotIndex)
         return "a result of a one-shot command refers to a later entry than the snapshot"
-      order.push([index, ownerAndKey])
+      keysByLogIndex.push([index, ownerAndKey])
       const storedResult = { index, time, fingerprint, result }
       keys = Tree.set(keys, ownerAndKey, storedResult, edit)
       keysSum = Fingerprint.add(keysSum, fingerprintKey(ownerAndKey, storedResult))
       keysFootprint += Footprint.ofReturned(result)
-      return keys.size === order.length ? undefined : "two results of the same one-shot command"
+      const isDuplicate = keys.size < keysByLogIndex.length
+      return isDuplicate ? "two results of the same one-shot command" : undefined
     },
     *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum" | "keysFootprint">> {
       return {
         keys,
         keysSum,
         keysFootprint,
-        keyOrder: yield* Work.wait(Tree.build(emptyState.keyOrder.compare, order))
+        keyOrder: yield* Work.wait(Tree.build(emptyState.keyOrder.compare, keysByLogIndex))
       }
     }
   }

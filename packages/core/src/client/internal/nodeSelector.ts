@@ -1,8 +1,8 @@
 /**
  * Selects the node for the next attempt of a call, and returns a connection to it.
  *
- * A write goes to the leader if the leader is connected. Otherwise Placement picks among the connected nodes.
- * If none of them can take the request, the selector dials one more node and asks Placement again.
+ * A write goes to the leader if the leader is connected and can take it. Otherwise Placement picks among the
+ * connected nodes. If none can take the request, the selector dials one more node and asks Placement again.
  */
 import * as Effect from "effect/Effect"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -65,7 +65,7 @@ export const makeNodeSelector = Effect.gen(function* () {
   }
 
   const selectNow = (service: string, nowMs: number): Selection | undefined => {
-    const candidates = prefersLeader(service) ? connectedLeader(pool, table) : pool.connected()
+    const candidates = prefersLeader(service) ? leaderAsCandidates(pool, table) : pool.connected()
     if (candidates === undefined) return undefined
     const ticket = placement.pickNow?.(service, candidates, nowMs)
     return ticket === undefined ? undefined : selectionOf(ticket)
@@ -78,9 +78,10 @@ export const makeNodeSelector = Effect.gen(function* () {
   ): Effect.Effect<Selection, AttemptFailed> =>
     Effect.uninterruptibleMask((restore) =>
       Effect.gen(function* () {
+        const probe = makeProbe(pool, service)
         const pickAmong = Effect.fnUntraced(function* (candidates: ReadonlySet<NodeId>) {
           const picked = yield* Effect.result(
-            restore(placement.pick(service, { exclude, candidates, probe: probe(pool, service) }))
+            restore(placement.pick(service, { exclude, candidates, probe }))
           )
           if (picked._tag === "Failure") return picked.failure
           return selectionOf(picked.success) ?? new NoNodeAvailable({ service, tried: [] })
@@ -104,8 +105,10 @@ export const makeNodeSelector = Effect.gen(function* () {
             hasReachedCloud ||= failedDials.some(({ error }) => !notANodeTags.has(error._tag))
             // An excluded node stays a candidate if it offers the service. Otherwise `noNodeFailure` could
             // report `ServiceNotFound` for a service that exists.
-            for (const node of exclude) if (!offers(table, node, service)) candidates.delete(node)
-            return noNodeFailure(result, candidates, failedDials, table)
+            const remaining = [...candidates].filter(
+              (node) => !exclude.has(node) || offers(table, node, service)
+            )
+            return noNodeFailure(result, remaining, failedDials, table)
           })
         }
       })
@@ -130,20 +133,20 @@ export const makeNodeSelector = Effect.gen(function* () {
 })
 
 /**
- * Writes and the services of transactions (`DatabaseServicesV2`) prefer the leader, because it appends the
- * writes and queues the transactions that conflict.
+ * Writes and the requests of transactions prefer the leader, because it appends the writes and queues the
+ * transactions that conflict. Every service of `DatabaseServicesV2` is one or the other.
  */
 const prefersLeader = (service: string) =>
   isWrite(service) || DatabaseServicesV2.requests.has(service)
 
-const probe = (pool: ConnectionPool["Service"], service: string) => (node: NodeId) =>
+const makeProbe = (pool: ConnectionPool["Service"], service: string) => (node: NodeId) =>
   Effect.gen(function* () {
     const connection = yield* Effect.fromNullishOr(pool.connected().get(node))
     const load = yield* connection.probe(service)
     return { load, meanMs: load.meanMs }
   })
 
-const connectedLeader = (pool: ConnectionPool["Service"], table: NodeTable["Service"]) => {
+const leaderAsCandidates = (pool: ConnectionPool["Service"], table: NodeTable["Service"]) => {
   const leader = leaderOf(table, noNodes)
   return leader !== undefined && pool.connected().has(leader) ? new Set([leader]) : undefined
 }
@@ -202,19 +205,19 @@ const leaderOf = (table: NodeTable["Service"], exclude: ReadonlySet<NodeId>) => 
  */
 const noNodeFailure = (
   { retryAfterMs, service, tried }: NoNodeAvailable,
-  candidates: ReadonlySet<NodeId>,
+  candidates: ReadonlyArray<NodeId>,
   failedDials: ReadonlyArray<Unreachable>,
   table: NodeTable["Service"]
 ): AttemptFailed => {
   const nodes = SubscriptionRef.getUnsafe(table.nodes)
-  const services = Array.from(candidates).flatMap((node) => nodes.get(node)?.info.services ?? [])
+  const services = candidates.flatMap((node) => nodes.get(node)?.info.services ?? [])
   const offered = [...new Set(services.map(({ name }) => name))]
   if (offered.length > 0 && !offered.includes(service)) {
     return toAttemptFailed(new ServiceNotFound({ service, offered }), { permanent: true })
   }
-  const error = combineDialErrors(service, failedDials)
-  if (candidates.size === 0 && error._tag !== "CloudUnreachable")
-    return toAttemptFailed(error, { permanent: true })
+  const dialError = combineDialErrors(service, failedDials)
+  if (candidates.length === 0 && dialError._tag !== "CloudUnreachable")
+    return toAttemptFailed(dialError, { permanent: true })
   // For a node that was dialled, report the dial error instead of Placement's "is not connected".
   const dialled = new Set<string>(failedDials.map(({ address }) => address))
   const skipped = tried.filter(({ node }) => !dialled.has(nodes.get(node)?.info.address ?? ""))
@@ -242,14 +245,14 @@ const combineDialErrors = (
   failedDials: ReadonlyArray<Unreachable>
 ): CloudUnreachable | NotAuthorized | VersionMismatch => {
   // Only a permanent handshake rejection counts. `passes` means that the rejection is temporary.
-  const refused = failedDials.find(
+  const rejection = failedDials.find(
     ({ error }) => error._tag === "HelloRefused" && error.passes !== true
   )?.error
   if (
-    refused?._tag === "HelloRefused" &&
-    failedDials.every(({ error }) => error === refused || rejectedOrDownTags.has(error._tag))
+    rejection?._tag === "HelloRefused" &&
+    failedDials.every(({ error }) => rejectedOrDownTags.has(error._tag))
   )
-    return new NotAuthorized({ service, reason: refused.reason })
+    return new NotAuthorized({ service, reason: rejection.reason })
   const mismatch = failedDials.find(({ error }) => error._tag === "VersionMismatch")?.error
   return mismatch?._tag === "VersionMismatch" &&
     failedDials.every(({ error }) => error._tag === "VersionMismatch")

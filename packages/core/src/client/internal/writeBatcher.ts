@@ -55,8 +55,8 @@ export interface WriteBatcher {
 }
 
 interface Write extends Operation<WriteExit> {
-  /** The idempotency key with which the caller can retry the write. */
-  readonly key: string
+  /** Only for errors: with this key, the caller can retry the write. */
+  readonly idempotencyKey: string
   readonly command: Uint8Array
   readonly timeoutMs: number
 }
@@ -64,23 +64,24 @@ interface Write extends Operation<WriteExit> {
 /** When the scope closes, all unfinished writes fail. */
 export const make = Effect.fnUntraced(function* (
   callDetailed: CallDetailed,
-  target: BatchService = ExecuteAll
+  batchService: BatchService = ExecuteAll
 ) {
-  const call: CallService = (commands, timeout) => callDetailed(target, { commands }, { timeout })
+  const call: CallService = (commands, timeout) =>
+    callDetailed(batchService, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new WriteQueue(
     call,
-    batchMaxByService[target._tag],
+    batchMaxByService[batchService._tag],
     Effect.runForkWith(yield* Effect.context<never>()),
     (task) => dispatcher.scheduleTask(task, 0)
   )
   yield* Effect.addFinalizer(() => writes.close)
   const enqueue = writes.enqueue.bind(writes)
   return Object.assign(
-    (key: string, command: Uint8Array, timeoutMs: number) =>
+    (idempotencyKey: string, command: Uint8Array, timeoutMs: number) =>
       Effect.withFiber(({ context }) =>
         Effect.callback<Written, Failure>((resume) =>
-          enqueue(key, command, timeoutMs, resume, traceOf(context))
+          enqueue(idempotencyKey, command, timeoutMs, resume, traceOf(context))
         )
       ),
     { enqueue }
@@ -113,7 +114,7 @@ class WriteQueue {
   }
 
   enqueue(
-    key: string,
+    idempotencyKey: string,
     command: Uint8Array,
     timeoutMs: number,
     onResult: (exit: WriteExit) => void,
@@ -123,7 +124,14 @@ class WriteQueue {
       onResult(clientClosedExit)
       return Effect.void
     }
-    const write: Write = { key, command, timeoutMs, trace, onResult, cancelRequest: undefined }
+    const write: Write = {
+      idempotencyKey,
+      command,
+      timeoutMs,
+      trace,
+      onResult,
+      cancelRequest: undefined
+    }
     this.#pending.push(write)
     if (this.#pending.length === 1) this.#scheduler.scheduleFlush(this.#defer)
     return cancellationOf(write)
@@ -148,7 +156,8 @@ class WriteQueue {
     const timeout = writes.reduce((least, { timeoutMs }) => Math.min(least, timeoutMs), Infinity)
     const request = this.#fork(traceBatch(this.#call(commands, timeout), writes))
     this.#scheduler.track(request, writes, (exit) => {
-      for (const [at, write] of writes.entries()) write.onResult?.(resultOfWrite(exit, at, write))
+      for (const [index, write] of writes.entries())
+        write.onResult?.(resultOfWrite(exit, index, write))
     })
   }
 }
@@ -186,20 +195,22 @@ const isSimilarTimeout = (one: number, other: number): boolean =>
 
 const resultOfWrite = (
   exit: Exit.Exit<DetailedReply<BatchService>, Failure>,
-  at: number,
-  { key }: Write
+  index: number,
+  { idempotencyKey }: Write
 ): WriteExit => {
   if (Exit.isSuccess(exit)) {
-    const { unknownOutcome, value } = exit.value
-    const outcome = value[at]
-    if (outcome?._tag === "Written") return Exit.succeed(outcome)
-    return outcome === undefined
-      ? failUnknownOutcome(key, "a node that returned too few results")
-      : Exit.fail(withKey(resolveUnknownOutcome(service, unknownOutcome, outcome), key))
+    const { unknownOutcome: earlierUnknownOutcome, value: results } = exit.value
+    const result = results[index]
+    if (result?._tag === "Written") return Exit.succeed(result)
+    return result === undefined
+      ? failUnknownOutcome(idempotencyKey, "a node that returned too few results")
+      : Exit.fail(
+          withKey(resolveUnknownOutcome(service, earlierUnknownOutcome, result), idempotencyKey)
+        )
   }
   const { cause } = exit
-  if (Cause.hasInterruptsOnly(cause)) return failUnknownOutcome(key, "this client")
-  return Exit.failCause(Cause.map(cause, (error) => withKey(error, key)))
+  if (Cause.hasInterruptsOnly(cause)) return failUnknownOutcome(idempotencyKey, "this client")
+  return Exit.failCause(Cause.map(cause, (error) => withKey(error, idempotencyKey)))
 }
 
 /** `whatWasLost` completes the message "... was lost after the request was sent". */
@@ -210,14 +221,14 @@ const failUnknownOutcome = (idempotencyKey: string, whatWasLost: string) =>
 const clientClosedExit = Exit.fail(new CloudUnreachable({ service, tried: [] }))
 
 /** Puts the idempotency key of one write into an error of its batch. */
-const withKey = (error: Failure, key: string): Failure => {
+const withKey = (error: Failure, idempotencyKey: string): Failure => {
   if (error._tag === "UnknownOutcome")
-    return new UnknownOutcome({ service: error.service, node: error.node, idempotencyKey: key })
+    return new UnknownOutcome({ service: error.service, node: error.node, idempotencyKey })
   if (error._tag === "DeadlineExceeded")
     return new DeadlineExceeded({
       service: error.service,
       started: error.started,
-      idempotencyKey: key
+      idempotencyKey
     })
   return error
 }

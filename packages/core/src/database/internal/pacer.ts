@@ -15,9 +15,9 @@ const sliceMs = 20
  * The minimum time charged for a step that ends in a pause, so that a slice also ends under a frozen test
  * clock.
  */
-const stepMinMs = 0.25
+const pausedStepMinMs = 0.25
 /** The minimum time charged for a final step, after which the caller encodes and sends the result. */
-const resultMinMs = 0.05
+const finalStepMinMs = 0.05
 
 export interface Pacer {
   /**
@@ -51,7 +51,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   let isScheduled = false
 
   const charge = (startMs: number, isPaused: boolean) => {
-    usedMs += Math.max(nowMs() - startMs, isPaused ? stepMinMs : resultMinMs)
+    usedMs += Math.max(nowMs() - startMs, isPaused ? pausedStepMinMs : finalStepMinMs)
   }
 
   /** Schedules the next shared slice, if jobs are queued or the current slice is used up. */
@@ -60,11 +60,13 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
     isScheduled = true
     dispatcher.scheduleTask(() => {
       usedMs = 0
+      // The loop also visits jobs that are added while it runs, so a paused job gets another turn.
       for (const job of jobs) {
         const startMs = nowMs()
         jobs.delete(job)
         job()
-        charge(startMs, jobs.has(job))
+        const isPaused = jobs.has(job)
+        charge(startMs, isPaused)
         if (usedMs >= sliceMs) break
       }
       // Reset the budget, so that `run` can start new work before the next tick. Otherwise a small read
@@ -77,11 +79,11 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
 
   const enqueue = <A>(begin: () => Work.Work<A>) =>
     Effect.callback<A>((resumeFiber) => {
-      let next = withResultAsEffect(begin)
+      let nextStep = withResultAsEffect(begin)
       const job = () => {
-        const work = Work.step(next)
+        const work = Work.step(nextStep)
         if (!Work.isPaused(work)) return resumeFiber(work)
-        next = work.resume
+        nextStep = work.resume
         jobs.add(job)
       }
       jobs.add(job)
@@ -101,7 +103,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       let chargedMs = 0
       while (Work.isPaused(work) && chargedMs < sliceMs && nowMs() < endMs) {
         work = Work.step(work.resume)
-        chargedMs += stepMinMs
+        chargedMs += pausedStepMinMs
       }
       return work
     },

@@ -14,7 +14,7 @@ import type { PendingRequests } from "./pendingRequests.ts"
 /** The connection is closed after this much silence, despite pings. */
 const silentMaxMs = 10_000
 const pingAfterSilentMs = 4_500
-/** Keeps an idle connection open: a node closes a connection after a silent minute. */
+/** Keeps an idle connection open: a node closes one on which it has received nothing for a minute. */
 const keepaliveEveryMs = 25_000
 
 /** Closes the connection if the node stays silent. Pings only while no other frames arrive. */
@@ -47,8 +47,8 @@ export const closeWhenSilent = (
       }
       yield* Effect.forkChild(ping)
       const pingSentAtMs = nowMs()
-      // Sleeps until the silence reaches `silentMaxMs`. A frame that arrives after the ping ends the sleep,
-      // by moving its due time into the past.
+      // Sleeps until the silence reaches `silentMaxMs`. A frame that arrives after the ping moves the due
+      // time into the past, which ends the sleep when the timer next checks it.
       yield* coarseSleepUntil(() =>
         lastReceivedAtMs() > pingSentAtMs ? pingSentAtMs : lastReceivedAtMs() + silentMaxMs
       )

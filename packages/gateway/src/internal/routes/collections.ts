@@ -75,13 +75,13 @@ const find = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   path: `/collections/${name}`,
   permissions: [{ action: "read", name }],
   handle: Effect.fnUntraced(function* (exchange) {
-    const { filter, sort, ...page } = yield* decodeFind(exchange)
+    const { filter, sort, ...readOptions } = yield* decodeFind(exchange)
     const query = {
       filter: yield* json.decodeFilter(filter),
       sort: sort && (yield* json.decodeSort(sort))
     }
     const { found, next, undecodable, version } = yield* collection.read(query as never, {
-      ...page,
+      ...readOptions,
       ...(yield* callOptions(exchange))
     })
     const documents = yield* Effect.forEach(found, ({ document }) => json.encode(document))
@@ -136,7 +136,7 @@ const get = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   }
 })
 
-const writeResult = {
+const writeResponse = {
   type: jsonType,
   schema: Schema.Struct({
     id: Schema.String,
@@ -171,7 +171,7 @@ const add = ({ collection, json, name }: Resource): ApiRoute => ({
     summary: "Add a document",
     headers: { ...timeoutHeader, ...idempotencyKeyHeader },
     body: { type: jsonType, schema: json.NewDocument },
-    responses: { 201: writeResult }
+    responses: { 201: writeResponse }
   }
 })
 
@@ -183,7 +183,7 @@ const replace = (resource: Resource): ApiRoute => ({
       id: "replace",
       summary: "Replace or add a document",
       body: { type: jsonType, schema: resource.json.NewDocument },
-      responses: { 200: writeResult, 201: writeResult }
+      responses: { 200: writeResponse, 201: writeResponse }
     },
     (_, document, options) =>
       resource.collection.replace(document as never, { upsert: true, ...options })
@@ -192,9 +192,9 @@ const replace = (resource: Resource): ApiRoute => ({
     Effect.flatMap(idOf(exchange), (id) => resource.json.decodeDocument(body, id))
 })
 
-const updateResult = ({ schema }: Resource) => ({
+const updateResponse = ({ schema }: Resource) => ({
   type: jsonType,
-  schema: Schema.Struct({ ...writeResult.schema.fields, document: Schema.optionalKey(schema) })
+  schema: Schema.Struct({ ...writeResponse.schema.fields, document: Schema.optionalKey(schema) })
 })
 
 const update = (resource: Resource): ApiRoute => ({
@@ -205,7 +205,7 @@ const update = (resource: Resource): ApiRoute => ({
       id: "update",
       summary: "Update fields of a document",
       body: { type: jsonType, schema: DocumentJson.Update },
-      responses: { 200: updateResult(resource), 201: updateResult(resource) }
+      responses: { 200: updateResponse(resource), 201: updateResponse(resource) }
     },
     // The body holds both the operators and options such as `if`.
     (id, body, options) => resource.collection.update(id, body, { ...body, ...options })
@@ -248,6 +248,7 @@ const writeById = (
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
     const { document, matched, modified, version } = yield* write(id, body as object, options)
     const wasUpserted = matched === 0
+    // The revision of a changed document is the `version` of the write.
     const hasNewRevision = modified > 0 && method !== "DELETE"
     yield* exchange.send(
       wasUpserted ? 201 : 200,
@@ -263,7 +264,7 @@ const writeById = (
       ...timeoutHeader,
       ...idempotencyKeyHeader
     },
-    responses: { 200: writeResult },
+    responses: { 200: writeResponse },
     ...operation,
     id: `${name}.${operation.id}`
   }
@@ -284,8 +285,8 @@ const preconditionOf = (exchange: Exchange): Effect.Effect<Precondition, Problem
   const etag = exchange.header("if-match")
   if (etag === undefined) return Effect.succeed({})
   if (etag === "*") return Effect.succeed({ upsert: false })
-  const rev = /^(?:W\/)?"?(\d{1,15})"?$/.exec(etag)?.[1]
-  return rev === undefined
+  const revText = /^(?:W\/)?"?(\d{1,15})"?$/.exec(etag)?.[1]
+  return revText === undefined
     ? Effect.fail(badRequest(`If-Match takes one ETag of the document, like "17", or *`))
-    : Effect.succeed({ upsert: false, ifRev: LogIndex.make(Number(rev)) })
+    : Effect.succeed({ upsert: false, ifRev: LogIndex.make(Number(revText)) })
 }

@@ -47,8 +47,12 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   ])
   let nextConnectionId = 0
 
-  const serve = Effect.fnUntraced(function* (exchange: Exchange, id: number) {
-    const login = yield* Effect.result(exchange.recheck)
+  const serve = Effect.fnUntraced(function* (
+    exchange: Exchange,
+    id: number,
+    authenticate: Effect.Effect<unknown, Problem>
+  ) {
+    const login = yield* Effect.result(authenticate)
     const connection = yield* accept(exchange, String(id))
     // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
     if (login._tag === "Failure")
@@ -62,12 +66,13 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
     const id = nextConnectionId++
-    // Despite its name, `recheck` is also the login in `serve`. `holdOpen` repeats it to notice revocation.
-    exchange.recheck = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
+    const authenticate = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
       users.set(String(id), user)
     )
+    // `holdOpen` repeats `recheck` to notice revocation.
+    exchange.recheck = authenticate
     return Effect.ensuring(
-      exchange.holdOpen(serve(exchange, id)),
+      exchange.holdOpen(serve(exchange, id, authenticate)),
       Effect.sync(() => users.delete(String(id)))
     )
   }
@@ -77,9 +82,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
 const upgradeRequired = new Problem(
   426,
   `${path} is a WebSocket; connect with GatewayClient.layer, and let proxies pass the Upgrade header`,
-  {
-    headers: { upgrade: "websocket" }
-  }
+  { headers: { upgrade: "websocket" } }
 )
 
 /** The most long polls and streams in flight on one connection. */
@@ -178,7 +181,9 @@ const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
   const base = toByteSocket(webSocket)
   webSocket.pause()
   // Skips the pong while the send buffer is full. Otherwise a client that never reads could make it grow.
-  webSocket.on("ping", (data) => socket.writableNeedDrain || webSocket.pong(data))
+  webSocket.on("ping", (data) => {
+    if (!socket.writableNeedDrain) webSocket.pong(data)
+  })
   return {
     ...base,
     start: (events) => {

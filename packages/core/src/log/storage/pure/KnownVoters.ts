@@ -12,6 +12,7 @@ import { decodeBatches, decodeCompaction, decodeHead } from "./RecordBody.ts"
 import { pageBytes } from "./SegmentHeader.ts"
 
 export class KnownVoters {
+  /** The latest snapshot found. Its configuration is the base to which `changes` apply. */
   private snapshot: SnapshotMeta | undefined
   /** The entries that change the membership, by index. */
   private readonly changes = new Map<number, Entry>()
@@ -34,16 +35,16 @@ export class KnownVoters {
   }
 
   /**
-   * Whether `node` is the only voter. Also true if the voters are unknown, which is the safe answer:
-   * the node then refuses to start, instead of discarding what may be the only copy of the data.
+   * Whether `node` is the only voter. Also true if no record names a snapshot, so that the voters are
+   * unknown: the node then refuses to start, instead of discarding what may be the only copy of the data.
    */
   isSoleVoter(node: string): boolean {
     const configuration = this.latestConfiguration()
     if (configuration === undefined) return true
     const { voters, votersOutgoing } = configuration
-    const all = [...voters, ...votersOutgoing]
+    const voterIds = [...voters, ...votersOutgoing]
     // A voter's id is its node's name, a slash and its incarnation.
-    return all.length > 0 && all.every((id) => id.startsWith(`${node}/`))
+    return voterIds.length > 0 && voterIds.every((id) => id.startsWith(`${node}/`))
   }
 
   private latestConfiguration(): Configuration | undefined {
