@@ -46,7 +46,7 @@ export const layer: Layer.Layer<Platform> = withTransport(
       const { DISTRI_KEY } = yield* Environment
       return DISTRI_KEY === undefined
         ? TcpTransport.layer
-        : yield* loadTlsLayer(DISTRI_KEY, "DISTRI_KEY")
+        : yield* loadTlsAndCloudKeys(DISTRI_KEY, "DISTRI_KEY")
     }).pipe(withoutStack, Effect.orDie)
   )
 )
@@ -58,9 +58,9 @@ export const layer: Layer.Layer<Platform> = withTransport(
  * @since 0.1.0
  */
 export const layerKey = (key: string): Layer.Layer<Platform, KeyFile.KeyFileDamaged> =>
-  withTransport(Layer.unwrap(loadTlsLayer(key, "the option key")))
+  withTransport(Layer.unwrap(loadTlsAndCloudKeys(key, "the option key")))
 
-const loadTlsLayer = (pathOrContents: string, sourceForErrors: string) =>
+const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
   Effect.map(KeyFile.read(pathOrContents, sourceForErrors), (key) =>
     Layer.merge(TlsTransport.layer(key), CloudKeys.layer(key))
   )
@@ -71,7 +71,7 @@ const loadTlsLayer = (pathOrContents: string, sourceForErrors: string) =>
  * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
  *   node finds its entry by host name or IP address. Default: `127.0.0.1:7400` alone.
  * - `DISTRI_SELF`: this node's advertised address. Set it if the node cannot find itself in the list.
- * - `DISTRI_NAME`: the node's name. Default: its address. Set it if the node has moved to a new address.
+ * - `DISTRI_NAME`: the node's name. Default: its address. If the node has moved, set it to the old address.
  * - `DISTRI_DATA`: the folder for its data. Default: none, so the data is only in memory.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  *

@@ -111,7 +111,7 @@ export const read = Effect.fnUntraced(function* (
     yield* Effect.logWarning(
       `every user of this machine can read the key file ${file}; change that with chmod 600`
     )
-  // PowerShell writes files as UTF-16.
+  // PowerShell writes files as UTF-16, whose byte order mark begins with 0xff.
   const decoder = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8")
   return yield* Effect.mapError(
     Effect.fromResult(parse(decoder.decode(bytes))),
@@ -187,7 +187,7 @@ const parseCloudKey = (text: string): Result.Result<CloudKey, string> => {
     : Result.succeed({ _tag: "Cloud", signers: [first, ...others] })
 }
 
-/** Checks for exactly 32 bytes by a round trip, because Node.js silently skips invalid base64 characters. */
+/** Makes a round trip, because Node.js silently skips invalid base64 characters. Padding is optional. */
 const isValidSecret = (line: string) => {
   const bytes = Buffer.from(line, "base64")
   return bytes.length === 32 && bytes.toString("base64").startsWith(line)

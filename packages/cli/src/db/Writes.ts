@@ -103,34 +103,38 @@ export const update = Command.make(
   },
   Effect.fnUntraced(function* ({
     changes,
+    collection,
     condition,
     filter,
+    id,
     ifRevField,
     replace,
-    yes,
-    ...target
+    upsert,
+    yes
   }) {
-    if (filter !== undefined && target.id !== undefined && changes === undefined) {
-      if (replace || target.upsert || condition !== undefined || "ifRev" in ifRevField)
+    // With --filter the only argument is CHANGES, which the parser puts into `id`.
+    if (filter !== undefined && id !== undefined && changes === undefined) {
+      if (replace || upsert || condition !== undefined || "ifRev" in ifRevField)
         return yield* failCommand(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
-      // With --filter the only argument is CHANGES, which the parser puts into `id`.
-      const changesArgument = target.id
-      const counts = yield* updateAll(target.collection, filter, changesArgument, yes)
+      const changesArgument = id
+      const counts = yield* updateAll(collection, filter, changesArgument, yes)
       return yield* report(
         counts,
         `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
       )
     }
-    if (filter !== undefined || changes === undefined || looksLikeFilter(target.id))
+    if (filter !== undefined || changes === undefined || looksLikeFilter(id))
       return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
     const parsedChanges = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
     const written = yield* execute(
       yield* Schema.decodeUnknownEffect(UpdateDocument)({
         _tag: "UpdateDocument",
-        ...target,
+        collection,
+        id,
+        upsert,
         ...ifRevField,
         ...(condition !== undefined && { if: yield* readObject("--if", condition) }),
         ...fields
@@ -139,7 +143,7 @@ export const update = Command.make(
     // Only an upsert succeeds without a match.
     const outcome =
       written.matched === 0 ? "added" : written.modified === 0 ? "unchanged:" : "updated"
-    yield* report(written, `${outcome} ${target.id}`)
+    yield* report(written, `${outcome} ${id}`)
   }, suggestCollection)
 ).pipe(
   describe(
@@ -172,10 +176,8 @@ const updateAll = Effect.fnUntraced(function* (
     limit: matchesMax,
     ...(yield* toChangeFields(yield* readObject("CHANGES", changesArgument)))
   })
-  const progress = yield* Progress.counter(
-    "updating",
-    yield* requireConfirmation("update", collection, filter, yes)
-  )
+  const total = yield* requireConfirmation("update", collection, filter, yes)
+  const progress = yield* Progress.counter("updating", total)
   const counts = { matched: 0, modified: 0 }
   const noteIfPartial = () =>
     counts.matched === 0
@@ -242,10 +244,8 @@ const requireConfirmation = Effect.fnUntraced(function* (
 })
 
 const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
-  const progress = yield* Progress.counter(
-    "deleting",
-    yield* requireConfirmation("delete", collection, filter, yes)
-  )
+  const total = yield* requireConfirmation("delete", collection, filter, yes)
+  const progress = yield* Progress.counter("deleting", total)
   let deleted = 0
   while (true) {
     const { modified } = yield* execute({
@@ -286,8 +286,9 @@ export const index = Command.make(
     indexToDrop: textFlag("drop", "NAME", "Deletes this index")
   },
   Effect.fnUntraced(function* ({ collection, fields, indexToDrop, name, unique }) {
-    // Rejects --unique or --name without FIELDS, and FIELDS in MongoDB's form, such as {city:1}.
-    if (fields === undefined ? unique || name !== undefined : /[{:]/.test(fields))
+    const lacksFields = fields === undefined && (unique || name !== undefined)
+    const isMongoSyntax = fields !== undefined && /[{:]/.test(fields) // such as {city:1}
+    if (lacksFields || isMongoSyntax)
       return yield* failCommand(
         `name the fields of the new index, as in: distri db index ${collection} city,age`
       )

@@ -1,6 +1,6 @@
 /**
  * The types of a typed collection's update operators, conditions and results. In all of them, `Encoded` is
- * the stored form of a document.
+ * the stored form of a document, and `D` its decoded form.
  */
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
@@ -97,7 +97,7 @@ export interface Upsert {
   readonly upsert?: boolean | undefined
 }
 
-/** Which of the matches a write by filter takes, and in what order. @category models */
+/** Selects and orders the matches of a write by filter. @category models */
 export interface SelectOptions<Encoded> {
   /** Default: by `_id`. */
   readonly sort?: SortOf<Encoded> | undefined

@@ -53,8 +53,7 @@ export interface ServiceOptions {
 /**
  * The annotation that carries the options of a service.
  *
- * A plain `Rpc` without it gets safe defaults: every client may call it, and it is never retried after it may
- * have run. At most 256 of its handlers run at once.
+ * A plain `Rpc` without it gets the defaults of `make`. So it is never retried after it may have run.
  *
  * @category references
  * @since 0.1.0
@@ -72,7 +71,10 @@ const defaults = {
   bodyBytesMax: Infinity
 } as const
 
-/** Matches the Effect service `Database` by its key, because `rpc` does not import `database`. */
+/**
+ * Matches the Effect service `Database` by its key, because `rpc` does not import `database`. After the
+ * comma, the key has a hint for error messages.
+ */
 interface Database {
   readonly key: `@distri/core/database/Database,${string}`
 }
@@ -170,6 +172,7 @@ type AnyStream = Stream.Stream<unknown, unknown, unknown>
 type ExtractStream<A> = 0 extends 1 & A ? never : Extract<A, AnyStream>
 /** The stream in payload `P`: `P` itself, or one of its fields. */
 type PayloadStream<P> = P extends AnyStream ? P : P extends object ? FieldStream<P, keyof P> : never
+/** `Field extends unknown` makes TypeScript examine each field separately. */
 type FieldStream<P, Field extends keyof P> = Field extends unknown ? ExtractStream<P[Field]> : never
 type WithAnyErrorAndServices<A> =
   A extends Stream.Stream<infer Item> ? Stream.Stream<Item, unknown, unknown> : A

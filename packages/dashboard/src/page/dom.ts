@@ -14,7 +14,10 @@ interface VirtualElement {
 
 export type View = VirtualElement | string | false | undefined
 
-/** Creates a virtual element. A prop is an attribute, a handler such as `onclick`, or a list item's `key`. */
+/**
+ * Creates a virtual element. A prop is an attribute, a handler such as `onclick`, or a list item's `key`.
+ * Only `undefined` omits an attribute: `false` becomes the text "false", as `aria-*` attributes need.
+ */
 export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<View>): View => ({
   tag,
   props,
@@ -27,7 +30,7 @@ export const h = (tag: string, props: Props = {}, ...children: ReadonlyArray<Vie
  */
 const keys = new WeakMap<Node, string>()
 
-const create = (tag: string) =>
+const createElement = (tag: string) =>
   tag === "svg" || tag === "path"
     ? document.createElementNS("http://www.w3.org/2000/svg", tag)
     : document.createElement(tag)
@@ -53,7 +56,8 @@ const patchChildren = (parent: Element, views: ReadonlyArray<View>) => {
       typeof view === "string"
         ? `#${index}`
         : JSON.stringify([view.tag, view.props["key"] ?? index])
-    const node = unused.get(key) ?? (typeof view === "string" ? new Text() : create(view.tag))
+    const node =
+      unused.get(key) ?? (typeof view === "string" ? new Text() : createElement(view.tag))
     unused.delete(key)
     keys.set(node, key)
     if (typeof view !== "string") patchElement(node as Element, view)

@@ -13,14 +13,13 @@ import { errorMessage, form, preformatted } from "./widgets.ts"
 
 const requestTimeoutMs = 6000
 const retryDelayMs = 1000
-/** Added to `nextInMs`, so that a request arrives after the server's next poll of the cloud is due. */
+/** The server polls the cloud again in `nextInMs`. The page waits this much longer for its next request. */
 const pollMarginMs = 10
 
 let status: Status | undefined
 let pollError: Error | undefined
 
-/** Runs until the server asks for a login. */
-const poll = async () => {
+const pollUntilUnauthorized = async () => {
   pollError = undefined
   while (true) {
     try {
@@ -53,7 +52,7 @@ const currentVerdict = (): Verdict => {
 
 const logIn = (data: FormData) => {
   token.set(String(data.get("token")))
-  void poll()
+  void pollUntilUnauthorized()
 }
 
 const loginView = () =>
@@ -123,4 +122,4 @@ mount(() => {
     ? [loginView()]
     : [verdictBand(verdict, status), status && cloudView(status, frozen.status ?? status)]
 })
-void poll()
+void pollUntilUnauthorized()

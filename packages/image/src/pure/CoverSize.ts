@@ -49,7 +49,7 @@ export const countPixels = ({ height, width }: Size): number => width * height
  * The size of an output with at least `samples` samples. The caller must check it against `pixelsMax`.
  *
  * With `keep`, it is the cover's own size if the body fits. Otherwise the output has the cover's aspect
- * ratio, up to 16 to 1, and the area is what the body needs.
+ * ratio, up to 16 to 1, and the area that the body needs, unless `sideMin` makes it larger.
  *
  * @category functions
  * @since 0.1.0

@@ -20,13 +20,13 @@ interface UnconfirmedRead extends PendingRead {
  * heartbeats carry the latest one. When a quorum acknowledges a number, this node was still the leader after
  * all reads up to that number arrived. So one round of heartbeats confirms any number of reads.
  *
- * Reads are deferred until an entry of the current term is committed. Before that, the commit index may be
- * lower than an index that an earlier leader acknowledged.
+ * Until an entry of the current term is committed, `read.ts` keeps reads in `deferredReads`. Before that,
+ * the commit index may be lower than an index that an earlier leader acknowledged.
  */
 export class ReadQueue {
   /** Reads that arrived before the first commit of this term. */
   deferredReads: Array<PendingRead> = []
-  /** Whether a read has arrived since the last round of heartbeats. */
+  /** Whether a read has arrived since the last round of heartbeats. `read.ts` resets it. */
   needsHeartbeat = false
   /** The read at position `i` has the sequence number `#confirmedSequence + i + 1`. */
   #unconfirmedReads: Array<UnconfirmedRead> = []
@@ -73,7 +73,7 @@ export class ReadQueue {
 
   /** Exposes the private fields to `encodeState`. */
   get internalState(): {
-    readonly unconfirmedReads: ReadonlyArray<PendingRead & { readonly index: LogIndex }>
+    readonly unconfirmedReads: ReadonlyArray<UnconfirmedRead>
     readonly confirmedSequence: number
     readonly sequenceByVoter: ReadonlyMap<IncarnationId, number>
   } {

@@ -26,10 +26,11 @@ const makeNanosConverter = () => {
 
 export const simClock = (process: SimProcess): Clock.Clock => {
   const { kernel } = process
-  const wallMs = () => Math.floor(epochMs + kernel.nowMs + process.wallOffsetMs)
+  const exactWallMs = () => epochMs + kernel.nowMs + process.wallOffsetMs
+  const wallMs = () => Math.floor(exactWallMs())
   const wallToNanos = makeNanosConverter()
   const monotonicToNanos = makeNanosConverter()
-  const wallNanos = () => wallToNanos(epochMs + kernel.nowMs + process.wallOffsetMs)
+  const wallNanos = () => wallToNanos(exactWallMs())
   const monotonicNanos = () => monotonicToNanos(kernel.nowMs)
   return {
     currentTimeMillisUnsafe: wallMs,

@@ -23,8 +23,8 @@ const describeNodeStall = ({ fiber, name, services }: Machine): string | undefin
     : `${name} is still not built, in ${innermostName(fiber)}`
 
 /**
- * An unfinished client is stalled if it is in a call that has not ended with the run, or if it has no timer
- * that could resume it. One that only sleeps between calls may be designed to run forever.
+ * An unfinished client is stalled if one of its calls is still pending, or if it has no timer that could
+ * resume it. A client that sleeps between calls is not stalled: it may be designed to run forever.
  */
 const describeClientStall = ({ kernel, recorder }: World, client: Machine): string | undefined => {
   const { name, fiber, process } = client

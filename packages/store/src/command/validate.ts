@@ -44,16 +44,16 @@ export const checkMetadata = (
 ): Refused | undefined => Work.finish(checkOperation(operation, "metadata", language))
 
 /** What to validate: everything (`check`), or only names and ids (`checkMetadata`). */
-type Scope = "all" | "metadata"
+type Extent = "all" | "metadata"
 
 const checkOperation = (
   operation: Command.Operation,
-  scope: Scope,
+  extent: Extent,
   language?: number
 ): Work.Work<Refused | undefined> => {
   switch (operation._tag) {
     case "Batch":
-      return checkBatch(operation, scope, language)
+      return checkBatch(operation, extent, language)
     case "OpenSession":
       return checkId("session", operation.session) ?? checkId("owner", operation.owner)
     case "ExpireSessions":
@@ -64,7 +64,7 @@ const checkOperation = (
         ? undefined
         : invalid("language", "the first language version is 1")
     default:
-      return checkSingle(operation, scope, language)
+      return checkSingle(operation, extent, language)
   }
 }
 
@@ -106,7 +106,7 @@ export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type)
 
 const checkBatch = (
   { operations, reads = [] }: typeof Command.Batch.Type,
-  scope: Scope,
+  extent: Extent,
   language?: number
 ): Work.Work<Refused | undefined> => {
   if (operations.length > batchMax)
@@ -115,15 +115,16 @@ const checkBatch = (
     return { _tag: "LimitReached", what: "reads in a transaction", max: readsMax }
   if (reads.some(({ position }) => position > operations.length))
     return invalid("reads", "a position is beyond the last operation")
-  const seen = new Set<string>()
+  const limitedTagsSeen = new Set<string>()
   return Work.reduce(operations, undefined, (refused: Refused | undefined, operation, position) => {
     if (refused !== undefined) return refused
     const { _tag } = operation
+    const isLimited = isLimitedToOnePerBatch(operation)
     const checked =
-      isLimitedToOnePerBatch(operation) && seen.has(_tag)
+      isLimited && limitedTagsSeen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
-        : checkSingle(operation, scope, language)
-    if (isLimitedToOnePerBatch(operation)) seen.add(_tag)
+        : checkSingle(operation, extent, language)
+    if (isLimited) limitedTagsSeen.add(_tag)
     return Work.andThen(
       checked,
       (reason): Refused | undefined => reason && { _tag: "BatchRefused", position, reason }
@@ -133,8 +134,8 @@ const checkBatch = (
 
 /**
  * These operations may scan a whole collection while all other commands wait, so a batch may hold only one of
- * each kind. A delete with limit 1 is exempt, unless language version 1 can express it: the rules for the
- * commands of that version must not change.
+ * each kind. A delete with limit 1 is exempt, but only if it has a field that language 1 lacks: the rules for
+ * the commands of language 1 must not change.
  */
 const isLimitedToOnePerBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||
@@ -144,7 +145,7 @@ const isLimitedToOnePerBatch = (operation: Command.SingleOperation): boolean =>
 
 const checkSingle = (
   operation: Command.SingleOperation,
-  scope: Scope,
+  extent: Extent,
   language?: number
 ): Work.Work<OperationRefused | undefined> => {
   const malformed = checkFields(operation)
@@ -167,23 +168,23 @@ const checkSingle = (
         ? undefined
         : invalid("index", "the name of an index is not right")
     case "AddDocument":
-      return checkDocument(documentOf(operation), scope)
+      return checkDocument(documentOf(operation), extent)
     case "UpdateDocument":
       return (
         checkId("id", operation.id) ??
-        checkCondition(operation, scope) ??
-        checkUpdate(operation, scope)
+        checkCondition(operation, extent) ??
+        checkUpdate(operation, extent)
       )
     case "UpdateDocuments":
       return (
-        checkSelection(operation, scope) ??
+        checkSelection(operation, extent) ??
         checkUpsertAndCursor(operation) ??
-        checkUpdate(operation, scope)
+        checkUpdate(operation, extent)
       )
     case "DeleteDocument":
-      return checkId("id", operation.id) ?? checkCondition(operation, scope)
+      return checkId("id", operation.id) ?? checkCondition(operation, extent)
     case "DeleteDocuments":
-      return checkSelection(operation, scope)
+      return checkSelection(operation, extent)
   }
 }
 
@@ -199,6 +200,7 @@ export const checkFields = (operation: Command.SingleOperation): OperationRefuse
   const known = fieldsByTag.get(operation._tag)
   if (known === undefined) return undefined
   for (const name in operation) {
+    // The cast of `name` only lets the compiler index the union.
     const value: unknown = operation[name as "_tag"]
     if (value === undefined) continue
     if (!(name in known)) return invalid("", unknownFieldIssue(operation._tag, name, known))
@@ -225,15 +227,16 @@ const typeIssue = (name: string, value: unknown): string | undefined => {
     : undefined
 }
 
-const checkCondition = (operation: { readonly if?: Fields }, scope: Scope) => {
-  const parsed =
-    scope === "all" && operation.if !== undefined ? parseFilter(operation.if) : undefined
-  return parsed?._tag === "FilterError" ? parsed : undefined
+const checkCondition = (operation: { readonly if?: Fields }, extent: Extent) => {
+  if (extent === "metadata" || operation.if === undefined) return undefined
+  const parsed = parseFilter(operation.if)
+  return parsed._tag === "FilterError" ? parsed : undefined
 }
 
-const checkSelection = (input: Selection.Input, scope: Scope) => {
-  const parsed = scope === "all" ? Selection.parse(input) : undefined
-  return parsed?._tag === "Selection" ? undefined : parsed
+const checkSelection = (input: Selection.Input, extent: Extent) => {
+  if (extent === "metadata") return undefined
+  const parsed = Selection.parse(input)
+  return parsed._tag === "Selection" ? undefined : parsed
 }
 
 const topFieldOf = (path: string) => path.split(".", 1)[0]
@@ -289,23 +292,26 @@ const checkIndex = (
     : refused
 }
 
-const checkUpdate = (op: Command.Update, scope: Scope): Work.Work<OperationRefused | undefined> => {
+const checkUpdate = (
+  op: Command.Update,
+  extent: Extent
+): Work.Work<OperationRefused | undefined> => {
   const { replace } = op
   const hasFieldChanges = Command.operatorNames.some((name) => op[name] !== undefined)
   if (replace === undefined) {
     if (!hasFieldChanges)
       return invalid("", "an update has `replace`, or some of `set`, `unset` and `inc`")
-    if (scope === "metadata") return undefined
+    if (extent === "metadata") return undefined
     return Work.andThen(Changes.of(op), (treeOrRefusal) =>
       treeOrRefusal._tag === "Branch" ? undefined : treeOrRefusal
     )
   }
   if (hasFieldChanges) return invalid("replace", "with it there is no `set`, `unset` or `inc`")
   const replacementId = own(replace, "_id")
-  // An update by filter has no id yet, so a placeholder is validated instead.
+  // An update by filter has no id yet. If its replacement has none either, a placeholder is validated.
   const id = op._tag === "UpdateDocument" ? op.id : (replacementId ?? "_")
   if (replacementId !== undefined && replacementId !== id) return changedId
-  return checkDocument({ ...replace, _id: id }, scope)
+  return checkDocument({ ...replace, _id: id }, extent)
 }
 
 /** The refusal of a replacement with another `_id`. @category constructors */
@@ -315,10 +321,10 @@ export const changedId: OperationRefused = {
   issue: "the _id of a document never changes"
 }
 
-const checkDocument = (document: Fields, scope: Scope): OperationRefused | undefined => {
+const checkDocument = (document: Fields, extent: Extent): OperationRefused | undefined => {
   if (!Canonical.isId(own(document, "_id")))
     return { _tag: "InvalidDocument", path: "_id", issue: idIssue }
-  if (scope === "metadata") return undefined
+  if (extent === "metadata") return undefined
   // Fast path for a small, valid document. The bound is `Infinity` if the document may be invalid.
   const bytesUpperBound = Canonical.bytesAtMost(document)
   if (bytesUpperBound <= documentMaxBytes) return void Work.spend(bytesUpperBound)

@@ -65,7 +65,7 @@ export const ofTests = (
   tests: ReadonlyArray<Test>
 ): Check.Predicate => {
   const checks: Array<Check.Check> = []
-  /** The tests that cannot share the lookup of `checks`. */
+  /** The tests that look up the path themselves. All of `checks` share one lookup. */
   const others: Array<Check.Predicate> = []
   for (const test of tests) {
     if (test._tag === "Not") others.push(not(ofTests(segments, test.tests)))
@@ -155,17 +155,17 @@ const compileChecks = (
   const matchesValue: Check.Predicate = (value) =>
     Array.isArray(value) ? matchesArray(value) : matchesNonArray(value)
   if (segments.length === 0) return matchesValue
-  const [first] = segments as [Segment]
+  const first = segments[0]!
   const { inherited, name } = first
   if (segments.length === 1)
     return (document) => {
-      // `inherited`: a prototype has a property of this name, which the lookup must not return.
+      // This is `member`, inlined. If `inherited`, a prototype has this name too, and must be skipped.
       const value = inherited ? own(document as Fields, name) : (document as Fields)[name]
       return typeof value === "object" && Array.isArray(value)
         ? matchesArray(value)
         : matchesNonArray(value)
     }
-  const matchesThroughArray = all(
+  const matchesWithArrayInPath = all(
     checks.map((check): Check.Predicate => {
       const predicate: Check.Predicate = (value) =>
         Array.isArray(value) ? Check.testArray(check, value) : check.test(value)
@@ -177,7 +177,7 @@ const compileChecks = (
     for (let at = 1; at < segments.length; at += 1) {
       const segment = segments[at]!
       // If a segment that is not an array index meets an array, the path continues in every element.
-      if (segment.index < 0 && Array.isArray(value)) return matchesThroughArray(document)
+      if (segment.index < 0 && Array.isArray(value)) return matchesWithArrayInPath(document)
       value = step(value, segment)
     }
     return Array.isArray(value) ? matchesArray(value) : matchesNonArray(value)
@@ -212,10 +212,10 @@ const all = (predicates: ReadonlyArray<Check.Predicate>): Check.Predicate => {
 }
 
 const any = (predicates: ReadonlyArray<Check.Predicate>): Check.Predicate => {
-  const [first, second, third] = predicates
+  const [first, second] = predicates
   if (first === undefined) return () => false
   if (second === undefined) return first
-  if (third === undefined) return (value) => first(value) || second(value)
+  if (predicates.length === 2) return (value) => first(value) || second(value)
   return (value) => {
     for (let at = 0; at < predicates.length; at += 1) if (predicates[at]!(value)) return true
     return false

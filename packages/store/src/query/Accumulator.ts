@@ -36,6 +36,7 @@ class Count implements Accumulator {
 
 /** Ignores non-numeric values. Uses Neumaier's compensated summation, so rounding errors do not add up. */
 class Sum implements Accumulator {
+  /** Only `Average` reads this. */
   protected count = 0
   protected sum = 0
   protected compensation = 0

@@ -1,6 +1,6 @@
 /**
  * Encodes a document's position in a sort as strings, for use as the key of a tree. Comparing two keys never
- * traverses a nested value, so it never has to yield (`Work.ts`).
+ * traverses a nested value, so it never has to pause (`Work.ts`).
  */
 import * as KeyText from "../state/KeyText.ts"
 import { byText } from "../state/State.ts"
@@ -34,12 +34,13 @@ export const compare = (
 ): number => {
   for (let at = 0; at < a.length; at += 1) {
     const order = byText(a[at]!, b[at]!)
+    // The last string is `_id`, which has no entry in `sortFields`.
     if (order !== 0) return order * (sortFields[at]?.sign ?? idSign)
   }
   return 0
 }
 
-/** An upper bound on the bytes of a key's strings. @category getters */
+/** The memory of a key's characters, at 2 bytes each, which is an upper bound. @category getters */
 export const size = (key: OrderKey): number => key.reduce((sum, text) => sum + 2 * text.length, 0)
 
 /** The last key of `tree`, which must not be empty. @category getters */

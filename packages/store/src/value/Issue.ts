@@ -14,24 +14,23 @@ export interface Issue {
 }
 
 /** @category constructors */
-export const make = (issue: string, path = ""): Issue => ({ _tag: "Issue", path, issue })
+export const make = (message: string, path = ""): Issue => ({ _tag: "Issue", path, issue: message })
 
 /** Prefixes the issue's path with a field name. @category combinators */
 export const inField = (issue: Issue, name: string): Issue =>
-  make(
-    issue.issue,
-    truncate(join(name === "" ? '""' : truncate(name, nameMaxLength), issue.path), pathMaxLength)
-  )
+  withPrefix(issue, name === "" ? '""' : truncate(name, nameMaxLength))
 
 /** Prefixes the issue's path with an array index. @category combinators */
-export const inItem = (issue: Issue, index: number): Issue =>
-  make(issue.issue, truncate(join(`[${index}]`, issue.path), pathMaxLength))
+export const inItem = (issue: Issue, index: number): Issue => withPrefix(issue, `[${index}]`)
 
 /** Truncates and quotes a name for an error message. @category getters */
 export const quoteName = (name: string): string => JSON.stringify(truncate(name, nameMaxLength))
 
 const nameMaxLength = 64
 const pathMaxLength = 256
+
+const withPrefix = ({ issue: message, path }: Issue, segment: string): Issue =>
+  make(message, truncate(join(segment, path), pathMaxLength))
 
 const join = (segment: string, rest: string) =>
   rest === "" || rest.startsWith("[") ? segment + rest : `${segment}.${rest}`

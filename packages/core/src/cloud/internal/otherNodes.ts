@@ -15,11 +15,12 @@ import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { callNode } from "../NodeCall.ts"
 
+/** `isPinnedToLanguage1`: this node has the option `language: 1`, so it reports itself as outdated. */
 export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
   Layer.effect(
     OtherNodes,
     Effect.gen(function* () {
-      const { status } = yield* LogMember
+      const { status: logStatus } = yield* LogMember
       const { nodes } = yield* NodeTable
       const pool = yield* ConnectionPool
 
@@ -27,7 +28,7 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
        * The other nodes that are not known to support language 2. A member of the log counts even while it is
        * down, because the cloud relies on its return.
        */
-      const nodesWithoutV2 = Effect.map(status, ({ learners, voters }) => {
+      const nodesWithoutV2 = Effect.map(logStatus, ({ learners, voters }) => {
         const views = SubscriptionRef.getUnsafe(nodes)
         const running = Array.from(views.values())
           .filter(isRunning)
@@ -60,7 +61,7 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
       )
 
       const awaitLeaderChange = (oldLeader: string) =>
-        Effect.repeat(Effect.delay(status, "250 millis"), {
+        Effect.repeat(Effect.delay(logStatus, "250 millis"), {
           while: ({ leader }) => leader === oldLeader
         })
 
@@ -68,10 +69,10 @@ export const layer = (self: NodeId, isPinnedToLanguage1: boolean) =>
         outdatedReasons: isPinnedToLanguage1
           ? Effect.succeed([describeOutdated(self)])
           : outdatedReasons,
-        // Returns whether another node granted the reservation. If not, the database uses this node's own queue.
+        // Returns whether another node granted it. If not, the database uses this node's own queue.
         reserveOnLeader: (reservation) =>
-          Effect.flatMap(status, ({ leader = self }) =>
-            leader === self
+          Effect.flatMap(logStatus, ({ leader }) =>
+            leader === undefined || leader === self
               ? Effect.succeed(false)
               : Effect.raceFirst(
                   Effect.isSuccess(callNode(pool.connectToNode(leader))(Reserve, reservation)),

@@ -1,5 +1,6 @@
 /**
- * Keeps commands out of the log that an older node would not understand (WR10).
+ * Keeps commands out of the log that an older node would not understand (WR10). The language is the version
+ * of the commands: 1, or the latest, which is 2.
  *
  * If every node supports the latest language, the first write that uses it enables it, by proposing the
  * command `SetLanguage`. Until then, the cloud can roll back to the earlier release.
@@ -42,10 +43,11 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   ) {
     const outdated = yield* nodes.outdatedReasons
     if (outdated.length === 0) {
+      // With "remote", a node without a leader may give up before the timeout (`retryPolicy.ts`).
       yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
     } else if (operations.some(requiresLatest)) {
-      // A refusal says that nothing was written, but another node may have enabled the language and run an
-      // earlier attempt of this write. So catch up with the log first.
+      // The write is about to be refused with "Nothing was written". But another node may have enabled the
+      // language and run an earlier attempt of this write, so this node first catches up with the log.
       yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
     }
     return isEnabled() ? [] : outdated
@@ -109,6 +111,7 @@ const mayBeInexact = (state: State, operation: Operation): boolean => {
   return Object.entries(operation.inc).some(([pathText, operand]) => {
     const path = parsePath(pathText)
     const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
+    // An operand of 0 counts as 1, so that `valueMax` is not 0.
     const amount = Math.abs(Number(operand)) || 1
     // A fractional amount is lost in rounding at a proportionally smaller value.
     const valueMax = 2 ** 50 * Math.min(1, amount)

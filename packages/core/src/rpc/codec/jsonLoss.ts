@@ -32,14 +32,14 @@ export const lossCheckOf = (schema: Schema.Top): LossCheck => {
     const encodeResult = encode(value)
     // Fast path: the encoding has succeeded synchronously.
     if (isSuccessExit(encodeResult)) return check(encodeResult.value)
-    // A schema violation is reported when the value is encoded for sending.
+    // A schema violation passes here, because encoding the value for sending reports it.
     return Effect.matchEffect(encodeResult, { onSuccess: check, onFailure: () => Exit.void })
   }
 }
 
 const hasUntypedPart = (schema: Schema.Top): boolean => {
   let found = false
-  // `JSON.stringify` serves only to visit every node of the representation.
+  // `JSON.stringify` serves only to visit every node of the representation. It would throw on a bigint.
   JSON.stringify(Schema.toRepresentation(schema), (key, value: unknown) => {
     found ||= key === "_tag" && isUntyped({ _tag: value })
     return typeof value === "bigint" ? undefined : value

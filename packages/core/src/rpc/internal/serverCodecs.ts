@@ -60,11 +60,11 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
 const hasMisplacedStream = (service: Service.Any): boolean => {
   const { error, input, output, payload, success } = Parts.of(service)
-  // All stream schemas share this parser function, so it identifies them.
-  const { run } = Service.input(Schema.Never).ast
+  // All stream schemas share this function, so it identifies them.
+  const streamParser = Service.input(Schema.Never).ast.run
   let found = false
   const visit = (part: SchemaAST.AST): SchemaAST.AST => {
-    found ||= part._tag === "Declaration" && part.run === run
+    found ||= part._tag === "Declaration" && part.run === streamParser
     return Parts.mapChildren(part, visit)
   }
   for (const schema of new Set([payload, input, success, output, error]))
@@ -113,14 +113,15 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
   const serviceCodec = codecOf(Service.optionsOf(service).bytes)
-  // If the service has a stream, `serviceCodec` converts the items, and this codec the rest of the call.
-  const nonStreamCodec =
-    (input ?? output) ? codecOf(JsonCodec.fromSchemas(payload, success)) : serviceCodec
+  const hasStream = input !== undefined || output !== undefined
+  // In a direction with a stream, `serviceCodec` converts the items. This codec then converts what is left:
+  // the payload's other fields, or the `Void` result.
+  const remainderCodec = hasStream ? codecOf(JsonCodec.fromSchemas(payload, success)) : serviceCodec
   return {
     decode: input
-      ? (_, [fields = "{}"]) => nonStreamCodec.decode(utf8(fields))
+      ? (_, [fields = "{}"]) => remainderCodec.decode(utf8(fields))
       : serviceCodec.decode,
-    success: output ? nonStreamCodec.encode : serviceCodec.encode,
+    success: output ? remainderCodec.encode : serviceCodec.encode,
     failure: (value) => Effect.map(errorToJson(value), utf8),
     input: input && unbatched(serviceCodec),
     output: output && unbatched(serviceCodec)

@@ -16,10 +16,11 @@ export const commitByCounting: Invariant = {
       const { nodeIndex, raft, name } = event.node
       if (raft === undefined) return undefined
       const { log } = raft
-      const previous = commitByNode[nodeIndex]
+      const previousCommit = commitByNode[nodeIndex]
       commitByNode[nodeIndex] = log.commit
+      // A start only restores a commit index, which is the baseline for the next step.
       const hasAdvanced =
-        event._tag === "Stepped" && previous !== undefined && log.commit > previous
+        event._tag === "Stepped" && previousCommit !== undefined && log.commit > previousCommit
       if (!hasAdvanced || raft.role !== "leader" || log.term(log.commit) === raft.term)
         return undefined
       return `${name} leads term ${raft.term} and committed ${log.commit} of term ${log.term(log.commit)} by counting`

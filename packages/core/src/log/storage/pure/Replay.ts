@@ -66,15 +66,9 @@ export class Replay {
     const { state: headState, entries } = head
     if (this.state === undefined) {
       this.baseIndex = headState.lastIndex
-      return this.advance(
-        afterBatch(headState, {
-          hardState: headState.hardState,
-          truncateFrom: undefined,
-          entries,
-          snapshot: undefined
-        }),
-        entries
-      )
+      const { hardState } = headState
+      const batch = { hardState, truncateFrom: undefined, entries, snapshot: undefined }
+      return this.advance(afterBatch(headState, batch), entries)
     }
     const isConsistent =
       headState.log === this.state.log && headState.lastIndex === this.state.lastIndex
@@ -108,7 +102,7 @@ export class Replay {
     return this.advance(next, batch.entries)
   }
 
-  /** Adopts the state `next`, and appends `entries`. A string as `next` is a problem, and is passed on. */
+  /** Adopts the state `next`, and appends `entries`. If `next` is a problem's text, returns that. */
   private advance(next: LogState | string, entries: ReadonlyArray<Entry>): string | undefined {
     if (typeof next === "string") return next
     this.state = next
