@@ -25,7 +25,7 @@ export const note = (text: string) => report({ note: text }, sanitize(text), war
 /** The heading of each column, and its cell for an item. */
 export type Columns<A> = Record<string, (item: A) => string | number>
 
-/** Prints a table. If `--json` is set, prints one line of JSON per item instead. */
+/** Prints a table, or with `--json` one line of JSON per item. If there are no items, prints nothing. */
 export const reportAll = Effect.fnUntraced(function* <A>(
   items: ReadonlyArray<A>,
   columns: Columns<A>
@@ -43,11 +43,11 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
       .map(cellOf)
       .map((cell) => (typeof cell === "number" ? formatNumber(cell) : sanitize(cell)))
     // A quantity is a number with an optional unit, such as `1,024 kB`, or `-` for none.
-    const isQuantity = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
+    const areQuantities = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
     const width = Math.max(heading.length, ...cells.map(displayWidth))
     return [heading, ...cells].map((cell) => {
       const padding = " ".repeat(width - displayWidth(cell))
-      return isQuantity ? padding + cell : cell + padding
+      return areQuantities ? padding + cell : cell + padding
     })
   })
   return paddedColumns[0]!

@@ -8,7 +8,7 @@ import * as Postgres from "../postgres.ts"
 import * as Programs from "../programs.ts"
 import { layer, Nap, Probe } from "./runner.ts"
 
-/** `cluster.ts` puts the parameter into the URL from which this module is imported. */
+/** The URL from which this module is imported selects the storage; `cluster.ts` builds it. */
 const isPostgres = new URL(import.meta.url).searchParams.get("storage") === "postgres"
 
 export const serve = isPostgres ? () => Postgres.servePostgres("disk") : undefined
@@ -16,21 +16,22 @@ export const version = isPostgres ? Postgres.version : undefined
 
 export const connect: Contender["connect"] = async (serverPort) => {
   const ports = await freePorts(3)
-  const [own, ...others] = ports.map((port) => ({
+  const [ownSettings, ...otherSettings] = ports.map((port) => ({
     port,
     ports,
     storage: isPostgres ? serverPort : Programs.makeTempFolder("cluster", "disk")
   }))
-  for (const settings of others) {
+  for (const settings of otherSettings) {
     const args = [join(import.meta.dirname, "runner.ts"), JSON.stringify(settings)]
     await Programs.start(process.execPath, args, {
       name: `runner ${settings.port}`,
       stopSignal: "SIGKILL"
     })
   }
-  const runtime = ManagedRuntime.make(layer(own!))
+  const runtime = ManagedRuntime.make(layer(ownSettings!))
   const entityIds = Array.makeBy(256, String)
-  const probeClients = entityIds.map(await runtime.runPromise(Probe.client))
+  const clientFor = await runtime.runPromise(Probe.client)
+  const probeClients = entityIds.map(clientFor)
   const text = "x".repeat(100)
   /** Picks the entities in turn, and gives each workflow a new id. */
   let sequence = 0

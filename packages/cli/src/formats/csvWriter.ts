@@ -21,26 +21,32 @@ const columnsMax = 1000
 /** Without it, Excel does not read the file as UTF-8. */
 const byteOrderMark = "\uFEFF"
 
-/** Matches paths that the reader may alter: it trims headings, drops stray dots and strips `.type()`. */
+/**
+ * Matches paths that the reader may alter. It trims headings, skips empty ones, drops a dot that ends a word,
+ * and strips a declared type such as `.string()`.
+ */
 const changedOnImport = /^\s|\.[\s)]|(^|[\s.]|\(\))$/
 
 interface Column {
   /** Undefined as long as all values of the column are blank. */
   type: Type | undefined
   /** Whether the heading declares the type, as in `zip.string()`, because the reader would infer another. */
-  isDeclared: boolean
+  isTypeDeclared: boolean
 }
 
-/** The first column is `_id`. The others are sorted by their position in `fieldOrder`, and then by name. */
+/**
+ * The first column is `_id`. Then come the paths that `fieldOrder` does not cover, and then the others in its
+ * order. Ties are sorted by name.
+ */
 export const toCsv = Effect.fnUntraced(function* <E, R>(
   documents: Stream.Stream<Fields, E, R>,
   fieldOrder: ReadonlyArray<string>
 ) {
-  const columns = new Map<string, Column>([["_id", { type: "string", isDeclared: false }]])
+  const columns = new Map<string, Column>([["_id", { type: "string", isTypeDeclared: false }]])
   let hasBlanks = false
   const observe = (document: Fields) => {
     for (const [path, value] of flatten(document)) {
-      const column = columns.get(path) ?? { type: undefined, isDeclared: false }
+      const column = columns.get(path) ?? { type: undefined, isTypeDeclared: false }
       columns.set(path, column)
       if (isBlank(value)) hasBlanks = true
       else if (path !== "_id") widen(column, value)
@@ -62,17 +68,19 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
       "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
     )
 
-  // A path that `fieldOrder` does not cover has the rank -1, so `_id` needs -2.
+  // `findIndex` returns -1 for a path that is not covered, so `_id` needs -2.
   const rank = (path: string) =>
     path === "_id" ? -2 : fieldOrder.findIndex((field) => `${path}.`.startsWith(`${field}.`))
-  const sorted = [...columns].toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
-  const header = sorted.map(([path, { isDeclared, type }]) =>
-    escapeFormula(isDeclared ? `${path}.${type}()` : path)
+  const sortedColumns = [...columns].toSorted(
+    ([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en")
+  )
+  const header = sortedColumns.map(([path, { isTypeDeclared, type }]) =>
+    escapeFormula(isTypeDeclared ? `${path}.${type}()` : path)
   )
   return fromJson(decode(spooled, "utf-8")).pipe(
     Stream.map(({ document }) => {
       const values = new Map(flatten(document))
-      return sorted.map(([path, { type }]) => toCell(values.get(path) ?? null, type))
+      return sortedColumns.map(([path, { type }]) => toCell(values.get(path) ?? null, type))
     }),
     Stream.prepend([header]),
     Stream.pipeThroughChannel(Csv.encodeString()),
@@ -100,11 +108,11 @@ const looksLikeOtherType = (text: string) =>
 /** Widens the column's type to include `value`. A column with values of several types holds JSON. */
 const widen = (column: Column, value: Value): void => {
   // A year outside 0 to 9999 is written with a sign. Such a date is exported as JSON.
-  const isIsoDate = value instanceof Date && /^\d/.test(value.toISOString())
-  const type = isIsoDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
+  const isPlainDate = value instanceof Date && /^\d/.test(value.toISOString())
+  const type = isPlainDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
   const isMixed = (column.type ?? type) !== type
   column.type = isMixed ? "json" : type
-  column.isDeclared ||= isMixed || (typeof value === "string" && looksLikeOtherType(value))
+  column.isTypeDeclared ||= isMixed || (typeof value === "string" && looksLikeOtherType(value))
 }
 
 const toCell = (value: Value, type: Type | undefined): string => {

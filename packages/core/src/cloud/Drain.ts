@@ -7,8 +7,8 @@
  * | new and queued requests are rejected, and clients retry them on other nodes | - |
  * | a leader transfers leadership (3 s); a node without a disk leaves the log (stops being a voter) | 8 s |
  * | meanwhile, running handlers finish, and their replies are sent | `drainTimeout` minus 5 s |
- * | remaining handlers are interrupted; their callers see a broken connection | 1 s |
- * | the notified clients close their connections; late requests still get a reply | 2 s |
+ * | remaining handlers are interrupted; a stream fails with `Draining`, other calls get no reply | 1 s |
+ * | if none was interrupted, clients close their connections; late requests still get a reply | 2 s |
  * | the other connections are flushed and closed when their scopes close | 2 s each |
  *
  * **Gotchas**
@@ -28,8 +28,8 @@ const interruptTimeout = "1 second"
 /** A longer wait for running requests is logged. */
 const slowHandlersAfter = "1 second"
 /**
- * A longer wait to leave the replicated log prints a notice. The last node of a cloud finishes sooner, so a
- * normal shutdown prints none.
+ * A longer wait to leave the replicated log is logged. The last node of a cloud finishes sooner, so a normal
+ * shutdown logs nothing about it.
  */
 const slowLeaveAfter = "5 seconds"
 
@@ -70,12 +70,10 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   yield* server.drain
   // Leaves the log in parallel with the handlers, in case the process is killed before they finish.
   const [haveHandlersFinished] = yield* Effect.all(
-    [awaitHandlers(server, options.drainTimeout), handOverAndLeaveLog(options)],
-    {
-      concurrency: 2
-    }
+    [awaitHandlers(server, options.drainTimeout), transferLeadershipAndLeave(options)],
+    { concurrency: 2 }
   )
-  // A client disconnects once it has all its replies. An interrupted handler sends none, so do not wait.
+  // A client disconnects once it has all its replies. An interrupted call may get none, so do not wait.
   if (!haveHandlersFinished) return
   yield* Effect.sync(clientCount).pipe(
     Effect.repeat({ until: (open) => open === 0, schedule: Schedule.spaced("10 millis") }),
@@ -83,7 +81,7 @@ export const drain = Effect.fnUntraced(function* (options: Options) {
   )
 })
 
-const handOverAndLeaveLog = Effect.fnUntraced(function* ({
+const transferLeadershipAndLeave = Effect.fnUntraced(function* ({
   drainTimeout,
   transferLeadership,
   leave

@@ -89,7 +89,7 @@ export interface Options<S extends DocumentSchema> {
   /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
   /**
-   * A date field. A document expires when the log's time, which comes from the leader's clock, reaches that
+   * A date field. A document expires when the log time, which comes from the leader's clock, reaches that
    * date.
    */
   readonly expires?: PathTo<S["Encoded"], Date | null>
@@ -149,6 +149,7 @@ export const make = <const Name extends string, S extends DocumentSchema>(
 ): Collection<Name, S> => {
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
   const { indexes = [], ...rest } = options ?? {}
+  // A function, so that a class can extend it and inherit these fields as static members.
   return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
 }
 

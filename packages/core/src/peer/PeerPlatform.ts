@@ -58,7 +58,7 @@ export class PeerTransport extends Context.Service<
   PeerTransport,
   Pick<Transport["Service"], "dial" | "listen"> & {
     /** The addresses at which others can reach a listener. A listener on all interfaces has several. */
-    readonly addressesOf: (listener: Address) => ReadonlyArray<Address>
+    readonly addressesOf: (listenAddress: Address) => ReadonlyArray<Address>
     /**
      * Opens an end-to-end encrypted connection inside `carrier`, a connection through a relaying node. That
      * node can neither read nor alter the data. The `"caller"` is the peer that asked to connect.
@@ -84,10 +84,10 @@ export interface CloudKeys {
   readonly sealing: Arr.NonEmptyReadonlyArray<Secret>
   /**
    * Parses an invite, the token that admits one peer. Returns undefined unless it is signed with the cloud
-   * key. `name` is the name that the peer gets, and `expiresMs` is a Unix time.
+   * key. `id` identifies the invite, `name` is the name that the peer gets, and `expiresMs` is a Unix time.
    */
   readonly readInvite: (
-    line: string
+    token: string
   ) => { readonly id: string; readonly name: string; readonly expiresMs: number } | undefined
   /** Makes the credential with which the holder of this Ed25519 key connects as the client `name`. */
   readonly certify: (name: string, publicKey: Uint8Array) => string

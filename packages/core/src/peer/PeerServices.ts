@@ -9,8 +9,8 @@
  * )
  * ```
  *
- * **Gotchas**: a peer is a client like any other. Without `database: "nodes"` it may read and write the
- * collections of your program.
+ * **Gotchas**: a peer is a client like any other. Unless `database: "nodes"` restricts the database to nodes,
+ * a peer may read and write the collections of your program.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -62,13 +62,13 @@ const Services = RpcGroup.make(
 
 const Handlers = Services.toLayer(
   Effect.gen(function* () {
-    const { cloud } = yield* Directory
+    const { cloud: cloudName } = yield* Directory
     const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
     const checkConnectRate = makeRateLimiter("connections", connectsPerMinute)
     const checkViewRate = makeRateLimiter("views", viewsPerMinute)
     const limitPolls = makeLongPollLimiter()
     return Services.of({
-      "distri/CloudName": () => Effect.succeed(cloud),
+      "distri/CloudName": () => Effect.succeed(cloudName),
       "distri/Enrol": enrol,
       "distri/Renew": renew,
       "distri/FindPeer": findPeer,
@@ -109,7 +109,7 @@ export class PeerServices extends Services {
   )
 }
 
-/** Counts the calls of each peer on this node, in fixed windows of a minute. */
+/** Limits the calls of each peer on this node to `perMinute`, in fixed windows. */
 const makeRateLimiter = (what: RateLimited["what"], perMinute: number) => {
   let window = { endMs: -Infinity, counts: new Map<PeerId, number>() }
   return Effect.gen(function* () {
@@ -134,7 +134,7 @@ const makeLongPollLimiter = () => {
   const counts = new Map<PeerId, number>()
   return <A, E, R>(poll: Effect.Effect<A, E, R>) =>
     Effect.flatMap(currentPeer, ({ id }) => {
-      const adjust = (delta: number) =>
+      const addToCount = (delta: number) =>
         Effect.sync(() => {
           const count = (counts.get(id) ?? 0) + delta
           if (count === 0) counts.delete(id)
@@ -142,12 +142,12 @@ const makeLongPollLimiter = () => {
           return count
         })
       return Effect.acquireUseRelease(
-        adjust(1),
+        addToCount(1),
         (count): Effect.Effect<A, E | Overloaded, R> =>
           count > longPollsMax
             ? Effect.fail(new Overloaded({ reason: "connection", retryAfterMs: 1000 }))
             : poll,
-        () => adjust(-1)
+        () => addToCount(-1)
       )
     })
 }

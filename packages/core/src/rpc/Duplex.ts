@@ -1,6 +1,6 @@
 /**
- * One end of a streaming call, on the client or on the node. Writes items as far as the flow control window
- * (the limit on unacknowledged items, `pure/Window.ts`) allows, and reads the items from the other end.
+ * One end of a streaming call, on the client or on the node. Writes items as far as flow control allows
+ * (`pure/Window.ts` limits the unacknowledged items and bytes), and reads the items from the other end.
  *
  * ```
  *   writer                          reader
@@ -95,6 +95,7 @@ export class Duplex<E = never> {
       this.#unacknowledgedReceived = Window.plus(this.#unacknowledgedReceived, batch)
       this.#batches.push(batch)
     }
+    // A `Credit` wakes the reader too, and so restarts its timeout.
     this.#readerWakeup.openUnsafe()
   }
 
@@ -106,7 +107,10 @@ export class Duplex<E = never> {
 
   /** Like `end`, but discards the buffered items, unless the stream has already ended. */
   abort(end: Effect.Effect<never, E>): void {
-    if (this.#end === undefined) [this.#batches, this.#decoded] = [[], []]
+    if (this.#end === undefined) {
+      this.#batches = []
+      this.#decoded = []
+    }
     this.end(end)
   }
 
@@ -119,14 +123,14 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let receivedAtLastAcknowledge = 0
+    let acknowledgedByReader = 0
     let lastAcknowledgedNanos = 0n
     const decodeBatches = this.#decodeBatches(decoder)
     /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
     const refill = Effect.gen({ self: this }, function* () {
       lastAcknowledgedNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - receivedAtLastAcknowledge
-      receivedAtLastAcknowledge = this.received
+      const items = this.received - acknowledgedByReader
+      acknowledgedByReader = this.received
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
@@ -195,6 +199,7 @@ export class Duplex<E = never> {
     return Effect.gen({ self: this }, function* () {
       for (let batch; (batch = this.#batches.shift());) {
         const items = yield* decode(batch.body)
+        // Flow control has counted only the number of items that the frame declares.
         this.#decoded.push(...items.slice(0, batch.items))
         this.#decodedBytes += batch.bytes
         if (Window.isFullBatch({ items: this.#decoded.length, bytes: this.#decodedBytes })) return

@@ -35,6 +35,7 @@ export type LogRole = typeof LogRole.Type
 export const reportMaxBytes = 65_536
 
 const collectionsMax = 1_000
+const servicesMax = 1_000
 
 /** A measure of load. The limit keeps placement's score, which multiplies such values, finite. */
 const Amount = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1e12 }))
@@ -148,7 +149,7 @@ const withoutMeanTimes = <A extends { readonly services: ReadonlyArray<ServiceIn
   services: info.services.map((service) => ({ ...service, meanMs: 0 }))
 })
 
-const fields = Schema.Struct({
+const Fields = Schema.Struct({
   node: NodeId,
   /** Where to dial the node: printable ASCII. */
   address: Schema.String.check(Schema.isPattern(/^[\x21-\x7e]{1,256}$/)),
@@ -162,7 +163,7 @@ const fields = Schema.Struct({
   load: LoadInfo,
   /** The node's weight in placement. By default the number of cores. */
   capacity: Schema.Finite.check(Schema.isBetween({ minimum: 0.001, maximum: 100_000 })),
-  services: Schema.Array(ServiceInfo).check(Schema.isMaxLength(1_000)),
+  services: Schema.Array(ServiceInfo).check(Schema.isMaxLength(servicesMax)),
   /** Absent if unchanged since the previous report, or if the receiver may not see them. */
   collections: Schema.optionalKey(
     Schema.Array(CollectionInfo).check(Schema.isMaxLength(collectionsMax))
@@ -190,22 +191,22 @@ const fields = Schema.Struct({
  * @category schemas
  * @since 0.1.0
  */
-export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
+export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(Fields) {
   /**
    * Builds a report within the size limit, so that a node with many collections or services can still report.
    * Keeps as many of the most recently changed collections as fit. If the services alone exceed the limit,
    * sets their mean times to 0, which is shorter as JSON. Throws if the report is still too large, or if it
    * is too large and `collections` is absent.
    */
-  static truncated(info: typeof fields.Type): UpdateInfo {
+  static truncated(info: typeof Fields.Type): UpdateInfo {
     const { collections, ...otherFields } = info
     if (collections === undefined || (collections.length <= collectionsMax && fitsInReport(info))) {
       return new UpdateInfo(info)
     }
-    const rest = fitsInReport({ ...otherFields, collections: [] })
+    const base = fitsInReport({ ...otherFields, collections: [] })
       ? otherFields
       : withoutMeanTimes(otherFields)
-    let freeBytes = reportMaxBytes - jsonBytesOf({ ...rest, collections: [] })
+    let freeBytes = reportMaxBytes - jsonBytesOf({ ...base, collections: [] })
     const recent = collections.toSorted((a, b) => b.version - a.version).slice(0, collectionsMax)
     const kept: Array<CollectionInfo> = []
     for (const collection of recent) {
@@ -213,12 +214,12 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
       if (freeBytes < 0) break
       kept.push(collection)
     }
-    return new UpdateInfo({ ...rest, collections: kept })
+    return new UpdateInfo({ ...base, collections: kept })
   }
 
   /**
-   * A string that differs between two reports if the change is worth sending. Omits fields that change in
-   * every report, such as `seq`.
+   * A string that differs between two reports if the change is worth sending. Covers only the state, role,
+   * version and the numbers of services and requests.
    */
   static contentKey({
     load,
@@ -241,14 +242,14 @@ export class UpdateInfo extends Schema.Class<UpdateInfo>("UpdateInfo")(fields) {
 
   /** The same report without `collections`, for a receiver that has them already or may not see them. */
   static withoutCollections(info: UpdateInfo): UpdateInfo {
-    const { collections: _, ...rest }: typeof fields.Type = info
+    const { collections: _, ...rest }: typeof Fields.Type = info
     // The remaining fields are already validated.
     return new UpdateInfo(rest, { disableChecks: true })
   }
 
   /** The report for unauthenticated clients: only the given services, and no collections or digest. */
   static redacted(info: UpdateInfo, services: ReadonlyArray<ServiceInfo>): UpdateInfo {
-    const { collections: _, digest: __, ...rest }: typeof fields.Type = info
+    const { collections: _, digest: __, ...rest }: typeof Fields.Type = info
     return new UpdateInfo({ ...rest, services }, { disableChecks: true })
   }
 

@@ -27,7 +27,7 @@ export interface Admission {
     job: (reserve: Reserve) => Effect.Effect<A, E, R>
   ) => Effect.Effect<A, E | Overloaded | JobTooLarge, R>
 
-  /** The current number of jobs and reserved bytes. */
+  /** For tests: the number of running and waiting jobs, and the bytes that they have reserved. */
   readonly usage: () => { readonly jobs: number; readonly bytes: number }
 }
 
@@ -46,7 +46,7 @@ export const make = (limits: Limits): Admission => {
   const jobsMax = limits.concurrency + limits.queuedMax
   let jobCount = 0
   let reservedBytes = 0
-  /** The exponential moving average of the job duration. */
+  /** The exponential moving average of the duration of successful jobs. */
   let averageMs = retryAfterMinMs
 
   const failOverloaded = (reason: "queue" | "memory") =>
@@ -61,7 +61,7 @@ export const make = (limits: Limits): Admission => {
       })
     )
 
-  /** Reserves the bytes, or returns the failure. */
+  /** Reserves the bytes and returns undefined. If they do not fit, returns an effect that fails. */
   const tryReserve = (reservation: Reservation, extraBytes: number) => {
     const needBytes = reservation.bytes + extraBytes
     if (needBytes > limits.memoryMaxBytes)

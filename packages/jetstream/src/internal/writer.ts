@@ -2,7 +2,7 @@
  * Appends entries to the log stream, and implements the barrier. JetStream has no linearizable read, so a
  * barrier appends an empty entry and returns its index.
  *
- * Messages have no `Nats-Msg-Id`: the same id may be appended again (RL8), and the database skips duplicates.
+ * Messages have no `Nats-Msg-Id`: an append may be retried with its id (RL8); the database skips duplicates.
  */
 import {
   Ambiguous,
@@ -40,8 +40,8 @@ const overloaded = () => new Overloaded({ reason: "log", retryAfterMs: 100 })
 const toAppendError = ({ code, hasNoResponders, message }: NatsError, id: string): AppendError => {
   if (hasNoResponders) return new Unavailable({ reason: "NoLeader" })
   if (code === codes.accountFull) return new Unavailable({ reason: "StorageFull" })
-  const isFull = code === codes.storeFailed && message === "maximum bytes exceeded"
-  return isFull || code === codes.tooManyRequests ? overloaded() : new Ambiguous({ id })
+  const isStreamFull = code === codes.storeFailed && message === "maximum bytes exceeded"
+  return isStreamFull || code === codes.tooManyRequests ? overloaded() : new Ambiguous({ id })
 }
 
 export const make = Effect.fnUntraced(function* (
@@ -63,7 +63,7 @@ export const make = Effect.fnUntraced(function* (
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
     if (!connectionState.isConnected) return yield* state.makeUnavailableError()
-    const commitBefore = state.commitIndex
+    const commitIndexBefore = state.commitIndex
     const { seq } = yield* attemptWhileConnected(connectionState, () => {
       pendingBytes += entryBytes(data)
       // `retries` counts all attempts, so 1 means that the NATS client never publishes twice.
@@ -74,8 +74,8 @@ export const make = Effect.fnUntraced(function* (
     // `offset` is 0, unless the log was restored from a backup.
     const index = (offset + seq) as LogIndex
     // If the new entry got an index that was already committed, the stream has lost entries (JS5).
-    if (index <= commitBefore) {
-      state.regress(`at least ${commitBefore} entries`, `${index - 1}`)
+    if (index <= commitIndexBefore) {
+      state.regress(`at least ${commitIndexBefore} entries`, `${index - 1}`)
       return yield* new Ambiguous({ id })
     }
     state.observe(index)
@@ -84,20 +84,21 @@ export const make = Effect.fnUntraced(function* (
 
   const append: ReplicatedLog["Service"]["append"] = (data, options) => {
     const { deadline: timeout = requestTimeoutMs, id } = options
-    const timeoutMs = Math.max(1, Math.min(Duration.toMillis(timeout), requestTimeoutMs))
+    const publishTimeoutMs = Math.max(1, Math.min(Duration.toMillis(timeout), requestTimeoutMs))
     return Effect.suspend(() => {
-      let hasSlot = false
+      let mayBePublished = false
       const send = Effect.suspend(() => {
-        hasSlot = true
-        return publish("command", data, id, timeoutMs)
+        mayBePublished = true
+        return publish("command", data, id, publishTimeoutMs)
       })
       return Effect.timeoutOrElse(appendSlots.withPermit(send), {
         duration: timeout,
-        orElse: () => Effect.fail(hasSlot ? new Ambiguous({ id }) : overloaded())
+        orElse: () => Effect.fail(mayBePublished ? new Ambiguous({ id }) : overloaded())
       })
     })
   }
 
+  // The id is empty, because it would appear only in `Ambiguous`, which becomes `Unavailable` here.
   const appendEmptyEntry = Effect.mapError(
     publish("internal", new Uint8Array(), "", requestTimeoutMs),
     (error) => {

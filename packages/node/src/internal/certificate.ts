@@ -6,9 +6,6 @@
  */
 import * as crypto from "node:crypto"
 
-/**
- * @category models
- */
 export interface CertificateOptions {
   /** The key to certify. The public key is enough. */
   readonly subject: crypto.KeyObject
@@ -28,29 +25,28 @@ export const make = ({ isAuthority, signer, subject, uri }: CertificateOptions):
   serial[0] = (serial[0]! & 0x3f) | 0x40
   // RFC 5280, 4.1: version 3 (encoded as 2), serial, algorithm, issuer, validity, subject, key, extensions.
   const toBeSigned = sequence(
-    tlv(0xa0, tlv(0x02, Buffer.of(2))),
-    tlv(0x02, serial),
+    tlv(tags.version, integer(Buffer.of(2))),
+    integer(serial),
     ed25519Algorithm,
     distinguishedName("distri"),
     validity,
     distinguishedName(isAuthority ? "distri" : "distri key"),
     subjectSpki,
     tlv(
-      0xa3,
+      tags.extensions,
       sequence(
         extension(oids.basicConstraints, isAuthority ? sequence(derTrue) : sequence(), "critical"),
-        extension(
-          oids.keyUsage,
-          tlv(0x03, isAuthority ? keyCertSign : digitalSignature),
-          "critical"
-        ),
+        extension(oids.keyUsage, isAuthority ? keyCertSign : digitalSignature, "critical"),
         extension(oids.subjectKeyIdentifier, octetString(keyId(subjectSpki))),
-        extension(oids.authorityKeyIdentifier, sequence(tlv(0x80, keyId(signerSpki)))),
-        extension(oids.subjectAltName, sequence(tlv(0x86, Buffer.from(uri))))
+        extension(
+          oids.authorityKeyIdentifier,
+          sequence(tlv(tags.keyIdentifier, keyId(signerSpki)))
+        ),
+        extension(oids.subjectAltName, sequence(tlv(tags.uri, Buffer.from(uri))))
       )
     )
   )
-  const signature = tlv(0x03, Buffer.of(0), crypto.sign(null, toBeSigned, signer))
+  const signature = bitString(crypto.sign(null, toBeSigned, signer))
   return pem("CERTIFICATE", sequence(toBeSigned, ed25519Algorithm, signature))
 }
 
@@ -62,14 +58,14 @@ export const pem = (label: string, bytes: Uint8Array): string =>
 
 /** Creates an Ed25519 private key from a 32-byte seed. */
 export const privateKey = (seed: Uint8Array): crypto.KeyObject => {
-  const key = sequence(tlv(0x02, Buffer.of(0)), ed25519Algorithm, octetString(octetString(seed)))
+  const key = sequence(integer(Buffer.of(0)), ed25519Algorithm, octetString(octetString(seed)))
   return crypto.createPrivateKey({ key, format: "der", type: "pkcs8" })
 }
 
 /** Creates an Ed25519 public key from its 32 raw bytes. */
 export const publicKey = (bytes: Uint8Array): crypto.KeyObject =>
   crypto.createPublicKey({
-    key: sequence(ed25519Algorithm, tlv(0x03, Buffer.of(0), bytes)),
+    key: sequence(ed25519Algorithm, bitString(bytes)),
     format: "der",
     type: "spki"
   })
@@ -84,7 +80,7 @@ export const exportSpki = (key: crypto.KeyObject): Buffer =>
 export const sha256 = (...parts: ReadonlyArray<Uint8Array>): Buffer =>
   crypto.createHash("sha256").update(Buffer.concat(parts)).digest()
 
-/** Object identifiers, DER-encoded, in hexadecimal. */
+/** The DER contents of object identifiers, in hexadecimal. */
 const oids = {
   ed25519: "2b6570",
   commonName: "550403",
@@ -95,16 +91,12 @@ const oids = {
   subjectAltName: "551d11"
 }
 
-// The key usages, as contents of a BIT STRING: the number of unused bits, then the bits.
-const keyCertSign = Buffer.of(2, 0x04)
-const digitalSignature = Buffer.of(7, 0x80)
+/** The context-specific tags of RFC 5280. */
+const tags = { version: 0xa0, extensions: 0xa3, keyIdentifier: 0x80, uri: 0x86 }
 
 const keyId = (bytes: Uint8Array) => sha256(bytes).subarray(0, 20)
 
-/**
- * Encodes an ASN.1 DER value: tag, length, contents. Tags: 0x02 INTEGER, 0x03 BIT STRING, 0x0c UTF8String,
- * 0x17 UTCTime, 0x18 GeneralizedTime, 0x31 SET. Tags from 0x80 are context-specific.
- */
+/** Encodes an ASN.1 DER value: tag, length, contents. */
 const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
   const body = Buffer.concat(parts)
   const { length } = body
@@ -113,16 +105,22 @@ const tlv = (tag: number, ...parts: ReadonlyArray<Uint8Array>): Buffer => {
   return Buffer.concat([Buffer.of(tag, ...lengthBytes), body])
 }
 const sequence = (...parts: ReadonlyArray<Uint8Array>) => tlv(0x30, ...parts)
+const set = (item: Uint8Array) => tlv(0x31, item)
+const integer = (bytes: Uint8Array) => tlv(0x02, bytes)
+const bitString = (bytes: Uint8Array, unusedBits = 0) => tlv(0x03, Buffer.of(unusedBits), bytes)
+const utf8String = (text: string) => tlv(0x0c, Buffer.from(text))
+const utcTime = (text: string) => tlv(0x17, Buffer.from(text))
+const generalizedTime = (text: string) => tlv(0x18, Buffer.from(text))
 const octetString = (bytes: Uint8Array) => tlv(0x04, bytes)
 const oid = (hex: string) => tlv(0x06, Buffer.from(hex, "hex"))
 const derTrue = tlv(0x01, Buffer.of(0xff))
+// The key usages, one bit each.
+const keyCertSign = bitString(Buffer.of(0x04), 2)
+const digitalSignature = bitString(Buffer.of(0x80), 7)
 const ed25519Algorithm = sequence(oid(oids.ed25519))
 const distinguishedName = (text: string) =>
-  sequence(tlv(0x31, sequence(oid(oids.commonName), tlv(0x0c, Buffer.from(text)))))
+  sequence(set(sequence(oid(oids.commonName), utf8String(text))))
 const extension = (id: string, value: Uint8Array, criticality?: "critical") =>
   sequence(oid(id), ...(criticality === undefined ? [] : [derTrue]), octetString(value))
 /** Starts in 1970, because a machine without a clock battery boots with that date. */
-const validity = sequence(
-  tlv(0x17, Buffer.from("700101000000Z")),
-  tlv(0x18, Buffer.from("99991231235959Z"))
-)
+const validity = sequence(utcTime("700101000000Z"), generalizedTime("99991231235959Z"))

@@ -47,9 +47,9 @@ export class DiskImage {
   /** Simulates a power loss: ends all processes and discards a random part of the unsynced data. */
   crash(random: Random): void {
     this.endProcesses()
-    // The probability that an unsynced change survives. Choosing 0 and 1 often covers the extremes.
-    const keepRatio = random.pick([0, 1, random.next()])
-    this.directoryEntries.crash(random, keepRatio)
+    // The probability that an unsynced change survives. It is often 0 or 1, to cover the extremes.
+    const keepProbability = random.pick([0, 1, random.next()])
+    this.directoryEntries.crash(random, keepProbability)
   }
 
   /** Ends all processes without a machine crash: their writes remain, and their locks are released. */
@@ -123,6 +123,7 @@ export class DiskImage {
     this.directoryEntries.remove(file)
   }
 
+  /** Makes the earlier `create`, `rename` and `remove` calls in this directory durable. */
   syncDirectory(path: string): void {
     this.directoryEntries.sync(path)
   }

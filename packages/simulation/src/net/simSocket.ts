@@ -1,4 +1,7 @@
-/** Wraps one side of a simulated connection as an Effect `Socket`. */
+/**
+ * Wraps one side of a simulated connection as an Effect `Socket`. Releasing the writer sends a FIN, releasing
+ * the reader closes this side, and writing a close event resets the connection.
+ */
 import * as Effect from "effect/Effect"
 import * as Socket from "effect/socket/Socket"
 import type { SimConnection, Side } from "./SimConnection.ts"

@@ -6,9 +6,9 @@
  *
  * **Gotchas**
  *
- * The meaning of a filter must never change within a language. Filters decide which documents a command
- * modifies, so all nodes must match the same documents (ST9). The error messages are stored in the results of
- * commands, so they must not change either.
+ * The meaning of a filter must never change within a language (a version of the log's commands). Filters
+ * decide which documents a command modifies, so all nodes must match the same documents (ST9). The error
+ * messages are stored in the results of commands, so they must not change either.
  */
 import { depthMax, filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
@@ -100,13 +100,19 @@ const readFilter = (filter: unknown, depth: number, context: Context): Expressio
 const and = (nodes: ReadonlyArray<Expression>): Expression =>
   nodes.length === 1 ? nodes[0]! : { _tag: "And", nodes }
 
+const logicalOperatorTags = new Map<string, "And" | "Or" | "Nor">([
+  ["$and", "And"],
+  ["$or", "Or"],
+  ["$nor", "Nor"]
+])
+
 const readLogicalOperator = (
   name: string,
   filters: unknown,
   depth: number,
   context: Context
 ): Expression | Issue.Issue => {
-  const tag = name === "$and" ? "And" : name === "$or" ? "Or" : name === "$nor" ? "Nor" : undefined
+  const tag = logicalOperatorTags.get(name)
   if (tag === undefined) return Issue.make("it is not an operator on filters")
   if (!Array.isArray(filters) || filters.length === 0)
     return Issue.make("it takes a list of filters that is not empty")
@@ -131,9 +137,11 @@ const readField = (
   const tests = hasOperators(value)
     ? readTests(value, depth, context)
     : (countClause(context) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
-  if ("_tag" in tests) return tests
+  if (isIssue(tests)) return tests
   return and(tests.map((test): Expression => ({ _tag: "Field", path, test })))
 }
+
+const isIssue = (tests: ReadonlyArray<Test> | Issue.Issue): tests is Issue.Issue => "_tag" in tests
 
 const equalityTests = (value: Value): ReadonlyArray<Test> => [
   { _tag: "Eq", value: normalizeValue(value) }
@@ -178,7 +186,7 @@ const readTest = (
 const readNot = (operand: unknown, depth: number, context: Context): Test | Issue.Issue => {
   if (!hasOperators(operand)) return Issue.make("it takes an object of operators")
   const tests = checkDepth(depth + 1) ?? readTests(operand, depth + 1, context)
-  return "_tag" in tests ? tests : { _tag: "Not", tests }
+  return isIssue(tests) ? tests : { _tag: "Not", tests }
 }
 
 /** The operand is a filter on object elements, as in `{ a: 1 }`, or tests on elements, as in `{ $gt: 1 }`. */
@@ -188,10 +196,10 @@ const readElemMatch = (operand: unknown, depth: number, context: Context): Test 
     return node._tag === "Issue" ? node : { _tag: "ElemMatch", node }
   }
   const tests = checkDepth(depth + 1) ?? readTests(operand, depth + 1, context)
-  return "_tag" in tests ? tests : { _tag: "ElemMatch", tests }
+  return isIssue(tests) ? tests : { _tag: "ElemMatch", tests }
 }
 
-const isLogicalOperator = (name: string) => name === "$and" || name === "$or" || name === "$nor"
+const isLogicalOperator = (name: string) => logicalOperatorTags.has(name)
 
 const checkDepth = (depth: number): Issue.Issue | undefined =>
   depth <= filterDepthMax

@@ -48,24 +48,24 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // Reads prefer the services that every release offers. Only `skip` and text search need the newer `Find`,
-  // `Aggregate` and `Explain` (QA10).
+  // Reads prefer the services that earlier releases offer too. Only `skip` and text search need the newer
+  // `Find`, `Aggregate` and `Explain` (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
     read: (
       query,
       { consistency, cursor, limit, maxLag, mode, skip = 0, timeout = defaultTimeout } = {}
     ) => {
-      const refused = checkSkipAndLimit(skip)
-      if (refused !== undefined) return Effect.fail(new InvalidQuery(refused))
+      const skipRefusal = checkSkipAndLimit(skip)
+      if (skipRefusal !== undefined) return Effect.fail(new InvalidQuery(skipRefusal))
       const pageOptions = {
         ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
         ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
       }
-      const definedQuery = { ...pickDefined(query), collection: query.collection }
+      const queryFields = { ...pickDefined(query), collection: query.collection }
       const readPage = (options: CallOptions) =>
         skip === 0 && !searchesText(query.filter)
-          ? call(ReadCollection, { query: definedQuery, ...pageOptions }, options)
-          : call(Find, { ...definedQuery, ...pageOptions, skip }, options)
+          ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
+          : call(Find, { ...queryFields, ...pageOptions, skip }, options)
       const read = Effect.suspend(() => {
         const startMs = nowMs()
         const readAt = (node: Address.Address) =>

@@ -90,11 +90,11 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const member = yield* LogMember
   const table = yield* NodeTable
   const fetchNodeList = makeFetchNodeList(ownNode, pool, table)
-  const views = () => SubscriptionRef.getUnsafe(table.nodes)
+  const currentViews = () => SubscriptionRef.getUnsafe(table.nodes)
 
-  const reportsToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
-    if (role === "leader" || hasEarlierRelease(views())) return Effect.succeed(true)
-    if (views().size > fullMeshMax) return Effect.succeed(false)
+  const mustReportToAll = ({ role }: LogStatus): Effect.Effect<boolean> => {
+    if (role === "leader" || hasNodeOfEarlierRelease(currentViews())) return Effect.succeed(true)
+    if (currentViews().size > fullMeshMax) return Effect.succeed(false)
     // Unlike the node table, the pool's addresses leave out this node.
     return Effect.map(pool.addresses, ({ size }) => size + 1 <= fullMeshMax)
   }
@@ -103,12 +103,17 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   const mayBeMember =
     ({ leader, learners, voters }: LogStatus) =>
     (node: NodeId) =>
-      [leader, ...voters, ...learners].includes(node) || views().get(node)?.info.role !== "replica"
+      [leader, ...voters, ...learners].includes(node) ||
+      currentViews().get(node)?.info.role !== "replica"
 
   const poll = Effect.gen(function* () {
     yield* coarseSleep(pollEveryMs)
     const status = yield* member.status
-    if (status.leader === undefined || status.leader === ownNode || (yield* reportsToAll(status)))
+    if (
+      status.leader === undefined ||
+      status.leader === ownNode ||
+      (yield* mustReportToAll(status))
+    )
       return
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
     if (yield* Effect.isFailure(fetchNodeList(status.leader))) return
@@ -120,7 +125,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
   return Effect.gen(function* (): Effect.fn.Return<Recipients> {
     const status = yield* member.status
     const { leader, role } = status
-    if (yield* reportsToAll(status)) return "all"
+    if (yield* mustReportToAll(status)) return "all"
     return role === "replica" && leader !== undefined
       ? (node) => node === leader
       : mayBeMember(status)
@@ -128,7 +133,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
 })
 
 /** A node of a release without `ListNodes` expects reports from every node. */
-const hasEarlierRelease = memoize((views: Views) =>
+const hasNodeOfEarlierRelease = memoize((views: Views) =>
   Array.from(views.values()).some(({ info, status }) => status !== "down" && isEarlierRelease(info))
 )
 
@@ -149,9 +154,9 @@ const makeFetchNodeList = (
 ) => {
   let digest = ""
   let nodesWithoutReport: ReadonlyArray<NodeId> = []
-  let up: ReadonlyArray<typeof ListedNode.Type> = []
-  // Compares `routingKey` too, so that a report from before a node's restart counts as missing.
-  const isKnown = ({ node, standing: routingKey }: typeof ListedNode.Type) => {
+  let listedNodes: ReadonlyArray<typeof ListedNode.Type> = []
+  // A report from before a node's restart has another `routingKey`, and so counts as missing.
+  const hasCurrentReport = ({ node, standing: routingKey }: typeof ListedNode.Type) => {
     const view = SubscriptionRef.getUnsafe(table.nodes).get(node)
     return view !== undefined && UpdateInfo.routingKey(view.info) === routingKey
   }
@@ -165,12 +170,14 @@ const makeFetchNodeList = (
     if (reply.up !== undefined) {
       // A node that the leader no longer lists becomes suspect, as if its connection had broken.
       const stillUp = new Set(reply.up.map(({ node }) => node))
-      for (const { node } of up) if (!stillUp.has(node)) yield* table.broke(node)
-      up = reply.up.filter(({ node }) => node !== ownNode)
+      for (const { node } of listedNodes) if (!stillUp.has(node)) yield* table.broke(node)
+      listedNodes = reply.up.filter(({ node }) => node !== ownNode)
       digest = reply.digest
     }
-    nodesWithoutReport = up.filter((listed) => !isKnown(listed)).map(({ node }) => node)
-    for (const { node } of up) {
+    nodesWithoutReport = listedNodes
+      .filter((listed) => !hasCurrentReport(listed))
+      .map(({ node }) => node)
+    for (const { node } of listedNodes) {
       if (nodesWithoutReport.includes(node)) continue
       // Being listed counts as a heartbeat. `heard` returns an effect only if the node was suspect or down.
       const markUp = table.heard?.(node)

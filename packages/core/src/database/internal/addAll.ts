@@ -12,7 +12,10 @@ type Add = typeof AddDocument.Type
 /** A batch holds no more bytes than the largest document, so it also fits into one log entry. */
 const batchMaxBytes = documentMaxBytes
 
-/** Returns the number of added documents. Each batch is atomic, but the whole is not. */
+/**
+ * Returns the number of added documents. Encodes all of them before the first write. Each batch is atomic,
+ * but the whole is not.
+ */
 export const addAll = Effect.fnUntraced(function* <E, D>(
   execute: Documents<E>["execute"],
   toOperation: (document: D) => Effect.Effect<Add, InvalidDocument>,
@@ -41,10 +44,10 @@ export const addAll = Effect.fnUntraced(function* <E, D>(
 
 const batchKey = (key: string, index: number) => `${key}/${index}`
 
-const keyTooLongError = (count: number) =>
+const keyTooLongError = (batchCount: number) =>
   new InvalidCommand({
     path: "idempotencyKey",
-    issue: `with "/${count - 1}", for the last of ${count} batches, the key must be a string of at most 128 bytes`
+    issue: `with "/${batchCount - 1}", for the last of ${batchCount} batches, the key must be a string of at most 128 bytes`
   })
 
 const toBatches = Effect.fnUntraced(function* <D>(
@@ -53,7 +56,7 @@ const toBatches = Effect.fnUntraced(function* <D>(
 ) {
   const batches: Array<Array<Add>> = []
   let batch: Array<Add> = []
-  let bytes = 0
+  let batchBytes = 0
   let documentCount = 0
   for (const document of documents) {
     const position = documentCount++
@@ -69,21 +72,19 @@ const toBatches = Effect.fnUntraced(function* <D>(
         reason: new InvalidDocument({ path, issue })
       })
     }
-    if (
-      batch.length === 0 ||
-      batch.length === batchMax ||
-      bytes + canonical.bytes > batchMaxBytes
-    ) {
+    const fitsInBatch = batch.length < batchMax && batchBytes + canonical.bytes <= batchMaxBytes
+    if (batches.length === 0 || !fitsInBatch) {
       batch = []
       batches.push(batch)
-      bytes = 0
+      batchBytes = 0
     }
     batch.push(add)
-    bytes += canonical.bytes
+    batchBytes += canonical.bytes
   }
   return batches
 })
 
+/** The failure for the document at `position` in the input. */
 const documentError = (fields: {
   readonly added: number
   readonly position: number

@@ -92,7 +92,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     () => buildRequest(options, isRejoining()),
     nowMs
   )
-  const detector = new AbandonedLogDetector()
+  const abandonedLogDetector = new AbandonedLogDetector()
   let lastMembers: ReadonlyArray<string> = []
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
@@ -109,32 +109,35 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       leader: isRejoining() ? undefined : discovery.leader,
       members: membersOf(raftNode())
     })
-    const { replies, isRefused, unreachable } = result
-    const current = raftNode()
+    const { replies, isRefused: didAllRefuse, unreachable } = result
+    const raft = raftNode()
     // The log that this node has joined, if it has not received any data of it yet.
-    const emptyLog = current?.isEmpty === true ? LogId.make(current.log) : undefined
-    const joinableLog = current === undefined ? logToJoin(replies, abandonedLogs) : undefined
-    const isSuperseded =
-      current?.isEmpty === false && hasLostQuorumToOtherLog(current, lastMembers, replies)
+    const emptyLog = raft?.isEmpty === true ? LogId.make(raft.log) : undefined
+    const joinableLog = raft === undefined ? logToJoin(replies, abandonedLogs) : undefined
+    const isCloudRecreated =
+      raft?.isEmpty === false && hasLostQuorumToOtherLog(raft, lastMembers, replies)
     // Once this node has a log, it ignores replies about other logs, unless the cloud was recreated.
-    const followedLog = isSuperseded ? undefined : (current?.log ?? joinableLog)
+    const followedLog = isCloudRecreated ? undefined : (raft?.log ?? joinableLog)
     discovery = toDiscovery(
       followedLog === undefined ? replies : replies.filter(({ log }) => log === followedLog),
       unreachable
     )
-    if (!isSuperseded && discovery.members.length > 0) lastMembers = discovery.members
+    if (!isCloudRecreated && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
-    outage = isRefused ? { startMs: outage?.startMs ?? nowMs(), endMs: nowMs() } : undefined
-    if (detector.isAbandoned(durability === "memory" ? emptyLog : undefined, result, nowMs())) {
+    outage = didAllRefuse ? { startMs: outage?.startMs ?? nowMs(), endMs: nowMs() } : undefined
+    const abandonableLog = durability === "memory" ? emptyLog : undefined
+    if (abandonedLogDetector.isAbandoned(abandonableLog, result, nowMs())) {
       if (!(yield* abandon)) return undefined
-      abandonedLogs.add(emptyLog!)
+      abandonedLogs.add(abandonableLog!)
       return yield* Effect.logWarning(abandonedWarning)
     }
-    if (current !== undefined) {
-      const other = replies.find(({ log }) => log !== undefined && log !== current.log)
+    if (raft !== undefined) {
+      const other = replies.find(({ log }) => log !== undefined && log !== raft.log)
       if (other !== undefined)
-        return yield* warn(isSuperseded ? cloudRecreatedWarning(other) : foreignLogWarning(other))
-      const hasLeader = current.hasLeader || discovery.leader !== undefined
+        return yield* warn(
+          isCloudRecreated ? cloudRecreatedWarning(other) : foreignLogWarning(other)
+        )
+      const hasLeader = raft.hasLeader || discovery.leader !== undefined
       return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
     }
     if (isLeaving()) return undefined
@@ -198,8 +201,8 @@ const createCloud = Effect.fnUntraced(function* (
 ) {
   const logId = newLogId(yield* random.uuidV4(), initial, yield* Clock.currentTimeMillis)
   const voterCount = voterCountFor(others.length + 1, votersMax)
-  const ids = others.map((other) => other.id).toSorted()
-  const voters = [id, ...ids.slice(0, voterCount - 1)]
+  const otherIds = others.map((other) => other.id).toSorted()
+  const voters = [id, ...otherIds.slice(0, voterCount - 1)]
   const emptyState = founding(withVoters(voters))
   yield* initialize(logId, initial ? yield* install(initial, emptyState) : emptyState)
   if (initial !== undefined)
@@ -247,7 +250,7 @@ const unjoinableWarning = ({ id }: JoinResponse) =>
 const noCloudWarning =
   "this node looks for a cloud to join; no known node has a cloud yet, and the node whose name sorts first will found it"
 
-/** Says why this node must not join `joinableLog` or found a cloud with the nodes that replied. */
+/** Says why this node must not join `joinableLog` or bootstrap a cloud with the nodes that replied. */
 const mismatchWarning = (
   { durability, initial }: Options,
   replies: ReadonlyArray<JoinResponse>,
@@ -315,8 +318,9 @@ const abandonAfterMs = 3000
  * rules out stale replies that were in flight while some node still held data.
  */
 export class AbandonedLogDetector {
-  #log: string | undefined
-  #sinceMs = 0
+  /** The log whose data no node held in the last poll, and since when that has been so. */
+  #goneLog: string | undefined
+  #goneSinceMs = 0
 
   /** Records a poll result. `log` is this node's log if it is still empty here, and otherwise undefined. */
   isAbandoned(log: string | undefined, poll: PollResult, nowMs: number): boolean {
@@ -325,9 +329,9 @@ export class AbandonedLogDetector {
       log !== undefined &&
       unreachable.length === 0 &&
       !replies.some((reply) => hasLogData(reply, log))
-    if (!isGone || log !== this.#log) this.#sinceMs = nowMs
-    this.#log = isGone ? log : undefined
-    return isGone && nowMs - this.#sinceMs >= abandonAfterMs && sentAtMs > this.#sinceMs
+    if (!isGone || log !== this.#goneLog) this.#goneSinceMs = nowMs
+    this.#goneLog = isGone ? log : undefined
+    return isGone && nowMs - this.#goneSinceMs >= abandonAfterMs && sentAtMs > this.#goneSinceMs
   }
 }
 
@@ -342,12 +346,12 @@ export const hasLostQuorumToOtherLog = (
   replies: ReadonlyArray<JoinResponse>
 ): boolean => {
   const { voters } = view.configuration
-  const nodes = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
+  const voterNames = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
   const withOtherLog = new Set(
     replies.flatMap((other) =>
       other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]
     )
   )
-  const remaining = nodes.filter((node) => !withOtherLog.has(node))
-  return nodes.length > 0 && remaining.length * 2 <= nodes.length
+  const remaining = voterNames.filter((node) => !withOtherLog.has(node))
+  return voterNames.length > 0 && remaining.length * 2 <= voterNames.length
 }

@@ -64,6 +64,7 @@ export interface Options {
   readonly node: string
   readonly state: Admission.State
   readonly nowMs: () => number
+  /** The node's current load, which every reply carries. */
   readonly load: (service: string) => LoadHead
   readonly telemetry: ServerTelemetry
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
@@ -155,8 +156,10 @@ export class RequestTable {
       case "Reject": {
         this.#entries.delete(command.id)
         const refusal =
-          command.reason === "Draining" ? new Draining({ node }) : deadlineError(entry.head, false)
-        const sendReply = entry.respond(errorResponse(refusal), load(entry.endpoint.name))
+          command.reason === "Draining"
+            ? new Draining({ node })
+            : deadlineError(entry.head, { started: false })
+        const sendReply = entry.respond(refusalResponse(refusal), load(entry.endpoint.name))
         if (sendReply !== undefined) fork(Effect.ignore(sendReply))
         return
       }
@@ -215,9 +218,9 @@ export class RequestTable {
     const { endpoint } = entry
     entry.body = noBytes
     const endedMs = nowMs()
-    const ok = response !== undefined && !isDefect(response)
+    const hasCompleted = response !== undefined && !isDefect(response)
     const replyBytes = response?.body?.length ?? 0
-    this.execute(Admission.finish(state, id, ok, endedMs, replyBytes))
+    this.execute(Admission.finish(state, id, hasCompleted, endedMs, replyBytes))
     const finalResponse = this.#finalResponse(id, entry, response)
     if (span !== undefined) telemetry.endSpan(span, finalResponse)
     // The statistics leave out internal and monitoring calls (`always`), long polls (`waits`) and streams.
@@ -242,7 +245,7 @@ export class RequestTable {
     const isRead = options.access === "database" && options.repeat === "read"
     return !isRead || Admission.hasMemoryForReply(this.#options.state, id)
       ? response
-      : errorResponse(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
+      : refusalResponse(new Overloaded({ reason: "memory", retryAfterMs: 250 }))
   }
 
   #release(id: number): void {
@@ -251,8 +254,8 @@ export class RequestTable {
   }
 
   /**
-   * Chooses the reply to send. Returns `undefined` if the caller cancelled, or the connection is about to
-   * close.
+   * Chooses the reply to send. There is none if the caller cancelled. If `Server.stop` interrupted the
+   * handler, only a stream gets one; the caller of another service sees its connection close.
    */
   #finalResponse(
     id: number,
@@ -261,10 +264,10 @@ export class RequestTable {
   ): Response | undefined {
     if (interruption === "cancelled") return undefined
     if (response !== undefined) return response
-    if (interruption === "deadline") return errorResponse(deadlineError(head, true))
+    if (interruption === "deadline") return refusalResponse(deadlineError(head, { started: true }))
     if (interruption === "stopped" && !endpoint.streamKind) return undefined
     const { fork, node } = this.#options
-    if (interruption !== undefined) return errorResponse(new Draining({ node }))
+    if (interruption !== undefined) return refusalResponse(new Draining({ node }))
     // The handler interrupted itself. Report that like any other defect.
     const { service } = head.target
     const reference = `interrupted-${id}`
@@ -273,12 +276,14 @@ export class RequestTable {
         `${service} failed (${reference}): its handler interrupted itself. It ran Effect.interrupt, or joined a fiber that was interrupted; use Fiber.await to see how a fiber ended`
       )
     )
-    return errorResponse(new ServiceFailed({ service, node, reference }))
+    return refusalResponse(new ServiceFailed({ service, node, reference }))
   }
 }
 
-/** The error for a request that missed its deadline. */
-const deadlineError = ({ idempotencyKey, target }: RequestHead, started: boolean) =>
+const deadlineError = (
+  { idempotencyKey, target }: RequestHead,
+  { started }: { started: boolean }
+) =>
   new DeadlineExceeded({
     service: target.service,
     started,
@@ -287,7 +292,7 @@ const deadlineError = ({ idempotencyKey, target }: RequestHead, started: boolean
 
 const noBytes = new Uint8Array()
 
-const errorResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
+const refusalResponse = (refusal: RpcError): Response => ({ outcome: "refused", refusal })
 
 const isDefect = (response: Response) =>
   response.outcome === "refused" && response.refusal._tag === "ServiceFailed"
@@ -295,7 +300,7 @@ const isDefect = (response: Response) =>
 export interface Caller extends Principal {
   /** Identifies the connection, for the per-connection limits. */
   readonly connection: number
-  /** Closes the connection immediately. */
+  /** Closes the connection immediately. Used if its transfer stalls while memory is short. */
   readonly disconnect?: Effect.Effect<void>
 }
 
@@ -358,7 +363,7 @@ export const makeAdmit = (options: {
     const endpoint = endpoints.get(service)
     if (endpoint === undefined) {
       const names = advertisedEndpoints(endpoints)
-        .filter((endpoint) => denialReasonFor(endpoint, caller) === undefined)
+        .filter((offered) => denialReasonFor(offered, caller) === undefined)
         .map(({ name }) => name)
         .slice(0, offeredMax)
       return refuse(new ServiceNotFound({ service, offered: names }))
@@ -426,6 +431,6 @@ const toRpcError = (
     case "BodyTooLarge":
       return new BodyTooLarge({ bytes: head.size, maxBytes: decision.maxBytes })
     case "DeadlineExceeded":
-      return deadlineError(head, false)
+      return deadlineError(head, { started: false })
   }
 }

@@ -75,6 +75,7 @@ export class ServedRequests {
       case "Items":
       case "Credit":
       case "End": {
+        // If the stream is no longer open, the frame is dropped.
         const issue = this.#streams.get(message.id)?.handleFrame(message)
         return issue === undefined ? undefined : failMalformed(issue)
       }
@@ -142,6 +143,7 @@ export class ServedRequests {
     const isInline = head.size <= Wire.inlineMaxBytes
     if (body.length !== (isInline ? head.size : 0))
       return failMalformed("body size does not match the head")
+    // `admit` needs both callbacks before it assigns the id.
     let id = noId
     const respond: Respond = (response, load) => {
       // After an interrupt, the caller may have reused `wireId` for another request.
@@ -163,10 +165,10 @@ export class ServedRequests {
     id = admission.id
     this.#idByWireId.set(wireId, id)
     if (!isInline) {
-      this.#uploads.set(wireId, { id: admission.id, assembler: new Wire.BodyAssembler(head.size) })
+      this.#uploads.set(wireId, { id, assembler: new Wire.BodyAssembler(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))
     }
-    this.#server.start(admission.id, body, admission.arrivedMs)
+    this.#server.start(id, body, admission.arrivedMs)
   }
 
   /** Returns the buffer for the transport to read the next request chunk into. */
@@ -240,8 +242,8 @@ export class ServedRequests {
     load: Wire.LoadHead,
     id: number
   ): Effect.Effect<void, ConnectionLost | Cause.TimeoutError> {
-    const send = (head: Uint8Array, part: Uint8Array) =>
-      this.#connection.send(head, part).pipe(
+    const send = (frameHead: Uint8Array, part: Uint8Array) =>
+      this.#connection.send(frameHead, part).pipe(
         Effect.timeout(replyTimeout),
         Effect.map(() => this.#server.recordProgress(id))
       )
@@ -252,16 +254,11 @@ export class ServedRequests {
       load
     })
     if (body.length <= Wire.inlineMaxBytes) return send(head, body)
-    const bytesWithReply = this.#headCodec.hasFirstChunkInReply ? Wire.chunkBytes : 0
+    const firstChunkBytes = this.#headCodec.hasFirstChunkInReply ? Wire.chunkBytes : 0
+    const sendChunk = (part: Uint8Array) => send(Wire.encodeChunk(wireId), part)
     return Effect.andThen(
-      send(head, body.subarray(0, bytesWithReply)),
-      Effect.forEach(
-        Wire.chunks(body, bytesWithReply),
-        (part) => send(Wire.encodeChunk(wireId), part),
-        {
-          discard: true
-        }
-      )
+      send(head, body.subarray(0, firstChunkBytes)),
+      Effect.forEach(Wire.chunks(body, firstChunkBytes), sendChunk, { discard: true })
     )
   }
 }

@@ -24,6 +24,7 @@ import * as Frame from "../pure/Frame.ts"
 /** The limits of one outbox. Further messages are dropped, which is safe because Raft resends. */
 const outboxMessagesMax = 1024
 const outboxMaxBytes = 1024 * 1024
+
 const frameMaxBytes = 1024 * 1024
 /** Messages are merged up to this size. */
 const mergedMaxBytes = 128 * 1024
@@ -52,6 +53,7 @@ interface Outbox {
   isBlocked: boolean
   /** When the last entries or commit index were queued. */
   lastAppendAtMs: number
+  /** Whether the last entries came in a burst. Appends are delayed only then. */
   expectsMoreEntries: boolean
   lastQueuedCommit: number
   /** Whether a quorum reached `lastQueuedCommit` without the recipient. */
@@ -67,7 +69,7 @@ interface Options {
   /** The id of the log, which every frame carries. */
   readonly log: string
   readonly nowMs: () => number
-  /** Whether `peer` accepts entries, but has not acknowledged all committed ones. */
+  /** Whether `peer` is in Raft's `replicate` state, but has not acknowledged all committed entries. */
   readonly isOutsideQuorum: (peer: IncarnationId) => boolean
   readonly onUnreachable: (peer: IncarnationId) => void
   readonly fork: (effect: Effect.Effect<void>) => void
@@ -132,11 +134,12 @@ export class PeerSenders {
     if (commit > outbox.lastQueuedCommit)
       outbox.wasOutsideQuorum = this.#options.isOutsideQuorum(to)
     outbox.lastQueuedCommit = commit
-    if (entries.length > 0)
+    const isCommitOnly = entries.length === 0
+    if (!isCommitOnly)
       outbox.expectsMoreEntries =
         entries.length >= burstEntriesMin || now - outbox.lastAppendAtMs < burstGapMs
     outbox.lastAppendAtMs = now
-    if (outbox.expectsMoreEntries && (entries.length === 0 || canDelayEntries(outbox, now)))
+    if (outbox.expectsMoreEntries && (isCommitOnly || canDelayEntries(outbox, now)))
       this.#delay(outbox, now + delayMaxMs)
     else outbox.isDue = true
   }
@@ -258,8 +261,8 @@ const takeAll = (outbox: Outbox) => {
 }
 
 /**
- * Merges two messages into an equivalent one, if they are consecutive appends, an append and a commit
- * index, or two acknowledgements of which the later implies the earlier. Otherwise returns undefined.
+ * Merges two messages into an equivalent one, if they are consecutive appends (with or without entries), or
+ * two acknowledgements of which the later implies the earlier. Otherwise returns undefined.
  */
 const merge = (previous: Message | undefined, message: Message): Message | undefined => {
   if (previous === undefined || previous.to !== message.to || previous.from !== message.from) return

@@ -49,7 +49,7 @@ export const afterBatch = (state: LogState, batch: StoredBatch): LogState | stri
   return withHardState({ ...withSnapshot(state, snapshot), lastIndex }, batch.hardState)
 }
 
-/** Only validates `keepFrom`: the state does not track the first entry. */
+/** Installs the snapshot and hard state. `keepFrom` is only validated: the state has no first index. */
 export const afterCompaction = (
   state: LogState,
   { hardState, snapshot, keepFrom }: Compaction
@@ -70,8 +70,8 @@ export const retainedSnapshots = ({
 
 const withSnapshot = (state: LogState, snapshot: SnapshotMeta | undefined): LogState => {
   if (snapshot === undefined) return state
-  const { reference } = state.snapshot
-  const previousSnapshot = reference === snapshot.reference ? state.previousSnapshot : reference
+  const isUnchanged = snapshot.reference === state.snapshot.reference
+  const previousSnapshot = isUnchanged ? state.previousSnapshot : state.snapshot.reference
   return { ...state, snapshot, previousSnapshot }
 }
 
