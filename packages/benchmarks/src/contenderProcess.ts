@@ -41,8 +41,8 @@ const readUsage = (): Usage => {
 
 const [moduleUrl, role, portToDial] = process.argv.slice(2)
 // A cloud key in the module's URL turns TLS on.
-const key = new URL(moduleUrl!).searchParams.get("key")
-if (key !== null) process.env["DISTRI_KEY"] = key
+const cloudKey = new URL(moduleUrl!).searchParams.get("key")
+if (cloudKey !== null) process.env["DISTRI_KEY"] = cloudKey
 try {
   const { connect, serve }: Contender = await import(moduleUrl!)
   const isServer = role === "serve"

@@ -18,7 +18,8 @@ import * as Summary from "./summary.ts"
 import { peer } from "./peer/peer.ts"
 import { tlsBulk, tlsRequest } from "./tls/tls.ts"
 
-const help = `Compares Distri with similar systems and with raw baselines.
+const usage = (benchmarkList: string) =>
+  `Compares Distri with similar systems and with raw baselines.
 
   pnpm bench [options]
 
@@ -34,7 +35,7 @@ const help = `Compares Distri with similar systems and with raw baselines.
 
 Benchmarks:
 
-NAMES
+${benchmarkList}
 
 Client and server of each contender are separate processes. A benchmark may first warm up each
 contender under each load, until its rate is steady. Then every round runs each contender once, in a
@@ -118,8 +119,8 @@ const benchmarks = [
 ]
 
 if (flags.help) {
-  const names = benchmarks.map(({ name, title }) => `  ${name.padEnd(24)}${title}`)
-  process.stdout.write(help.replace("NAMES", names.join("\n")))
+  const lines = benchmarks.map(({ name, title }) => `  ${name.padEnd(24)}${title}`)
+  process.stdout.write(usage(lines.join("\n")))
   process.exit()
 }
 

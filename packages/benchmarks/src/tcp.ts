@@ -11,10 +11,10 @@ import {
 } from "node:net"
 import * as tls from "node:tls"
 
-/** Issues TLS credentials under the cloud key. One PEM holds both the private key and its certificate. */
-const makeCredentials = async (pathOrContents: string) => {
+/** Issues a client key, for either end. One PEM holds both the private key and its certificate. */
+const makeCredentials = async (cloudKeyOrPath: string) => {
   const cloudKey = (await Effect.runPromise(
-    KeyFile.read(pathOrContents, "DISTRI_KEY")
+    KeyFile.read(cloudKeyOrPath, "DISTRI_KEY")
   )) as KeyFile.CloudKey
   const clientPem = await Effect.runPromise(KeyFile.makeClient("peer", cloudKey))
   return { key: clientPem, cert: clientPem, ca: KeyFile.authority(cloudKey.signers[0]) }

@@ -1,4 +1,4 @@
-/** The collection of the write benchmarks: a key and a value. */
+/** The collection of the write benchmarks. Its entries are key-value documents, not log entries. */
 import * as Collection from "@distri/core/database/Collection"
 import * as Schema from "effect/Schema"
 

@@ -84,7 +84,7 @@ export interface AccessOptions {
     | undefined
 }
 
-/** @category models @since 0.1.0 */
+/** The result of `Peer.accessResource`. @category models @since 0.1.0 */
 export interface Viewed {
   readonly bytes: Uint8Array
   /** The views that are left after this one. */
@@ -109,7 +109,7 @@ export type ConnectError =
   | Errors.PeerUnreachable
   | Errors.UnknownPeer
   | Errors.RateLimited
-/** @category errors @since 0.1.0 */
+/** The errors of `Peer.publishInfo`. @category errors @since 0.1.0 */
 export type PublishError =
   | CloudError
   | DiskFailed

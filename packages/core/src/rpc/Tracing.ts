@@ -51,7 +51,7 @@ export const fromTraceparent = (text: string): Tracer.ExternalSpan | undefined =
 /** OpenTelemetry's value for an attribute that is unknown, or whose cardinality would be too high. */
 export const other = "_OTHER"
 
-/** The value of the attribute `error.type`: the error's tag. */
+/** The attribute `error.type`: "Cancelled" for an interruption, else the error's tag, else `other`. */
 export const errorTypeOf = (cause: Cause.Cause<unknown>): string => {
   if (Cause.hasInterruptsOnly(cause)) return "Cancelled"
   const error = Cause.squash(cause)

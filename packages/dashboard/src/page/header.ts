@@ -11,7 +11,7 @@ import { button, chart, icon, shapes } from "./widgets.ts"
 /** `copy` changes this label for a moment. `button` redraws the page before and after it awaits `copy`. */
 let copyLabel = "Copy as text"
 
-/** `status` is absent until a poll has succeeded. */
+/** `status` is absent until a poll has succeeded. The level is `unknown` until then, and while polls fail. */
 export const verdictBand = ({ detail, level, summary }: Verdict, status?: Status) =>
   h(
     "header",
@@ -23,13 +23,17 @@ export const verdictBand = ({ detail, level, summary }: Verdict, status?: Status
       h(
         "div",
         { class: "tools" },
-        button("Freeze tables", () => (frozen.status = frozen.status ? undefined : status), {
+        button("Freeze tables", () => toggleFreeze(status), {
           "aria-pressed": frozen.status !== undefined
         }),
-        button(copyLabel, () => copy(reportOf(frozen.status ?? status))),
+        button(copyLabel, () => copy(statusText(frozen.status ?? status))),
         token.get() !== null && button("Log out", logOut)
       )
   )
+
+const toggleFreeze = (status: Status) => {
+  frozen.status = frozen.status ? undefined : status
+}
 
 const logOut = () => {
   token.clear()
@@ -90,7 +94,7 @@ export const keyFigures = (status: Status) => {
 }
 
 /** The status as plain text, for the clipboard. */
-const reportOf = ({ atMs, events, nodes, verdict }: Status) =>
+const statusText = ({ atMs, events, nodes, verdict }: Status) =>
   [
     `${new Date(atMs).toISOString()} ${verdict.summary} ${verdict.detail}`,
     "",

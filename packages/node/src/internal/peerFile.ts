@@ -47,7 +47,7 @@ const PeerFile = Schema.fromJsonString(
 )
 export type PeerFile = typeof PeerFile.Type
 
-/** Omits the decoding error, since that may quote a private key. */
+/** Takes no cause, because a decoding error may quote a private key. */
 export const damagedFileError = (folder: string) =>
   new PeerFolderRefused({
     folder,

@@ -20,11 +20,8 @@ export const onApplied = (state: State, index: LogIndex): void => {
   const { log } = state
   invariant(index <= log.handedOut, "RA7: applied <= handedOut")
   // Skips entries, membership changes included, that a received snapshot has replaced in the meantime.
-  for (
-    let entryIndex = Math.max(log.applied + 1, log.firstIndex);
-    entryIndex <= index;
-    entryIndex++
-  ) {
+  const startIndex = Math.max(log.applied + 1, log.firstIndex)
+  for (let entryIndex = startIndex; entryIndex <= index; entryIndex++) {
     const entry = log.entry(entryIndex)
     invariant(entry !== undefined, "RA7: an entry is kept until it is applied")
     if (entry.kind === "confChange") applyConfChange(state, entry.data)
@@ -72,6 +69,7 @@ const activateConfiguration = (state: State, configuration: Configuration): void
       if (progress.id !== state.id) sendAppend(state, progress, sendIfEmpty)
     }
   }
+  // Aborts a leadership transfer to a node that is no longer a voter.
   if (state.transferee !== undefined && !isVoter(configuration, state.transferee)) {
     state.transferee = undefined
   }

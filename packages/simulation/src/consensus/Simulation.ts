@@ -30,6 +30,8 @@ import { leaderOf } from "./quorums.ts"
 import type { Report, RunOptions } from "./Report.ts"
 import { drawFaults } from "./Swarm.ts"
 
+/** The default length of the fault phase. */
+const defaultDurationMs = 60_000
 /** The number of nodes that are not initial voters and may join later. */
 const spareCount = 2
 /** How long the nodes get to converge after the clients stop. The wait repeats while they make progress. */
@@ -44,14 +46,14 @@ export const allInvariants: ReadonlyArray<Invariant> = [...invariants, lineariza
 export const faultsOf = ({
   seed,
   nodes,
-  durationMs = 60_000
+  durationMs = defaultDurationMs
 }: RunOptions): ReadonlyArray<Fault> => {
   const all = Array.from({ length: nodes + spareCount }, (_, index) => `n${index + 1}`)
   return drawFaults(seed, { all, initialVoters: all.slice(0, nodes) }, durationMs)
 }
 
 export const run = (options: RunOptions): Report => {
-  const { seed, nodes, durationMs = 60_000 } = options
+  const { seed, nodes, durationMs = defaultDurationMs } = options
   const faults = options.faults ?? faultsOf(options)
   const journal = new Journal(options.invariants ?? allInvariants, options.eventsMax ?? 10_000_000)
   const profile = drawProfile(seed)
@@ -128,7 +130,7 @@ const runPhases = (
       previousSum = sumAppliedIndexes(cloud)
       advance(cloud, journal, settleMs)
     }
-    if (canRecover(cloud)) journal.recordLiveness(checkConverged(cloud), cloud.nowMs)
+    recordIfRecoverable(cloud, journal, checkConverged(cloud))
   }
   if (journal.violation === undefined) cloud.emit({ _tag: "Ended" })
 }
@@ -138,48 +140,50 @@ const runLivenessPhase = (cloud: Cloud, journal: Journal, hasClients: boolean): 
   const { history, network, config, profile } = cloud
   const random = new Random(cloud.seed, "healing")
   const tenTimeoutsMs = 10 * config.electionTicks * (profile.tickMs + profile.tickJitterMs)
-  const expectRecoveryWithin = (ms: number, leaderProblem: () => string | undefined): void => {
+  const expectRecovery = (leaderProblem: () => string | undefined): void => {
     const { acknowledgedIndex } = history
     const problem = () =>
       leaderProblem() ?? (hasClients ? checkCommits(cloud, acknowledgedIndex) : undefined)
-    let term = highestTerm(cloud)
-    advance(cloud, journal, ms)
+    let termBeforeWait = highestTerm(cloud)
+    advance(cloud, journal, tenTimeoutsMs)
     // Votes can split by chance, especially if every voter is needed and pre-vote is off, so wait longer. If
     // no new term began, a split vote is not the cause.
     for (let extraWaits = 0; extraWaits < extraWaitsMax && problem() !== undefined; extraWaits++) {
-      if (highestTerm(cloud) === term) break
-      term = highestTerm(cloud)
+      if (highestTerm(cloud) === termBeforeWait) break
+      termBeforeWait = highestTerm(cloud)
       journal.stats.lateElections++
-      advance(cloud, journal, ms)
+      advance(cloud, journal, tenTimeoutsMs)
     }
-    recordIfRecoverable(problem())
-  }
-  // Check `canRecover` again: after a membership change, a majority of the voters may have lost disks.
-  const recordIfRecoverable = (problem: string | undefined): void => {
-    if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
+    recordIfRecoverable(cloud, journal, problem())
   }
   // Unless both options are on, a node that was cut off, or is unaware of its removal, may depose the leader.
   const expectsStableLeader = config.preVote && config.checkQuorum
   const partitionsMinority = random.chance(0.6)
   if (partitionsMinority) advance(cloud, journal, random.between(0, 2_000))
   const minority = partitionsMinority ? drawMinority(cloud, random) : undefined
-  let majorityTerm = 0
+  let termAfterPartition = 0
   if (minority !== undefined) {
     network.begin(minority.partition)
-    expectRecoveryWithin(tenTimeoutsMs, () => checkMajorityLeader(cloud, minority))
+    expectRecovery(() => checkMajorityLeader(cloud, minority))
     network.end(minority.partition)
-    majorityTerm = leaderOf(cloud)?.raft?.term ?? 0
+    termAfterPartition = leaderOf(cloud)?.raft?.term ?? 0
     journal.stats.minorityPartitions++
   }
-  expectRecoveryWithin(tenTimeoutsMs, () => checkLeader(cloud))
+  expectRecovery(() => checkLeader(cloud))
   if (minority !== undefined && expectsStableLeader)
-    recordIfRecoverable(checkLeaderStable(cloud, majorityTerm))
+    recordIfRecoverable(cloud, journal, checkLeaderStable(cloud, termAfterPartition))
   const termBeforeStalls = leaderOf(cloud)?.raft?.term ?? 0
   sendDisruptiveVotes(cloud, random)
   const stallsDurationMs = scheduleStalls(cloud)
   advance(cloud, journal, stallsDurationMs)
-  if (expectsStableLeader) recordIfRecoverable(checkLeaderStable(cloud, termBeforeStalls))
+  if (expectsStableLeader)
+    recordIfRecoverable(cloud, journal, checkLeaderStable(cloud, termBeforeStalls))
   if (canRecover(cloud)) journal.stats.livenessChecks++
+}
+
+/** Checks `canRecover` again: after a membership change, a majority of the voters may have lost disks. */
+const recordIfRecoverable = (cloud: Cloud, journal: Journal, problem: string | undefined): void => {
+  if (problem !== undefined && canRecover(cloud)) journal.recordLiveness(problem, cloud.nowMs)
 }
 
 const highestTerm = ({ nodes }: Cloud): number =>

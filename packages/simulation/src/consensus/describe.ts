@@ -12,12 +12,13 @@ const formatEntries = (entries: Batch["entries"]): string => {
   const first = entries[0]
   const last = entries.at(-1)
   if (first === undefined || last === undefined) return "nothing"
-  const changeIndices = entries
+  const confChangeIndexes = entries
     .filter(({ kind }) => kind === "confChange")
     .map(({ index }) => index)
   const range = first === last ? `${first.index}` : `${first.index}-${last.index}`
   const terms = first.term === last.term ? `${first.term}` : `${first.term}-${last.term}`
-  return `${range} of term ${terms}${changeIndices.length > 0 ? ` (changes: ${changeIndices.join(", ")})` : ""}`
+  const changes = confChangeIndexes.length > 0 ? ` (changes: ${confChangeIndexes.join(", ")})` : ""
+  return `${range} of term ${terms}${changes}`
 }
 
 const formatBatch = ({ batch, snapshot, truncateFrom, entries, hardState }: Batch): string =>
@@ -26,38 +27,38 @@ const formatBatch = ({ batch, snapshot, truncateFrom, entries, hardState }: Batc
   `term ${hardState.term} vote ${hardState.vote ?? "-"} commit ${hardState.commit}`
 
 const formatMessage = (message: Message): string => {
-  const head = `${message._tag} ${message.from} -> ${message.to} term ${message.term}`
+  const prefix = `${message._tag} ${message.from} -> ${message.to} term ${message.term}`
   switch (message._tag) {
     case "App": {
       const { prevIndex, prevTerm, entries, commit } = message
-      return `${head}: after ${prevIndex}/${prevTerm} ${formatEntries(entries)}, commit ${commit}`
+      return `${prefix}: after ${prevIndex}/${prevTerm} ${formatEntries(entries)}, commit ${commit}`
     }
     case "AppResp": {
       const { index, hint } = message
       return hint === undefined
-        ? `${head}: accepted ${index}`
-        : `${head}: refused ${index}, hint ${hint.index}/${hint.term}`
+        ? `${prefix}: accepted ${index}`
+        : `${prefix}: refused ${index}, hint ${hint.index}/${hint.term}`
     }
     case "Heartbeat":
-      return `${head}: commit ${message.commit}, read ${message.read}`
+      return `${prefix}: commit ${message.commit}, read ${message.read}`
     case "HeartbeatResp":
-      return `${head}: read ${message.read}`
+      return `${prefix}: read ${message.read}`
     case "Vote":
     case "PreVote":
-      return `${head}: last ${message.lastIndex}/${message.lastTerm}${message.transfer ? ", transfer" : ""}`
+      return `${prefix}: last ${message.lastIndex}/${message.lastTerm}${message.transfer ? ", transfer" : ""}`
     case "VoteResp":
     case "PreVoteResp":
-      return `${head}: ${message.granted ? "granted" : "refused"}`
+      return `${prefix}: ${message.granted ? "granted" : "refused"}`
     case "Snap":
-      return `${head}: ${message.snapshot.index}/${message.snapshot.term} ${message.snapshot.reference}`
+      return `${prefix}: ${message.snapshot.index}/${message.snapshot.term} ${message.snapshot.reference}`
     case "TransferLeader":
-      return `${head}: to ${message.transferee}`
+      return `${prefix}: to ${message.transferee}`
     case "ReadIndex":
-      return `${head}: token ${message.token}`
+      return `${prefix}: token ${message.token}`
     case "ReadIndexResp":
-      return `${head}: token ${message.token} at ${message.index}`
+      return `${prefix}: token ${message.token} at ${message.index}`
     case "TimeoutNow":
-      return head
+      return prefix
   }
 }
 
@@ -110,20 +111,19 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
   const time = atMs.toFixed(3).padStart(11)
   const line = (node: string, description: string) => `${time}  ${node.padEnd(3)} ${description}`
   switch (event._tag) {
-    case "Stepped": {
+    case "Stepped":
       return line(event.node.name, formatRaftEvent(event.event))
-    }
     case "OutputTaken": {
       const { persist, commits, messages, status } = event.output
-      const batch = persist === undefined ? "" : formatBatch(persist)
+      const batchText = persist === undefined ? "" : formatBatch(persist)
       const commitsText = commits.length > 0 ? ` commits ${formatEntries(commits)}` : ""
-      const role =
+      const statusText =
         status === undefined
           ? ""
           : ` now ${status.role}, leader ${status.leader ?? "unknown"}, term ${status.term}`
       return line(
         event.node.name,
-        `output: ${messages.length} messages ${batch}${commitsText}${role}`
+        `output: ${messages.length} messages ${batchText}${commitsText}${statusText}`
       )
     }
     case "Sent":

@@ -18,7 +18,7 @@ const membersOf = (cloud: Cloud, leader: Process): ReadonlyArray<Process> => {
 }
 
 /**
- * Whether liveness can be required. False if the voters that still have their disks are no quorum, or if a
+ * Whether liveness can be required. False if the voters that still have their disks form no quorum, or if a
  * removed node disrupts the cluster.
  */
 export const canRecover = (cloud: Cloud): boolean => {
@@ -45,7 +45,7 @@ const isDisrupted = (cloud: Cloud, configuration: Configuration): boolean => {
   )
 }
 
-/** Checks that all members follow one leader. Called after ten election timeouts. */
+/** Checks that all members follow one leader, and are in its term. */
 export const checkLeader = (cloud: Cloud): string | undefined => {
   const leaders = cloud.nodes.filter(({ raft }) => raft?.role === "leader")
   const [leader] = leaders
@@ -59,11 +59,11 @@ export const checkLeader = (cloud: Cloud): string | undefined => {
   return undefined
 }
 
-/** Checks that a write after `previousIndex` was acknowledged. Called after ten election timeouts. */
+/** Checks that a client has received the reply to a write whose index is above `previousIndex`. */
 export const checkCommits = (cloud: Cloud, previousIndex: LogIndex): string | undefined =>
   cloud.history.acknowledgedIndex > previousIndex ? undefined : "no proposal commits"
 
-/** The time slot for one node's stalls. */
+/** Each node gets a time slot of this length. Its stalls begin in the middle of the slot. */
 const stallSlotMs = 2_200
 
 /**

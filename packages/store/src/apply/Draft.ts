@@ -27,9 +27,9 @@ export interface Draft {
   state: { -readonly [K in keyof State]: State[K] }
   edit: Tree.Edit
   readonly changes: Array<Change | Dropped>
-  /** The language version of the command. Undefined in a dry run, which uses the latest. */
+  /** The command's language version. Undefined without a command, as in a dry run, which uses the latest. */
   readonly language: number | undefined
-  /** The time that the update operator `currentDate` writes. */
+  /** The time that the update operator `currentDate` writes: the log time, except in a dry run. */
   readonly nowMs: number
   /** The size of the documents updated so far (old or new, whichever is larger). Limits updates by filter. */
   updatedBytes: number

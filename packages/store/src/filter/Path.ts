@@ -2,7 +2,7 @@
  * Parses dotted paths and resolves them in documents. Filters, index keys, sorts and projections share
  * these rules, so that they agree on the values at a path.
  *
- * - A numeric segment selects that element of an array.
+ * - A numeric segment selects that element of an array, or that field of an object.
  * - Any other segment passes through an array to the objects in it, one level deep, and skips the other
  *   elements.
  * - Only own fields count: `a.length` and `a.constructor` count as missing.
@@ -18,7 +18,7 @@ export interface Segment {
   readonly name: string
   /** The array index that the segment selects, or -1 if the segment is not a number. */
   readonly index: number
-  /** Whether a built-in prototype has a property of this name, so that lookups need `Object.hasOwn`. */
+  /** Whether a built-in prototype has a property of this name, which needs an `Object.hasOwn` check. */
   readonly inherited: boolean
 }
 
@@ -139,9 +139,10 @@ const parseArrayIndex = (name: string) => {
   return index
 }
 
-/** Computed once per segment, because `Object.hasOwn` on every lookup would double its cost. */
+/** Computes `Segment.inherited`, because `Object.hasOwn` on every lookup would double the lookup's cost. */
 const isInherited = (name: string) => emptyValues.some((value) => name in value)
 
+/** One of each kind of object that a document can hold. */
 const emptyValues: ReadonlyArray<object> = [{}, [], date(0), new Uint8Array()]
 
-const pathIssue = (text: string): PathIssue => ({ _tag: "Issue", issue: text })
+const pathIssue = (issue: string): PathIssue => ({ _tag: "Issue", issue })

@@ -57,19 +57,19 @@ const addOrRefuse = (
   { operand, operator, path }: RequestedChange
 ) => {
   if (root._tag !== "Branch") return root
-  Work.spend(pathCost * path.length)
+  Work.spend(costPerPathChar * path.length)
   const change = parseChange(operator, operand)
   const issue = change._tag === "Issue" ? change : add(root, path, change)
   return issue === undefined ? root : toRefusal(operator, path, issue)
 }
 
-/** The cost (see `Work.ts`) per character of a path. At worst, every second character creates a branch. */
-const pathCost = 16
+/** In the units of `Work.ts`. At worst, every second character creates a branch. */
+const costPerPathChar = 16
 
 interface RequestedChange {
   readonly operator: keyof Operators
   readonly path: string
-  /** Undefined if the field is removed. For the target of a rename, the source path. */
+  /** Undefined if the field is removed. If `path` is the new path of a rename, this is the old path. */
   readonly operand?: Value
 }
 
@@ -94,7 +94,7 @@ const listChanges = (update: Operators) => {
   return all
 }
 
-/** `operand` is the source path. If the new path is not a string, `listChanges` passes that value instead. */
+/** A string is the old path (see `listChanges`). Any other operand was given in place of the new path. */
 const rename = (operand: Value) =>
   typeof operand === "string" ? copyFrom(operand) : Issue.make("expected the new path of the field")
 
@@ -129,8 +129,8 @@ const incBy = (by: Value): Change | Issue.Issue =>
 
 const makeBranch = (): Branch => ({ _tag: "Branch", children: new Map() })
 
-const add = (root: Root, text: string, change: Change): Issue.Issue | undefined => {
-  const path = parsePath(text)
+const add = (root: Root, pathText: string, change: Change): Issue.Issue | undefined => {
+  const path = parsePath(pathText)
   if (path._tag === "Issue") return Issue.make(path.issue)
   const { segments } = path
   if (segments[0]!.name === "_id") return Issue.make("the _id of a document never changes")

@@ -25,7 +25,7 @@ import * as WatchPosition from "./WatchPosition.ts"
 /** @category models */
 export interface Watcher {
   readonly collection: string
-  /** Tells the collection from earlier and later ones of that name: the log index of its creation. */
+  /** The log index of the collection's creation, which distinguishes it from others that had its name. */
   readonly uid: LogIndex
   readonly matches: (document: Document) => boolean
 }
@@ -122,8 +122,8 @@ export const readInSteps = Work.fn(function* (
   from: WatchPosition.WatchPosition,
   limits: ReadLimits
 ): Work.Steps<ReadResult> {
-  const found = Tree.get(state.collections, watcher.collection)
-  const watched = found?.uid === watcher.uid ? found : undefined
+  const sameName = Tree.get(state.collections, watcher.collection)
+  const watched = sameName?.uid === watcher.uid ? sameName : undefined
   // If `from` is ahead of `state`, the watcher must not move back.
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
   if (WatchPosition.isBefore(from, ring.oldest)) {
@@ -154,6 +154,7 @@ export const readInSteps = Work.fn(function* (
     if (seen.length > 0 && bytes > limits.bytesMax) return endBefore(change, seen)
     seen.push({ kind, change, next: positionAfter(ring, offset, watcher) })
   }
+  // The scan does not find a drop that happened before `from`.
   if (watched === undefined) return { _tag: "Dropped", seen }
   return { _tag: "Seen", seen, next: end, done: true }
 })

@@ -6,7 +6,7 @@
 export interface RetryBudget {
   /** The number of calls in each of the last 10 seconds, indexed by second modulo 10. */
   readonly calls: Float64Array
-  /** The latest second that the window has advanced to. */
+  /** The window's newest second: the highest `nowMs` so far, in whole seconds. */
   second: number
   /** Recent retries. The count decays by a tenth each second. */
   retries: number

@@ -40,7 +40,7 @@ export const open = Effect.fnUntraced(function* (directory: string) {
   const isIntact = (contentId: string) =>
     Effect.map(
       readFile(folder, `${contentId}.dst`),
-      (envelope) => envelope !== undefined && sha256Hex(envelope) === contentId
+      (sealedFile) => sealedFile !== undefined && sha256Hex(sealedFile) === contentId
     )
 
   return {
@@ -51,16 +51,16 @@ export const open = Effect.fnUntraced(function* (directory: string) {
         if (stored.name === name && stored.digest === digest && (yield* isIntact(contentId)))
           return { name, contentId, bytes }
       const sealed = yield* Envelope.seal(plaintext)
-      const envelope = Envelope.toBytes(sealed)
-      const content: Content = { name, contentId: sha256Hex(envelope), bytes: envelope.length }
+      const sealedFile = Envelope.toBytes(sealed)
+      const content: Content = { name, contentId: sha256Hex(sealedFile), bytes: sealedFile.length }
       const metadata = { ...content, digest, key: Redacted.value(sealed.key) }
-      yield* replaceFile(folder, `${metadata.contentId}.dst`, envelope)
+      yield* replaceFile(folder, `${content.contentId}.dst`, sealedFile)
       yield* replaceFile(
         folder,
-        `${metadata.contentId}.json`,
+        `${content.contentId}.json`,
         utf8(Schema.encodeSync(Metadata)(metadata))
       )
-      metadataById.set(metadata.contentId, metadata)
+      metadataById.set(content.contentId, metadata)
       return content
     }),
 

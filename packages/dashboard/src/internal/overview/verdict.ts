@@ -30,12 +30,12 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
 })
 
 export const verdictOf = (facts: Facts): Verdict => {
-  const { divergentNodes, error = "no node is known", leader, nodes, voters } = facts
+  const { divergentNodes, error, leader, nodes, voters } = facts
   if (nodes.every(isSilent))
     return verdict(
       "critical",
       "No node answers.",
-      `Start the nodes, or check the network: ${error}`
+      `Start the nodes, or check the network: ${error ?? "no node is known"}`
     )
   // Whether other servers, such as NATS JetStream, keep the log.
   const isLogExternal = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
@@ -66,14 +66,12 @@ export const verdictOf = (facts: Facts): Verdict => {
   )
 }
 
-const externalLeaderlessVerdict = ({ leaderlessForMs }: Facts): Verdict => {
-  const detail = `If this lasts, check the servers of the engine. ${servicesUnaffected}`
-  return verdict(
+const externalLeaderlessVerdict = ({ leaderlessForMs }: Facts): Verdict =>
+  verdict(
     leaderlessForMs < electionMaxMs ? "warning" : "critical",
     "The engine has no majority, or no node leads yet.",
-    detail
+    `If this lasts, check the servers of the engine. ${servicesUnaffected}`
   )
-}
 
 const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdict => {
   if (voters.length === 0)
@@ -86,14 +84,14 @@ const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Fa
   const needed = Math.floor(voters.length / 2) + 1
   const tally = `${present} of ${voters.length} voters ${present === 1 ? "answers" : "answer"}`
   if (present < needed) {
-    const which =
+    const votersToStart =
       needed - present === 1
         ? list(absentVoters, "disjunction")
         : `${needed - present} of ${list(absentVoters)}`
     return verdict(
       "critical",
       `Writes have stopped: ${tally}, ${needed} are needed.`,
-      `Start ${which} again. ${servicesUnaffected}`
+      `Start ${votersToStart} again. ${servicesUnaffected}`
     )
   }
   return leaderlessForMs < electionMaxMs
@@ -114,9 +112,9 @@ const listNames = (nodes: ReadonlyArray<TrackedNode>) => list(nodes.map(({ row }
 /** Describes the most urgent problem of an individual node, if there is one. */
 const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined => {
   // One missed poll counts here, although it does not yet make a node silent.
-  const missing = nodes.filter(({ reply }) => reply === undefined)
-  if (missing.length > 1) return `${listNames(missing)} do not answer.`
-  const [node] = missing
+  const unanswered = nodes.filter(({ reply }) => reply === undefined)
+  if (unanswered.length > 1) return `${listNames(unanswered)} do not answer.`
+  const [node] = unanswered
   if (node !== undefined) {
     const advice = absentVoters.includes(node.row.name) ? " Start it again, or add a node." : ""
     const silence = node.lastReply
@@ -133,6 +131,6 @@ const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined =
   const overLimitNodes = nodes.filter(({ row }) => row.overLimit.length > 0)
   if (overLimitNodes.length === 0) return undefined
   if (overLimitNodes.length > 1) return `${listNames(overLimitNodes)} need attention.`
-  const symptoms = limits.filter(({ metric }) => overLimitNodes[0]!.row.overLimit.includes(metric))
-  return `${listNames(overLimitNodes)} needs attention: ${symptoms.map(({ symptom }) => symptom).join(", ")}.`
+  const exceeded = limits.filter(({ metric }) => overLimitNodes[0]!.row.overLimit.includes(metric))
+  return `${listNames(overLimitNodes)} needs attention: ${exceeded.map(({ symptom }) => symptom).join(", ")}.`
 }

@@ -33,10 +33,11 @@ interface CallOptions {
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 }
 
+/** Reads `Idempotency-Key` and `Request-Timeout`. A timeout without a unit is in seconds. */
 export const callOptions = (exchange: Exchange): Effect.Effect<CallOptions, Problem> => {
   const options: CallOptions = {}
-  const key = exchange.header("idempotency-key")
-  if (key) options.idempotencyKey = scopedKey(exchange.user, key)
+  const idempotencyKey = exchange.header("idempotency-key")
+  if (idempotencyKey) options.idempotencyKey = scopedKey(exchange.user, idempotencyKey)
   const timeout = exchange.header("request-timeout")
   if (!timeout) return Effect.succeed(options)
   const [, amount, unit = "s"] = /^([\d.]+) ?(ms|s|m)?$/.exec(timeout) ?? []

@@ -12,7 +12,7 @@ export const readsAreFresh: Invariant = {
   title: "ReadsAreFresh",
   on: ["ReadIndexAssigned", "Called", "Answered"],
   make: () => {
-    // The highest acknowledged index when each read began. `calledAt` is unique, so it identifies the read.
+    // The highest acknowledged index when each read began, by its unique logical timestamp `calledAt`.
     const acknowledgedAtCall = new Map<Operation["calledAt"], LogIndex>()
     return (world, event) => {
       switch (event._tag) {
@@ -27,7 +27,8 @@ export const readsAreFresh: Invariant = {
         case "Answered": {
           const { calledAt, client, index } = event.operation
           const acknowledged = acknowledgedAtCall.get(calledAt)
-          if (acknowledged === undefined || index === undefined) return undefined
+          const isRead = acknowledged !== undefined
+          if (!isRead || index === undefined) return undefined
           acknowledgedAtCall.delete(calledAt)
           return index < acknowledged
             ? `client ${client} read at ${index}; ${acknowledged} was acknowledged before it called`

@@ -17,8 +17,8 @@ import * as Reservations from "./reservations.ts"
 /**
  * Makes the cache of the transactions' snapshots. The node is not notified when a transaction ends, so a full
  * cache evicts its least recently used snapshot, even one that was just read (`evictAfterMs`). It also evicts
- * a snapshot once `staleBytesMax` of documents were replaced or deleted. A transaction that loses its
- * snapshot is retried.
+ * a snapshot once more than `staleBytesMax` of documents were replaced or deleted. A transaction that has
+ * lost its snapshot gets a `conflict`, and is retried.
  */
 export const makeSnapshots = (staleBytesMax: number) =>
   SnapshotCursors.make(staleBytesMax, { statesMax: 1024, evictAfterMs: -Infinity })

@@ -29,7 +29,7 @@ export interface Clocks {
 }
 
 export class LogClock {
-  readonly #clocks: Clocks
+  readonly #options: Clocks
   #logTimeMs: number
   /** The monotonic time at which `#logTimeMs` was last set. Undefined until `observe` or `next` sets it. */
   #updatedAtMs: number | undefined = undefined
@@ -40,10 +40,10 @@ export class LogClock {
   /** Whether `onJump` was called since log time last caught up with the wall clock. */
   #isJumpReported = false
 
-  constructor(clocks: Clocks) {
-    this.#clocks = clocks
-    this.#logTimeMs = clocks.restoredMs
-    this.#lastSuspendedMs = clocks.suspendedMs()
+  constructor(options: Clocks) {
+    this.#options = options
+    this.#logTimeMs = options.restoredMs
+    this.#lastSuspendedMs = options.suspendedMs()
   }
 
   /** Advances log time to the timestamp of the entries or the snapshot that a leader has sent. */
@@ -51,13 +51,13 @@ export class LogClock {
     const timeMs = timeOf(message)
     if (timeMs === undefined || timeMs < this.#logTimeMs) return
     this.#logTimeMs = timeMs
-    this.#updatedAtMs = this.#clocks.nowMs()
+    this.#updatedAtMs = this.#options.nowMs()
   }
 
-  /** The time of an entry that is proposed now. */
+  /** Advances log time, and returns the timestamp for an entry that is proposed now. */
   next(): number {
-    const nowMs = this.#clocks.nowMs()
-    const wallMs = this.#clocks.wallMs()
+    const nowMs = this.#options.nowMs()
+    const wallMs = this.#options.wallMs()
     if (this.#updatedAtMs === undefined) this.#logTimeMs = Math.max(this.#logTimeMs, wallMs)
     else this.#advance(wallMs, nowMs - this.#updatedAtMs)
     this.#updatedAtMs = nowMs
@@ -78,7 +78,7 @@ export class LogClock {
   }
 
   #newlySuspendedMs(): number {
-    const suspendedMs = this.#clocks.suspendedMs()
+    const suspendedMs = this.#options.suspendedMs()
     const sinceLastReadMs = suspendedMs - this.#lastSuspendedMs
     this.#lastSuspendedMs = suspendedMs
     return sinceLastReadMs
@@ -88,7 +88,7 @@ export class LogClock {
     if (aheadMs <= 0) this.#isJumpReported = false
     if (aheadMs < jumpMinMs || this.#isJumpReported) return
     this.#isJumpReported = true
-    this.#clocks.onJump(aheadMs)
+    this.#options.onJump(aheadMs)
   }
 }
 
