@@ -9,15 +9,14 @@ import { loopEffectWrites, makeKeyGenerator, value } from "./writes.ts"
 
 export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
-/** Resolves with the port of one node. */
+/** Starts the three nodes, and resolves with the port of the first. */
 export const serveWithStorage = async (storage: Storage): Promise<number> => {
   const [first] = await Cloud.start(3, storage)
   return Number(first!.address.split(":")[1])
 }
 
-export const connect: Contender["connect"] = async (port) => {
-  return makeWriteLoop(await Cloud.connect([Cloud.addressOf(port)]))
-}
+export const connect: Contender["connect"] = async (port) =>
+  makeWriteLoop(await Cloud.connect([Cloud.addressOf(port)]))
 
 /** Creates the collection, and returns the load to measure: each write adds a document with a new id. */
 export const makeWriteLoop = async (client: Client["Service"]) => {

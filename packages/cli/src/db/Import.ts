@@ -65,9 +65,9 @@ export const importCommand = Command.make(
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
-    const isPipe = (yield* Files.sizeOf(file)) === undefined
+    const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
     const { start: firstChunk, text } = yield* openText(
-      isPipe ? yield* Files.spool(Files.read(file)) : Files.read(file),
+      isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file)),
       encoding
     )
     // A failed command earlier in a pipe must not look like a successful import.
@@ -87,12 +87,10 @@ export const importCommand = Command.make(
       Effect.forEach(batch, (record) => withId(record, idField))
     )
     const inputCounts = yield* validateAndCount(records, onConflict === "fail")
-    if (inputCounts.total === 1 && !isCsv && format !== "jsonl") yield* rejectWrapper(records)
-    if (
-      onConflict !== "fail" &&
-      inputCounts.total > 0 &&
-      inputCounts.withoutId === inputCounts.total
-    )
+    const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
+    if (mayBeWrapper) yield* rejectWrapper(records)
+    const allLackIds = inputCounts.total > 0 && inputCounts.withoutId === inputCounts.total
+    if (onConflict !== "fail" && allLackIds)
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
@@ -134,7 +132,7 @@ const withId = (
       )
 }
 
-/** Validates every document as a node would, and counts them. */
+/** Validates every document as a node would, with placeholders for collection and new id, and counts them. */
 const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
   const lineOfId = new Map<unknown, number>()
   const counts = { total: 0, withoutId: 0 }
@@ -199,6 +197,7 @@ const load = Effect.fnUntraced(
       Effect.catchTag(
         "AddAllFailed",
         Effect.fnUntraced(function* ({ added, position, reason }) {
+          // `position` names a refused document. Without it, the failed batch may have been written.
           const where = position === undefined ? "" : `line ${yield* lineAt(position)}: `
           const progress = `imported ${formatNumber(added)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
           const advice =

@@ -24,6 +24,7 @@ export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: st
     )
   if (prefix.includes("distri snapshot") && prefix.includes("\0"))
     return yield* failCommand(`the input is a backup; use "distri restore"`)
+  // Bytes 2 and 3 are zero in the byte order mark of UTF-32LE, and in the length of a small BSON document.
   if (prefix.includes("\0\0\0") || prefix.slice(2, 4) === "\0\0")
     return yield* failCommand(
       "the input is binary or UTF-32; save it as UTF-8. Convert BSON with bsondump first"
@@ -49,8 +50,9 @@ const gunzip = (bytes: Bytes): Bytes =>
 const detectEncoding = (prefix: string): string => {
   if (prefix.startsWith("\xff\xfe")) return "utf-16le"
   if (prefix.startsWith("\xfe\xff")) return "utf-16be"
-  const zero = prefix.indexOf("\0")
-  return zero < 0 ? "utf-8" : zero % 2 === 0 ? "utf-16be" : "utf-16le"
+  const firstZeroAt = prefix.indexOf("\0")
+  if (firstZeroAt < 0) return "utf-8"
+  return firstZeroAt % 2 === 0 ? "utf-16be" : "utf-16le"
 }
 
 /** Unlike `Stream.decodeText`, fails on invalid bytes instead of replacing them. */

@@ -25,6 +25,7 @@ export class Leases extends Collection.make(`${prefix}leases`, {
     address: Schema.String,
     /** Effect Cluster's `Runner`, serialized. */
     runner: Schema.String,
+    /** Distinguishes the Snowflake ids of this runner from those of the others. */
     machineId: Schema.Number,
     isHealthy: Schema.Boolean,
     /** False while a stopping runner hands its shards over. */
@@ -35,7 +36,10 @@ export class Leases extends Collection.make(`${prefix}leases`, {
   expires: "until"
 }) {}
 
-/** One per shard. Its revision changes only with its owner, and is the fencing token. */
+/**
+ * One per shard, with the id of its owner's lease. The revision changes only with the owner, and is the
+ * fencing token.
+ */
 export class Locks extends Collection.make(`${prefix}locks`, {
   document: Schema.Struct({ _id: Schema.String, lease: Schema.String })
 }) {}
@@ -64,7 +68,7 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     finishedAt: Schema.optionalKey(Schema.Number),
     /** The id of the latest reply. */
     lastReply: Schema.optionalKey(Schema.String),
-    /** The sequence number of the last chunk of a streamed reply. */
+    /** The sequence number of the latest stored chunk of a streamed reply. */
     sent: Schema.optionalKey(Schema.Number),
     /** The latest acknowledgement of a chunk. */
     ack: Schema.optionalKey(
@@ -85,6 +89,7 @@ export type Request = Collection.Type<typeof Requests>
 export class Replies extends Collection.make(`${prefix}replies`, {
   document: Schema.Struct({
     _id: Schema.String,
+    /** The id of the request. */
     request: Schema.String,
     /** The final reply has the highest number. */
     sequence: Schema.Number,
@@ -107,7 +112,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     at: Schema.Date,
     /** Orders jobs with the same `at`. */
     position: Schema.Number,
-    /** Identifies the latest attempt. */
+    /** Identifies the latest attempt, until its outcome is stored. */
     claim: Schema.optionalKey(Schema.String)
   }),
   indexes: [{ name: "due", keys: ["state", "queue", "at", "position"] }]

@@ -5,6 +5,7 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
+/** Outside a transaction, this is one that is already closed. */
 const CurrentTransaction = Context.Reference<{
   readonly operations: Array<SingleOperation>
   isOpen: boolean

@@ -33,7 +33,11 @@ export class ExecuteV2 extends Service.make("distri/Execute", {
   bytes: { decode: JsonApi.decodeExecute, encode: JsonApi.encodeReply }
 }) {}
 
-/** Like `ExecuteAll`, but takes fewer commands, as each result may contain documents. @category protocols */
+/**
+ * Like `ExecuteAll`, but also accepts language 2. Takes fewer commands, as each result may contain documents.
+ *
+ * @category protocols
+ */
 export class ExecuteAllV2 extends Service.make("distri/ExecuteAll", {
   ...writeOptions,
   payload: Schema.Struct({

@@ -11,6 +11,7 @@ import * as Invite from "../Invite.ts"
 import * as KeyFile from "../KeyFile.ts"
 import * as Certificate from "./certificate.ts"
 
+/** Provides nothing unless `key` is the cloud key. */
 export const layer = (key: KeyFile.Key): Layer.Layer<never> =>
   key._tag === "Cloud" ? Layer.succeed(CloudKeys, make(key)) : Layer.empty
 
@@ -18,8 +19,8 @@ export const make = (key: KeyFile.CloudKey): CloudKeys => {
   // While the cloud key is rotated, there are two signing keys, each with its CA certificate (authority).
   const authorities = key.signers.map(KeyFile.authority)
   return {
-    // The encryption keys. Each secret is stored under all of them, so their order does not matter.
-    sealing: Arr.map(key.signers, deriveEncryptionKey),
+    // `Vault` stores its data key under each of these master keys, so their order does not matter.
+    sealing: Arr.map(key.signers, deriveMasterKey),
     readInvite: (line) => {
       const invite = Invite.read(line)
       return invite !== undefined && authorities.includes(invite.authority) ? invite : undefined
@@ -28,8 +29,10 @@ export const make = (key: KeyFile.CloudKey): CloudKeys => {
   }
 }
 
-/** Stored secrets are encrypted with this key, so the derivation must not change. */
-const deriveEncryptionKey = (signer: crypto.KeyObject) => {
-  const seed = Buffer.from(signer.export({ format: "jwk" }).d!, "base64url")
-  return Redacted.make(new Uint8Array(crypto.hkdfSync("sha256", seed, "", "distri/seal/1", 32)))
+/** The stored data key is encrypted with this key, so the derivation must not change. */
+const deriveMasterKey = (signer: crypto.KeyObject) => {
+  const privateKey = Buffer.from(signer.export({ format: "jwk" }).d!, "base64url")
+  return Redacted.make(
+    new Uint8Array(crypto.hkdfSync("sha256", privateKey, "", "distri/seal/1", 32))
+  )
 }

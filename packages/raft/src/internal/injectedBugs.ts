@@ -1,7 +1,7 @@
 /**
  * Switches for mutation testing. Each one breaks a rule on purpose, to prove that the simulator
  * (`packages/simulation`) detects that bug. All are off by default, and only tests set them.
- * Each comment names the rules of SPEC.md that the bug violates, and then what a node does with it.
+ * Each comment names the rules of SPEC.md that the bug violates, and what a node does if the switch is on.
  */
 export interface InjectedBugs {
   /** RA6: commits entries of earlier terms as soon as a majority has them (Raft figure 8). */

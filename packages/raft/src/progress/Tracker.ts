@@ -59,6 +59,7 @@ export class Tracker {
     this.#progress = members(configuration).map((id) => {
       const existing = this.#byId.get(id)
       if (existing === undefined) {
+        // `next` must exceed `match`, which starts at 0.
         const next = Math.max(lastIndex, 1)
         return new Progress(id, isLearner(configuration, id), next, this.#limits)
       }

@@ -16,7 +16,7 @@ export class Timeline {
   private readonly next: Int32Array
   private readonly previous: Int32Array
 
-  /** Operations that satisfy `isOptional` never return, so they get no return event. */
+  /** An optional operation, which an order may omit, has not returned and gets no return event. */
   constructor(
     operations: ReadonlyArray<Operation<unknown, unknown>>,
     isOptional: (operation: Operation<unknown, unknown>) => boolean
@@ -53,7 +53,7 @@ export class Timeline {
     return this.next[event]!
   }
 
-  /** The event that has taken the place of an unlinked `event`. Its stored successor may be unlinked too. */
+  /** The event that now has the place of an unlinked `event`. `after(event)` could be unlinked too. */
   afterUnlinked(event: number): number {
     return this.next[this.previous[event]!]!
   }

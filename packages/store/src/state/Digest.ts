@@ -45,7 +45,8 @@ export const digestInSteps = (state: State): Work.Work<string> =>
   Work.andThen(ofSessions(state.sessions), (sessionsSum) => hashState(state, sessionsSum))
 
 const hashState = (state: State, sessionsSum: number): string => {
-  const { bytes, documents, index: lastApplied, keys, keysSum, language, sessions, time } = state
+  const { bytes, documents, index: lastApplied, language, sessions, time } = state
+  const { keys: resultsByIdempotencyKey, keysSum: resultsSum } = state
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
     collectionSummary(collection)
   )
@@ -56,9 +57,8 @@ const hashState = (state: State, sessionsSum: number): string => {
     documents,
     bytes,
     sessions.size,
-    // `keys` holds the stored results of writes with an idempotency key, and `keysSum` sums their hashes.
-    keys.size,
-    Fingerprint.add(keysSum, sessionsSum),
+    resultsByIdempotencyKey.size,
+    Fingerprint.add(resultsSum, sessionsSum),
     collections
   ]
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify(hashedParts)))
@@ -86,11 +86,11 @@ const collectionSummary = ({
   indexes.map(indexSummary)
 ]
 
-const indexSummary = ({ bytes, entries, keys, multi, name, unique }: Index) => [
+const indexSummary = ({ bytes, entries, keys, multi: isMultikey, name, unique }: Index) => [
   name,
   keys,
   unique,
-  multi,
+  isMultikey,
   entries.size,
   bytes
 ]

@@ -34,18 +34,19 @@ export interface StreamingCall {
 }
 
 /** The items of a service that returns a stream. */
-export const items = (call: Effect.Effect<StreamingCall, unknown>) =>
+export const items = (prepared: Effect.Effect<StreamingCall, unknown>) =>
   Stream.unwrap(
-    Effect.flatMap(call, (call) => {
+    Effect.flatMap(prepared, (call) => {
       const output = Stream.unwrap(Effect.map(openStream(call), ({ output }) => output))
       return Tracing.withStreamSpan(output, call.service)
     })
   )
 
 /** The result of a service that takes a stream and returns a single value. */
-export const result = (call: Effect.Effect<StreamingCall, unknown>) =>
-  Effect.flatMap(call, (call) =>
+export const result = (prepared: Effect.Effect<StreamingCall, unknown>) =>
+  Effect.flatMap(prepared, (call) =>
     openStream(call).pipe(
+      // `output` has no items, but reading it applies the idle timeout and reports a failure of the input.
       Effect.flatMap(({ output, outcome }) => Effect.andThen(Stream.runDrain(output), outcome)),
       Effect.scoped,
       (effect) => Tracing.withCallSpan(effect, call.service)

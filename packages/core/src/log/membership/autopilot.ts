@@ -54,7 +54,7 @@ export class Autopilot {
   readonly #limits: Limits
   /** For each node name, the incarnation that polled last, and when. */
   readonly #candidates = new Map<string, { readonly id: IncarnationId; readonly atMs: number }>()
-  /** The incarnations to remove, and when the removal was requested. */
+  /** The incarnations to remove, and when the removal was last requested. */
   readonly #leaving = new Map<IncarnationId, number>()
   /** When this leader first saw each member. */
   readonly #memberSinceMs = new Map<IncarnationId, number>()
@@ -127,10 +127,10 @@ export class Autopilot {
     const raftNode = this.#raftNode()
     if (raftNode === undefined || !raftNode.isLeader) return undefined
     if (needsMember(this.#clusterState(raftNode), id)) return true
-    const since = this.#leaderSinceMs
-    return since !== undefined && this.#nowMs() - since >= candidatesKnownAfterMs
-      ? false
-      : undefined
+    const sinceMs = this.#leaderSinceMs
+    const knowsCandidates =
+      sinceMs !== undefined && this.#nowMs() - sinceMs >= candidatesKnownAfterMs
+    return knowsCandidates ? false : undefined
   }
 
   readonly run: Effect.Effect<never> = Effect.suspend(() => this.#reconcile()).pipe(
@@ -177,22 +177,23 @@ export class Autopilot {
       )
     }
     const { log, pendingConfIndex } = raftNode.view
-    const isPending = pendingConfIndex > log.applied
-    if (isPending && now - (this.#pendingSinceMs ?? now) < changeTimeoutMs) {
+    const isChangePending = pendingConfIndex > log.applied
+    if (isChangePending) {
       this.#pendingSinceMs ??= now
-      return Effect.void
+      if (now - this.#pendingSinceMs < changeTimeoutMs) return Effect.void
     }
     this.#pendingSinceMs = undefined
     const step = nextChange(this.#clusterState(raftNode))
     // Keep checking often while there is a learner, to promote it as soon as it has caught up.
     this.#isStable = step === undefined && raftNode.view.configuration.learners.length === 0
-    if (step === undefined || (step.kind === "AddLearner" && !this.#tryCountRejoin(step, now)))
-      return Effect.void
+    if (step === undefined) return Effect.void
+    const { kind, node: id } = step
+    if (kind === "AddLearner" && !this.#tryCountRejoin(nodeOf(id), now)) return Effect.void
     raftNode.proposeConfChange(atomicSteps(this.#clusterState(raftNode), step))
     // A node that is removed but not leaving still counts towards the size of the cloud.
-    const lastContactMs = raftNode.lastContactMs.get(step.node)
-    if (step.kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(step.node))
-      this.#keepAsCandidate(step.node, lastContactMs)
+    const lastContactMs = raftNode.lastContactMs.get(id)
+    if (kind === "Remove" && lastContactMs !== undefined && !this.#leaving.has(id))
+      this.#keepAsCandidate(id, lastContactMs)
     return Effect.logInfo(`membership change: ${describe(step)}`)
   }
 
@@ -220,10 +221,7 @@ export class Autopilot {
     }
   }
 
-  /**
-   * Drops expired records. Followers also record which nodes poll and leave, because they may become the
-   * leader.
-   */
+  /** Drops expired records. A follower has records too, because it may become the leader. */
   #prune(now: number): void {
     for (const [node, { atMs }] of this.#candidates)
       if (now - atMs > candidateExpiryMs) this.#candidates.delete(node)
@@ -251,9 +249,8 @@ export class Autopilot {
       this.#candidates.set(nodeOf(id), { id, atMs })
   }
 
-  /** Counts this addition as a learner. If the node has reached `rejoinsMax`, returns false instead. */
-  #tryCountRejoin({ node: id }: ConfChangeStep, now: number): boolean {
-    const node = nodeOf(id)
+  /** Records that `node` is added as a learner. If it has reached `rejoinsMax`, returns false instead. */
+  #tryCountRejoin(node: string, now: number): boolean {
     const recent = (this.#rejoins.get(node) ?? []).filter((at) => now - at < rejoinsWithinMs)
     const isAllowed = recent.length < rejoinsMax
     this.#rejoins.set(node, isAllowed ? [...recent, now] : recent)

@@ -14,7 +14,7 @@ import type { StoredSnapshot } from "../storage/LogStorage.ts"
 export interface InitialState {
   /** Identifies the snapshot's content: equal snapshots have the same id. */
   readonly id: string
-  /** The index and timestamp of the last entry that the snapshot covers. */
+  /** The index and log time of the last entry that the snapshot covers. */
   readonly index: number
   readonly time: number
   /** Writes the snapshot to this node's storage. */
@@ -35,6 +35,7 @@ export const replaces = (logId: string, otherLogId: string): boolean =>
 
 const restoredAtMs = (logId: string) => Number(logId.split("+")[1] ?? -Infinity)
 
+/** The error of a node whose log is replaced by that of the cloud at `address`. */
 export const replacedError = (address: string): Error =>
   new Error(
     `the cloud at ${address} was restored from a backup, and the folder (data) of this node is from before that; to join it, move the folder away and restart this node. If it is a separate cloud, give it another name (cluster)`
@@ -43,10 +44,10 @@ export const replacedError = (address: string): Error =>
 /** Stores the snapshot. Returns the Raft state to start from: the snapshot, then `commands`, committed. */
 export const install = Effect.fnUntraced(function* (
   { commands, index, store: storeSnapshot, time }: InitialState,
-  bootstrapState: Restored
+  emptyState: Restored
 ): Effect.fn.Return<Restored> {
   const stored = yield* storeSnapshot
-  const { term } = bootstrapState.hardState
+  const { term } = emptyState.hardState
   const entries = commands.map((data, offset): Entry => ({
     kind: "command",
     term,
@@ -55,8 +56,8 @@ export const install = Effect.fnUntraced(function* (
     data
   }))
   return {
-    hardState: { ...bootstrapState.hardState, commit: index + entries.length },
-    snapshot: { ...bootstrapState.snapshot, ...stored, index, time },
+    hardState: { ...emptyState.hardState, commit: index + entries.length },
+    snapshot: { ...emptyState.snapshot, ...stored, index, time },
     entries
   }
 })

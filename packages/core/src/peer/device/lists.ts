@@ -10,15 +10,15 @@ import type { ResumeToken } from "../../database/Documents.ts"
 import type { CloudError } from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
 
-/** `after` is the cursor: the `next` of the previous page, or "" for the first page. */
+/** `cursor` is the `next` of the previous page, or "" for the first page. */
 export const streamPages = <A, E>(
   fetchPage: (
-    after: string
+    cursor: string
   ) => Effect.Effect<{ readonly items: ReadonlyArray<A>; readonly next?: string | undefined }, E>
 ): Stream.Stream<A, E> =>
-  Stream.paginate("", (after) =>
+  Stream.paginate("", (cursor) =>
     Effect.map(
-      fetchPage(after),
+      fetchPage(cursor),
       ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const
     )
   )
@@ -44,10 +44,7 @@ const permanentErrors: ReadonlyArray<CloudError["_tag"]> = [
   "InvalidPayload"
 ]
 
-/**
- * Streams changes by long polling. Retries while the cloud is unreachable, and resumes without gaps
- * (PE13).
- */
+/** Streams the list, then its changes. Retries all but permanent errors, and resumes without gaps (PE13). */
 export const streamChanges = <A>(poll: Poll<A>): Stream.Stream<ListChange<A>, CloudError> =>
   Stream.paginate(undefined as ResumeToken | undefined, (after) =>
     poll(after).pipe(

@@ -23,7 +23,7 @@ import * as Lists from "./lists.ts"
 import * as Owner from "./owner.ts"
 import type { Rendezvous } from "./rendezvous.ts"
 
-/** One attempt may briefly open 17: to and from 8 addresses, and one through a relaying node. */
+/** One attempt may briefly open 17 connections: to and from 8 addresses, and one through a relaying node. */
 const connectionsPerPeerMax = 32
 /** Bounds concurrent requests, and thereby the replies buffered for a peer that does not read. */
 const requestsPerPeerMax = 32
@@ -45,7 +45,7 @@ export const start = Effect.fnUntraced(function* (
       ReadResource.toLayer((range) => Owner.readChunk(owner, range)),
       Layer.succeed(ServiceLimits, {
         ...defaultLimits,
-        // Both limits count the requests on one connection.
+        // These limit the ordinary requests and the long polls per connection id, which here is per peer.
         connectionMax: requestsPerPeerMax,
         connectionWaitsMax: requestsPerPeerMax
       }),
@@ -96,12 +96,14 @@ export const start = Effect.fnUntraced(function* (
   )
 })
 
+/** Returns a function that serves one connection, unless its peer already has `connectionsPerPeerMax`. */
 const makeConnectionHandler = Effect.fnUntraced(function* (server: Server["Service"]) {
   const { cloud, name } = yield* PeerKeys
   const context: ServerConnection.ServerContext = {
     node: NodeId.make(name),
     cluster: cloud,
     server,
+    // A peer does not count its callers, and has no node reports to send them.
     trackClient: identity,
     announce: () => Effect.never,
     // Only nodes send these messages, and a node cannot authenticate as a peer.

@@ -18,7 +18,8 @@ import { interpreted, type StructLayoutFactory, structLayout } from "./structLay
 
 /**
  * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
- * effects are usually an `Exit` already, which a caller can take without a fiber.
+ * effects are usually an `Exit` already, which a caller can take without a fiber. `E` is the error of
+ * `decode`.
  *
  * @category models
  * @since 0.1.0
@@ -76,8 +77,9 @@ export const compactWith = (
   schema: Schema.Top,
   structLayout: StructLayoutFactory
 ): Codec | undefined => {
-  const encoded = Schema.toEncoded(schema).ast
-  const interpretedLayout = CompactLayout.make(encoded, {
+  const encodedAst = Schema.toEncoded(schema).ast
+  // This layout generates no code, so it is a cheap test of whether the schema is supported.
+  const interpretedLayout = CompactLayout.make(encodedAst, {
     structLayout: interpreted,
     checks: "ignored"
   })
@@ -85,15 +87,18 @@ export const compactWith = (
   // The codec is built on first use, because generating code for hundreds of schemas would slow a node's
   // startup.
   let codec: Codec | undefined
-  const make = () => {
+  const build = () => {
     // Undefined if the schema transforms values.
     const checkingLayout = CompactLayout.make(schema.ast, { structLayout, checks: "included" })
     if (checkingLayout !== undefined) return onePassCodec(schema, interpretedLayout, checkingLayout)
-    return twoPassCodec(schema, CompactLayout.make(encoded, { structLayout, checks: "ignored" })!)
+    return twoPassCodec(
+      schema,
+      CompactLayout.make(encodedAst, { structLayout, checks: "ignored" })!
+    )
   }
   return {
-    encode: (value) => (codec ??= make()).encode(value),
-    decode: (bytes) => (codec ??= make()).decode(bytes)
+    encode: (value) => (codec ??= build()).encode(value),
+    decode: (bytes) => (codec ??= build()).decode(bytes)
   }
 }
 
@@ -132,7 +137,7 @@ let idleWriter: Writer | undefined = new Writer()
 
 /** Returns `undefined` if the value does not match the layout. */
 const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undefined => {
-  // Re-entrant: if a refinement of the schema calls `encode`, the inner call gets its own writer.
+  // Re-entrant: if a check of the schema calls `encode`, the inner call gets its own writer.
   const writer = idleWriter ?? new Writer()
   idleWriter = undefined
   try {

@@ -12,6 +12,7 @@ const valuesPerStep = 20_000
 /** Describes the position and cause of the first syntax error in `text`. */
 export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
+  // The defaults apply only if the scan finds no error.
   const { position, expected = "JSON" } = (yield* scan(text, () => false)) ?? { position: 0 }
   const lines = text.slice(0, position).split(/\r\n?|\n/)
   const location = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
@@ -120,14 +121,18 @@ function* scan(
   }
   /** Skips white space, and then `char` if it is next. Returns whether it was. */
   const consume = (char: string) => {
-    if (text.charCodeAt(position) <= 32) skip(spaceToken)
+    const mayBeSpace = text.charCodeAt(position) <= 32
+    if (mayBeSpace) skip(spaceToken)
     const isNext = text[position] === char
     if (isNext) position++
     return isNext
   }
   const scanRestOfString = () => {
     while (skip(stringSegment));
-    if (text[position] === '"') return void position++
+    if (text[position] === '"') {
+      position++
+      return undefined
+    }
     return syntaxError(
       text[position] === "\\" ? "an escape such as \\\\ or \\n" : "a closing quote"
     )
@@ -150,6 +155,7 @@ function* scan(
     skip(spaceToken)
     return position < text.length ? syntaxError("the end, since a call takes one value") : undefined
   }
+  /** Consumes a scalar, or opens an object or array. Either way, advances to the next value. */
   const scanValue = (): ScanResult | undefined => {
     if (consume("{")) return consume("}") ? scanAfterValue() : scanName()
     if (consume("[")) return consume("]") ? scanAfterValue() : void path.push(0)

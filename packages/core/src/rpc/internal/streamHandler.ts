@@ -22,7 +22,10 @@ const drainGracePeriod = "1 second"
 /** The handler pulls one item at a time, so that the caller learns exactly which items were processed. */
 const inputChunkSize = 1
 
-/** Returns the handler's result. If the result is a stream, sends all its items instead. */
+/**
+ * Returns the handler's result. If the result is a stream, sends all its items instead. There is a `decoder`
+ * only if the service receives a stream, and an `encoder` only if it returns one.
+ */
 export const run = Effect.fnUntraced(function* (
   service: Service.Any,
   { draining, open }: ServerStream,
@@ -58,7 +61,7 @@ export const run = Effect.fnUntraced(function* (
   const failAfterDrain = Effect.gen(function* () {
     const failure = new RpcFailure(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (decoder !== undefined) {
-      // Fail when the handler next reads its input, so that the caller learns how many items were processed.
+      // Interrupt the handler at its next read, so that the caller learns how many items were processed.
       duplex.abort(Effect.fail(failure))
       // A handler that also streams output might not read again, so it gets only one more grace period.
       yield* encoder === undefined ? Effect.never : Effect.sleep(drainGracePeriod)

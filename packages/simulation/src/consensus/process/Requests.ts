@@ -34,10 +34,9 @@ interface AppendedWrite {
 }
 
 export class Requests {
+  /** Writes that wait for the end of the batch window. */
   private queuedWrites: Array<Request> = []
-  /**
-   * Writes that wait for their log indexes, by token: the number by which Raft's output refers to a request.
-   */
+  /** Writes that wait for their log indexes, by the token with which Raft's output refers to them. */
   private readonly proposedWrites = new Map<number, ReadonlyArray<Request>>()
   /** An index has several writes if it was assigned again in a later term. */
   private readonly appendedWrites = new Map<LogIndex, Array<AppendedWrite>>()
@@ -50,7 +49,7 @@ export class Requests {
     this.process = process
   }
 
-  /** Accepts a request. Writes that arrive within one batch window are batched into one proposal. */
+  /** Accepts a request. Writes that arrive within one batch window form one proposal. */
   add(request: Request): void {
     if (request.operation.kind === "read") return this.requestReadIndex(request)
     this.queuedWrites.push(request)
@@ -63,6 +62,7 @@ export class Requests {
   proposeFiller(count: number): void {
     const { cloud } = this.process
     const token = cloud.nextToken()
+    // Tokens only grow, so they also serve as the sequence numbers of the fillers.
     const entries = Array.from({ length: count }, () => encodeFiller(cloud.nextToken()))
     this.process.step({ _tag: "Proposed", token, entries, timeMs: this.process.clockMs() })
   }

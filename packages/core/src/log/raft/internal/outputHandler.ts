@@ -8,6 +8,7 @@
  */
 import type { Entry } from "@distri/raft/Entry"
 import type { Event } from "@distri/raft/Event"
+import type { LogIndex } from "@distri/raft/LogIndex"
 import { isOnlyVoter } from "@distri/raft/membership/Configuration"
 import type { Message } from "@distri/raft/Message"
 import type { Output } from "@distri/raft/Output"
@@ -22,8 +23,8 @@ import type { Proposals } from "./proposals.ts"
 import type { ReadIndex } from "./readIndex.ts"
 import type { Snapshots } from "./snapshots.ts"
 
-/** With this many unread entries, readers are woken even while the disk is busy. */
-const unreadMax = 256
+/** After this many commits since the last wake, readers are woken even while the disk is busy. */
+const addedSinceWakeMax = 256
 
 /** The tokens of membership changes count down from -1; those of appends and reads are positive. */
 const isConfChangeToken = (token: number) => token < 0
@@ -75,6 +76,7 @@ export class OutputHandler {
       // In-memory storage holds only snapshots, because Raft has the entries. On disk, `mustSync` is false if
       // only the commit index has changed; that change is written with the next entries.
       const needsDisk = this.#options.isMemory ? snapshot !== undefined : mustSync
+      // Batches complete in order, so a batch skips the disk only if no earlier one is waiting for it.
       if (!needsDisk && this.#node.disk.isIdle) this.#onPersisted({ batch, messages, snapshot })
       else this.#node.disk.add(output.persist)
       // Report completed batches to Raft before it produces the next one.
@@ -82,6 +84,7 @@ export class OutputHandler {
     }
     this.#publishCommits(output.commits)
     this.#reads.push(...output.reads)
+    // A new role, leader or term wakes the readers too.
     if (output.status !== undefined) this.#node.committed.hasChanges = true
   }
 
@@ -132,22 +135,23 @@ export class OutputHandler {
     const last = commits.at(-1)
     if (last === undefined) return
     // Apply membership changes one at a time, to record the configuration after each.
-    for (const { index, kind } of commits) {
-      if (kind !== "confChange") continue
-      this.#options.step({ _tag: "Applied", index })
-      this.#node.configurations.add(index, this.#node.view.configuration)
-      // If the leader has just made this node the sole voter, campaign now. Checking `leader` excludes old
-      // changes that are replayed after a restart.
-      const { configuration, leader } = this.#node.view
-      if (leader !== undefined && !this.#node.isLeader && isOnlyVoter(configuration, this.#node.id))
-        this.#node.enqueue({ _tag: "CampaignRequested" })
-      this.#node.lastContactMs.prune((id) => this.#node.isMember(id), this.#options.nowMs())
-    }
+    for (const { index, kind } of commits) if (kind === "confChange") this.#applyConfChange(index)
     this.#options.step({ _tag: "Applied", index: last.index })
     this.#node.committed.add(commits)
     this.#options.monitor.onCommitAdvanced()
     // Not `push(...commits)`: after a restart, there can be more entries than a call accepts as arguments.
     this.#commits = this.#commits.concat(commits)
+  }
+
+  #applyConfChange(index: LogIndex): void {
+    this.#options.step({ _tag: "Applied", index })
+    const { configuration, leader } = this.#node.view
+    this.#node.configurations.add(index, configuration)
+    // If the leader has just made this node the sole voter, campaign now. Checking `leader` excludes old
+    // changes that are replayed after a restart.
+    if (leader !== undefined && !this.#node.isLeader && isOnlyVoter(configuration, this.#node.id))
+      this.#node.enqueue({ _tag: "CampaignRequested" })
+    this.#node.lastContactMs.prune((id) => this.#node.isMember(id), this.#options.nowMs())
   }
 
   /**
@@ -156,9 +160,10 @@ export class OutputHandler {
    * the next tick.
    */
   shouldWakeReaders(hadTick: boolean): boolean {
-    const isUrgent = this.#node.isLeader || hadTick || this.#reads.length > 0
-    // A completed disk write triggers another iteration.
-    return isUrgent || this.#node.committed.addedSinceWake >= unreadMax || this.#node.disk.isIdle
+    const { committed, disk, isLeader } = this.#node
+    const isUrgent = isLeader || hadTick || this.#reads.length > 0
+    // If the disk is busy, its completed write triggers another iteration, which asks again.
+    return isUrgent || committed.addedSinceWake >= addedSinceWakeMax || disk.isIdle
   }
 
   sendReplies(): void {
