@@ -82,7 +82,7 @@ export const make = Effect.fnUntraced(function* (
 const pattern = new RegExp(`(${prefix}\\.([\\w-]+)\\.([\\w-]+))\\.([\\w-]{86})`)
 
 /** Extracts the invite from `text`, even if an email has wrapped it, quoted it or put words around it. */
-export const lineIn = (text: string): string | undefined =>
+export const extract = (text: string): string | undefined =>
   pattern.exec(text.replaceAll(/[\s>]/g, ""))?.[0]
 
 /**
@@ -109,3 +109,6 @@ export const read = (line: string): Invite | undefined =>
   )
 
 const decodeBase64Url = (part: string) => Buffer.from(part, "base64url")
+
+/** @deprecated Use `extract`. */
+export const lineIn = extract

@@ -64,7 +64,7 @@ export interface Home {
  */
 export const enrol = Effect.fnUntraced(
   function* (text: string, { again = false, folder, seeds }: Home & { readonly again?: boolean }) {
-    const encodedInvite = Invite.lineIn(String(text)) ?? ""
+    const encodedInvite = Invite.extract(String(text)) ?? ""
     const invite = Invite.read(encodedInvite)
     if (invite === undefined) return yield* new InviteInvalid()
     const { name } = invite

@@ -7,11 +7,11 @@ import type { State } from "./State.ts"
 
 export const tick = (state: State): void => {
   if (state.role === "leader") tickLeader(state)
-  else tickFollower(state)
+  else tickElection(state)
 }
 
 /** For followers and candidates: campaigns when the randomized election timeout expires (Raft §5.2). */
-const tickFollower = (state: State): void => {
+const tickElection = (state: State): void => {
   state.electionElapsed++
   if (isPromotable(state) && state.electionElapsed >= state.randomizedElectionTicks) {
     state.electionElapsed = 0

@@ -29,7 +29,7 @@ export const makePerson = (index: number): Person => ({
 export const documentCount = 100_000
 
 /** The number of documents in the read benchmarks of `../log`: enough to exceed a processor cache. */
-export const replicatedCount = 10_000
+export const readDocumentCount = 10_000
 
 export const makePeople = (count: number): ReadonlyArray<Person> =>
   Array.from({ length: count }, (_, index) => makePerson(index))

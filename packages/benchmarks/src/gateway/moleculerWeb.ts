@@ -1,7 +1,7 @@
 /** moleculer-web in the gateway benchmark: one JSON route, without logs, metrics or validation. */
 import { createRequire } from "node:module"
 import { freePorts } from "../freePorts.ts"
-import { makeBroker, people as echoService } from "../request/moleculer.ts"
+import { makeBroker, echoService } from "../request/moleculer.ts"
 import { isRemote, startRemote } from "./remoteService.ts"
 
 export { connect } from "./httpClient.ts"

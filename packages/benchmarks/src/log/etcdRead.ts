@@ -4,7 +4,7 @@
  */
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
-import { idOf, makePeople, randomBelow, replicatedCount } from "../database/documents.ts"
+import { idOf, makePeople, randomBelow, readDocumentCount } from "../database/documents.ts"
 import { openSession, get, put, serveWithStorage } from "./etcd.ts"
 
 export { version } from "./etcd.ts"
@@ -16,14 +16,14 @@ const fillConcurrency = 100
 
 export const connect: Contender["connect"] = async (port) => {
   const http2Session = await openSession(port)
-  const people = makePeople(replicatedCount)
-  for (let offset = 0; offset < replicatedCount; offset += fillConcurrency)
+  const people = makePeople(readDocumentCount)
+  for (let offset = 0; offset < readDocumentCount; offset += fillConcurrency)
     await Promise.all(
       people
         .slice(offset, offset + fillConcurrency)
         .map((person) => put(http2Session, person._id, JSON.stringify(person)))
     )
   return loopPromise(async () =>
-    JSON.parse(await get(http2Session, idOf(randomBelow(replicatedCount))))
+    JSON.parse(await get(http2Session, idOf(randomBelow(readDocumentCount))))
   )
 }

@@ -12,7 +12,7 @@ import {
   idOf,
   makePeople,
   randomBelow,
-  replicatedCount as documentCount
+  readDocumentCount as documentCount
 } from "../database/documents.ts"
 import { People } from "../database/People.ts"
 import * as Cloud from "./Cloud.ts"

@@ -6,7 +6,7 @@ import { freePort } from "../freePorts.ts"
 import { messageOf } from "./Message.ts"
 
 /** The echo service, as a Moleculer service schema. */
-export const people = {
+export const echoService = {
   name: "people",
   actions: { echo: (context: { readonly params: unknown }) => context.params }
 }
@@ -14,7 +14,7 @@ export const people = {
 export const serve = async (): Promise<number> => {
   const port = await freePort()
   const broker = makeBroker("server", port, "")
-  broker.createService(people)
+  broker.createService(echoService)
   await broker.start()
   return port
 }

@@ -98,5 +98,5 @@ export const make = Effect.gen(function* () {
       return yield* Effect.forEach(due, withLastReply)
     }, PersistenceError.refail)
   } satisfies Partial<MessageStorage.Encoded>
-  return { operations, getAll: getRequests, byPrimaryKey, lastReplyOf, withLastReply }
+  return { operations, getRequests, byPrimaryKey, lastReplyOf, withLastReply }
 })

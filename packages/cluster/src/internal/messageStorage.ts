@@ -81,7 +81,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
     yield* base.saveReply(Reply.ReplyWithContext.fromDefect({ id, requestId, defect }))
     if (reply._tag === "WithExit") return
     // The reply was a chunk, so the handler is still running and has to be interrupted.
-    yield* Effect.forEach(yield* Effect.orDie(reads.getAll([requestId])), delivery.interrupt)
+    yield* Effect.forEach(yield* Effect.orDie(reads.getRequests([requestId])), delivery.interrupt)
   })
   const storage = MessageStorage.MessageStorage.of({
     ...base,
@@ -129,7 +129,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (
    * `request.primaryKey` is the hash of `key`.
    */
   const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
-    if (key === null) return (yield* reads.getAll([request._id]))[0]
+    if (key === null) return (yield* reads.getRequests([request._id]))[0]
     for (const each of (yield* Transaction.bufferedWrites) ?? [])
       if (each._tag === "AddDocument" && each.document["primaryKey"] === request.primaryKey)
         return each.document as Request

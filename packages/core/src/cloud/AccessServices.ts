@@ -17,7 +17,7 @@ import { systemPrefix } from "../database/internal/systemCollections.ts"
 import { LogMember } from "../log/LogMember.ts"
 import { RaftTransport } from "../log/RaftTransport.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
-import { nodeName } from "../rpc/DenyList.ts"
+import { nodeEntry } from "../rpc/DenyList.ts"
 import { isClientName } from "../transport/Proof.ts"
 import type { Identity } from "../rpc/Access.ts"
 import { redirectUnavailable, serveRead } from "../database/internal/redirect.ts"
@@ -40,7 +40,7 @@ export class DenyListEntries extends Collection.make(denyListCollection, {
 const bypassesLoadShedding = true
 
 /** `node/`, with which the deny list marks the name of a node. */
-const nodePrefix = nodeName("")
+const nodePrefix = nodeEntry("")
 const isNodeId = Schema.is(NodeId)
 
 /** A `callers` function: returns the reason for a denial, or undefined to allow the call. */
@@ -127,7 +127,7 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
             function* ({ name }) {
               // Let another node serve the call: this one would be disconnected before it learned that the
               // write was committed.
-              if (name === nodeName(ownName))
+              if (name === nodeEntry(ownName))
                 return yield* redirect("a node does not refuse itself")
               if (name.startsWith(nodePrefix)) yield* removeMember(name.slice(nodePrefix.length))
               const timeout = yield* timeLeft

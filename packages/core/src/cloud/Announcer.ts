@@ -26,7 +26,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import { fullMeshMax } from "../log/membership/pure/PollTargets.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
 import type { Principal } from "../rpc/Access.ts"
-import { knowsCollections } from "../database/DatabaseServices.ts"
+import { maySeeCollections } from "../database/DatabaseServices.ts"
 import { coarseSleep } from "../sharedTimer.ts"
 import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
@@ -50,7 +50,7 @@ interface Subscriber {
   /** False in a cloud without a key, which trusts its anonymous callers (`isLocal`). */
   readonly isUnauthenticated: boolean
   /** Whether the subscriber may see the list of collections. */
-  readonly maySeeCollections: boolean
+  readonly seesCollections: boolean
   /** False for protocol version 1, which has no `Alive` frame. */
   readonly supportsHeartbeat: boolean
   /** The last report sent to this subscriber about each node. */
@@ -121,7 +121,7 @@ export const make = Effect.fnUntraced(function* (
         connection,
         isNode: caller.identity._tag === "Node",
         isUnauthenticated: caller.identity._tag === "Anonymous" && caller.isLocal !== true,
-        maySeeCollections: knowsCollections(mayCall, caller),
+        seesCollections: maySeeCollections(mayCall, caller),
         supportsHeartbeat: protocolVersion > 1,
         sent: new Map<NodeId, UpdateInfo>(),
         isBusy: false,
@@ -233,8 +233,8 @@ const makeRedact = (mayCall: (service: string, caller: Principal) => boolean) =>
     )
   )
   const withoutCollections = memoize(UpdateInfo.withoutCollections)
-  return (info: UpdateInfo, { isUnauthenticated, maySeeCollections }: Subscriber) =>
-    isUnauthenticated ? publicPart(info) : maySeeCollections ? info : withoutCollections(info)
+  return (info: UpdateInfo, { isUnauthenticated, seesCollections }: Subscriber) =>
+    isUnauthenticated ? publicPart(info) : seesCollections ? info : withoutCollections(info)
 }
 
 /**

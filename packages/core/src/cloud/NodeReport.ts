@@ -15,7 +15,7 @@ import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity } from "../rpc/Access.ts"
-import { knowsCollections } from "../database/DatabaseServices.ts"
+import { maySeeCollections } from "../database/DatabaseServices.ts"
 import { DetailedStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
@@ -85,7 +85,7 @@ export const statsForCaller = (
     // Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats
     // calls, and a node that does not authenticate listens on loopback only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }
-    return knowsCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
+    return maySeeCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
   })
 
 /**

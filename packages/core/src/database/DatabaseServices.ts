@@ -196,7 +196,7 @@ export class ReadCollection extends Service.make("ReadCollection", {
  *
  * @category predicates
  */
-export const knowsCollections = (
+export const maySeeCollections = (
   mayCall: (service: string, caller: Principal) => boolean,
   caller: Principal
 ): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
@@ -352,3 +352,6 @@ export const isWrite = (service: string): boolean => writeServiceNames.has(servi
 
 const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}
+
+/** @deprecated Use `maySeeCollections`. */
+export const knowsCollections = maySeeCollections

@@ -44,7 +44,7 @@ import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
 import {
   type InitialState,
-  initialStateOf,
+  initialStateIdOf,
   replaces,
   replacedError
 } from "./membership/initialState.ts"
@@ -333,7 +333,7 @@ const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: R
   // A new, empty log has only its initial snapshot, at index 1. A log that was restored from a backup starts
   // at a later index, so it counts as new while it is in term 1, which lasts until its first election.
   const isNewLog =
-    initialStateOf(raftNode.log) === undefined
+    initialStateIdOf(raftNode.log) === undefined
       ? snapshot.index === 1 && entries.length === 0
       : hardState.term === 1
   return isNewLog && snapshot.configuration.voters.includes(raftNode.id)

@@ -22,7 +22,7 @@ import {
   type OpenError
 } from "../rpc/ClientConnection.ts"
 import type { Hello } from "../rpc/Handshake.ts"
-import { CurrentDenyList, nodeName } from "../rpc/DenyList.ts"
+import { CurrentDenyList, nodeEntry } from "../rpc/DenyList.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import { Transport, DialFailed } from "../transport/Transport.ts"
@@ -205,7 +205,9 @@ const makeDial = Effect.fnUntraced(function* (
   // A latch that signals that another node has this node's name on its deny list.
   const { selfDenied } = yield* CurrentDenyList
   const isOwnNameRefused = (error: OpenError) =>
-    error._tag === "HelloRefused" && hello.node !== undefined && error.name === nodeName(hello.node)
+    error._tag === "HelloRefused" &&
+    hello.node !== undefined &&
+    error.name === nodeEntry(hello.node)
   const scope = yield* Effect.scope
 
   const runDial = (entry: Entry, pendingDial: Deferred.Deferred<ClientConnection, OpenError>) =>

@@ -29,7 +29,7 @@ import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
-import { CurrentDenyList, nodeName, denialMessage } from "./DenyList.ts"
+import { CurrentDenyList, nodeEntry, denialMessage } from "./DenyList.ts"
 import * as Wire from "./Wire.ts"
 
 /**
@@ -163,7 +163,7 @@ export const open = Effect.fnUntraced(function* (
     const issue = "expected a node, but reached a client"
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
-  const name = nodeName(node)
+  const name = nodeEntry(node)
   if (denyList.has(name, remoteDatabaseVersion))
     return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
   // Only nodes have a deny list (`DenyList.ts`). Disconnect if the remote node is added to it.

@@ -53,7 +53,7 @@ export class DenyList {
   /** The `seen` field for the hello of this node, named `node`. Undefined if its own list denies it. */
   versionForHello(node: string): LogVersion | undefined {
     const localVersion = this.localVersion()
-    return localVersion === undefined || localVersion.log === "" || this.has(nodeName(node))
+    return localVersion === undefined || localVersion.log === "" || this.has(nodeEntry(node))
       ? undefined
       : localVersion
   }
@@ -94,13 +94,16 @@ export const CurrentDenyList = Context.Reference<DenyList>("@distri/core/rpc/Ref
 
 /** The name by which a caller can be denied, if it has one. @category getters */
 export const denyListName = (identity: Identity): string | undefined => {
-  if (identity._tag === "Node") return nodeName(identity.node)
+  if (identity._tag === "Node") return nodeEntry(identity.node)
   return identity._tag === "Client" ? `client/${identity.name}` : undefined
 }
 
 /** The node's name on the deny list, as in `node/b`. @category getters */
-export const nodeName = (node: string): string => `node/${node}`
+export const nodeEntry = (node: string): string => `node/${node}`
 
 /** The error message for a denied caller. @category getters */
 export const denialMessage = (name: string): string =>
   `this cloud refuses ${name}, until it is allowed again: distri allow ${name}`
+
+/** @deprecated Use `nodeEntry`. */
+export const nodeName = nodeEntry

@@ -2,7 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { difference, declaredFieldsOf, schemaAt } from "../../src/database/internal/schemaFields.ts"
+import {
+  toFieldUpdate,
+  declaredFieldsOf,
+  schemaAt
+} from "../../src/database/internal/schemaFields.ts"
 import type { Fields } from "@distri/store/value/Value"
 
 interface Tree {
@@ -81,7 +85,7 @@ it.each<[Fields, Fields, ReadonlyArray<string>]>([
   ]
 ])("replacing with %j lists the paths to set and unset", (fields, set, unset) => {
   const names = declaredFieldsOf(Nested.ast)!
-  assert.deepInclude(difference(names, { _id: "a", ...fields }), { set, unset })
+  assert.deepInclude(toFieldUpdate(names, { _id: "a", ...fields }), { set, unset })
 })
 
 it("an emptied object is set as a whole, unless it has undeclared stored fields", () => {
@@ -89,7 +93,7 @@ it("an emptied object is set as a whole, unless it has undeclared stored fields"
   const fields = { loose: {}, maybe: null }
   const gone = ["inner", "constructor"]
   for (const stored of [undefined, {}, { loose: "text" }, { loose: { c: 1 } }]) {
-    const found = difference(names, fields, { stored })
+    const found = toFieldUpdate(names, fields, { stored })
     assert.deepStrictEqual(found, {
       set: fields,
       unset: gone,
@@ -97,7 +101,7 @@ it("an emptied object is set as a whole, unless it has undeclared stored fields"
       hasEmptiedObject: true
     })
   }
-  assert.deepStrictEqual(difference(names, fields, { stored: { loose: { later: 1 } } }), {
+  assert.deepStrictEqual(toFieldUpdate(names, fields, { stored: { loose: { later: 1 } } }), {
     set: { maybe: null },
     unset: ["inner", "loose.c", "constructor"],
     mergedPaths: ["loose"],
@@ -108,7 +112,7 @@ it("an emptied object is set as a whole, unless it has undeclared stored fields"
 it("an object that is replaced as a whole is set at its own path", () => {
   const fields = { inner: { a: 1 }, loose: { c: 2 }, maybe: null }
   assert.deepStrictEqual(
-    difference(declaredFieldsOf(Nested.ast)!, fields, { replacedPaths: ["inner"] }),
+    toFieldUpdate(declaredFieldsOf(Nested.ast)!, fields, { replacedPaths: ["inner"] }),
     {
       set: { inner: { a: 1 }, "loose.c": 2, maybe: null },
       unset: ["constructor"],
@@ -139,7 +143,7 @@ it("a union declares the fields of all its members", () => {
     }),
     Schema.Struct({ b: Schema.Number, both: Schema.Struct({ z: Schema.Number }) })
   ])
-  assert.deepInclude(difference(declaredFieldsOf(union.ast)!, { a: 1, both: { x: 1, z: 2 } }), {
+  assert.deepInclude(toFieldUpdate(declaredFieldsOf(union.ast)!, { a: 1, both: { x: 1, z: 2 } }), {
     set: { a: 1, both: { x: 1, z: 2 } },
     unset: ["b"]
   })

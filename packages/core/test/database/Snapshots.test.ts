@@ -229,7 +229,7 @@ it.effect(
         assert.deepStrictEqual(forgotten.slice(1), [first.index])
         assert.strictEqual(yield* latest, before)
         if (durability === "memory") {
-          yield* Effect.forkChild(compaction.whenRequested(Effect.succeed(second)), {
+          yield* Effect.forkChild(compaction.writeWhenRequested(Effect.succeed(second)), {
             startImmediately: true
           })
           yield* wanted.release
@@ -255,9 +255,12 @@ it.effect("[DB15] a full log discards applied entries, or takes a snapshot if th
       Context.add(context, ReplicatedLog, kept)
     )
     const index = yield* log.append(new Uint8Array(1), { id: "1" })
-    yield* Effect.forkChild(compaction.whenFull(Effect.succeed({ ...State.empty, index })), {
-      startImmediately: true
-    })
+    yield* Effect.forkChild(
+      compaction.makeRoomWhenFull(Effect.succeed({ ...State.empty, index })),
+      {
+        startImmediately: true
+      }
+    )
     yield* full.release
     yield* settle
     assert.deepStrictEqual(forgotten, [index])
@@ -288,7 +291,7 @@ it.effect("[DB15] a snapshot that fails on a full disk is retried only after a d
       Snapshots.make(24 * 1024 * 1024),
       Context.add(context, ReplicatedLog, kept)
     )
-    yield* Effect.forkChild(compaction.whenRequested(Effect.succeed(State.empty)), {
+    yield* Effect.forkChild(compaction.writeWhenRequested(Effect.succeed(State.empty)), {
       startImmediately: true
     })
     const ask = Effect.andThen(wanted.release, settle)

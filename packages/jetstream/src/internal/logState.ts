@@ -20,7 +20,7 @@ export class LogState {
    * Records that the stream has lost entries. All further calls to the log then fail (JS5). The arguments are
    * phrases for the error's message.
    */
-  regress(expected: string, found: string): void {
+  recordRegression(expected: string, found: string): void {
     this.regression ??= new LogRegressed({
       index: LogIndex.make(this.commitIndex),
       expected,

@@ -32,7 +32,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     const { max_bytes, metadata } = info.config
     if (metadata?.["id"] !== id) {
       // The stream was replaced, so its entries are lost. This makes all further calls of the log fail.
-      state.regress(`the log ${id}`, `a new stream ${log.name}`)
+      state.recordRegression(`the log ${id}`, `a new stream ${log.name}`)
       return outageFaultTolerance
     }
     yield* Effect.matchEffect(requireSettings(info.config, log), {

@@ -11,7 +11,7 @@
  *
  * A stream that has lost its last entries gives their indexes to new ones (a rollback). So after each fetch
  * and each reconnect, a reader checks its last delivered entry before it delivers more (JS5). If the entry
- * has changed, the reader calls `state.regress`, which fails all further calls to the log.
+ * has changed, the reader calls `state.recordRegression`, which fails all further calls to the log.
  */
 import {
   Compacted,
@@ -73,7 +73,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
 
   /**
    * Finds out why a server lacks a committed entry. If the entry was compacted, fails with `Compacted`. If it
-   * was lost, calls `state.regress`. If the server only lags, does nothing.
+   * was lost, calls `state.recordRegression`. If the server only lags, does nothing.
    */
   const diagnoseGap = Effect.fnUntraced(
     function* (index: number) {
@@ -84,7 +84,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
       if (!isRemoved) return
       // A plain read of the manifest may be stale. A no-op compare-and-swap returns the current one.
       yield* failIfCompacted(yield* snapshots.update(identity), index)
-      state.regress(`entry ${index}`, `that it was removed from the stream ${log.name}`)
+      state.recordRegression(`entry ${index}`, `that it was removed from the stream ${log.name}`)
     },
     Effect.catchTag("NatsError", () => Effect.void)
   )
@@ -143,7 +143,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
 }
 
-/** Calls `state.regress` if the stream's entry at `index` now has a later time than the one that was read. */
+/** Calls `state.recordRegression` if the stream's entry at `index` now has a later time than the one that was read. */
 const detectRollback = Effect.fnUntraced(function* (
   { api, connectionState, log, offset }: Streams,
   state: LogState,
@@ -168,7 +168,10 @@ const detectRollback = Effect.fnUntraced(function* (
     Effect.orElseSucceed(() => null)
   )
   if (stored !== null && stored.time.getTime() > time)
-    state.regress(`the entry ${index} that it has read`, `a later one in the stream ${log.name}`)
+    state.recordRegression(
+      `the entry ${index} that it has read`,
+      `a later one in the stream ${log.name}`
+    )
 })
 
 const failIfCompacted = ({ compacted, snapshots }: Manifest, index: number) =>

@@ -75,7 +75,7 @@ export const make = Effect.fnUntraced(function* (
     const index = (offset + seq) as LogIndex
     // If the new entry got an index that was already committed, the stream has lost entries (JS5).
     if (index <= commitIndexBefore) {
-      state.regress(`at least ${commitIndexBefore} entries`, `${index - 1}`)
+      state.recordRegression(`at least ${commitIndexBefore} entries`, `${index - 1}`)
       return yield* new Ambiguous({ id })
     }
     state.observe(index)

@@ -17,7 +17,7 @@ export const collectionsMax = 1000
 /** Indexes of one collection. @category configuration */
 export const indexesMax = 16
 /** Paths of one index: the `keys` of its definition. @category configuration */
-export const indexKeysMax = 4
+export const indexPathsMax = 4
 /**
  * Characters in the key of one index entry. An array has an entry per element and one for the whole array;
  * the latter is exempt.
@@ -93,3 +93,6 @@ export const pageDefault = 100
 export const pageMaxBytes = 768 * 1024
 /** Documents that are sorted without an index, and array elements under `$sort`. @category configuration */
 export const sortMax = 10_000
+
+/** @deprecated Use `indexPathsMax`. */
+export const indexKeysMax = indexPathsMax

@@ -42,8 +42,8 @@ export const checkDefinition = (
   language?: number
 ): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
-  if (paths.length === 0 || paths.length > Limits.indexKeysMax)
-    return invalid("keys", `an index has one to ${Limits.indexKeysMax} paths`)
+  if (paths.length === 0 || paths.length > Limits.indexPathsMax)
+    return invalid("keys", `an index has one to ${Limits.indexPathsMax} paths`)
   for (let at = 0; at < paths.length; at += 1) {
     const text = paths[at]!
     // Language 1 has no text indexes, so it rejects a path that ends in `$folded` or `$suffixes`.

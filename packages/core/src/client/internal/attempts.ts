@@ -54,7 +54,7 @@ export interface CallParams {
   readonly service: string
   readonly repeat: Repeat
   /** What to send. */
-  readonly call: CallSpec
+  readonly spec: CallSpec
   readonly idempotencyKey: string | undefined
   /** If set, the call goes to this node only and is not retried. */
   readonly node: Address | undefined
@@ -115,13 +115,13 @@ export class Call<A, E> implements Request, Expirable {
     this.#context = context
     this.#decodeReply = decodeReply
     this.#resume = resume
-    this.countsTowardLimits = params.call.countsTowardLimits
-    this.onOpen = params.call.onOpen
+    this.countsTowardLimits = params.spec.countsTowardLimits
+    this.onOpen = params.spec.onOpen
     this.deadlineMs = params.deadlineMs
     this.#retryState = RetryPolicy.initial(params.repeat, {
       isDatabase: DatabaseServices.requests.has(params.service)
     })
-    this.#request = params.call.request
+    this.#request = params.spec.request
     this.body = this.#request.body
   }
 
@@ -169,7 +169,7 @@ export class Call<A, E> implements Request, Expirable {
   #attempt({ ticket, connection }: Selection): void {
     if (this.#isDone) return ticket?.done(cancelledOutcome)
     this.#placementTicket = ticket
-    const { request, payload, codec } = this.#params.call
+    const { request, payload, codec } = this.#params.spec
     // `request` is already encoded in the compact format. If the node does not accept that, encode it again.
     if (codec === undefined || codec.acceptsCompact(connection))
       return this.#send(connection, request)
@@ -235,7 +235,7 @@ export class Call<A, E> implements Request, Expirable {
     const connection = this.#connection!
     this.#connection = undefined
     // If the refusal shows that the node needs another encoding, resend to the same node.
-    if (this.#params.call.codec?.renegotiate(connection, this.#request, reply) === true)
+    if (this.#params.spec.codec?.renegotiate(connection, this.#request, reply) === true)
       this.#attempt({ connection, ticket: this.#placementTicket })
     else this.#failAttempt(fromRefusal(connection.node, this.#callIdentity(), refusal))
   }

@@ -118,7 +118,7 @@ export const makeRunCall = Effect.gen(function* () {
       const callParams = {
         service: spec.request.target.service,
         repeat,
-        call: spec,
+        spec,
         idempotencyKey:
           idempotencyKey ??
           (repeat === "keyed" ? `${keyPrefix}-${(++keyCounter).toString(36)}` : undefined),

@@ -6,7 +6,7 @@ import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { Database } from "../../database/Database.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember } from "../../log/LogMember.ts"
-import { CurrentDenyList, nodeName, type LogVersion } from "../../rpc/DenyList.ts"
+import { CurrentDenyList, nodeEntry, type LogVersion } from "../../rpc/DenyList.ts"
 import { denyListCollection } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { makeVersionReader } from "./databaseVersion.ts"
@@ -64,4 +64,4 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
 })
 
 const refusedMessage = (node: NodeId) =>
-  `the cloud refuses this node, and no other node accepts it; to let it come back: distri allow ${nodeName(node)}, and start it again`
+  `the cloud refuses this node, and no other node accepts it; to let it come back: distri allow ${nodeEntry(node)}, and start it again`

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../database/Backup.ts"
-import { type InitialState, initialStateOf } from "../../log/membership/initialState.ts"
+import { type InitialState, initialStateIdOf } from "../../log/membership/initialState.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { LogStorage } from "../../log/storage/LogStorage.ts"
 import { hex } from "../../log/storage/pure/SnapshotLayout.ts"
@@ -22,7 +22,7 @@ export const initialState = Effect.fnUntraced(function* (restorePath: string | u
   }
   if (restorePath === undefined) return undefined
   // The folder already has a log. The option is then allowed only if that log began with the same backup.
-  const restoredBackupId = initialStateOf(recoveredLog.log)
+  const restoredBackupId = initialStateIdOf(recoveredLog.log)
   // An unusable file counts as the same backup: it may have been deleted after the restore.
   const backupId = yield* verifyBackup(restorePath).pipe(
     Effect.map(({ id }) => id),

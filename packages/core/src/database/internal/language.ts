@@ -146,5 +146,5 @@ export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<stri
   })
 }
 
-export const isUpgradeNeeded = (error: unknown): boolean =>
+export const isLanguageTooOld = (error: unknown): boolean =>
   error instanceof InvalidCommand && error.path === "language"

@@ -21,9 +21,9 @@ import type { WriteError } from "../DatabaseError.ts"
 import type { Documents, WriteOptions } from "../Documents.ts"
 import { pickDefined } from "./pickDefined.ts"
 import {
-  difference,
-  type Difference,
-  type DifferenceOptions,
+  toFieldUpdate,
+  type FieldUpdate,
+  type FieldUpdateOptions,
   type DeclaredFields
 } from "./schemaFields.ts"
 
@@ -34,7 +34,7 @@ type Options = UpdateOptions & WriteOptions
 export const buildOperation = (
   collection: string,
   { _id: id, ...fields }: Document,
-  changes: Pick<Difference, "set" | "unset"> | undefined,
+  changes: Pick<FieldUpdate, "set" | "unset"> | undefined,
   options?: UpdateOptions
 ): Update => ({
   _tag: "UpdateDocument",
@@ -56,9 +56,9 @@ export const make = <E>(
   /** Sends one update. If it is rejected at a non-object value, sends another that replaces that value. */
   const write = Effect.fnUntraced(function* (
     document: Document,
-    changes: Difference | undefined,
+    changes: FieldUpdate | undefined,
     { idempotencyKey, timeout, ...options }: Options,
-    hints: DifferenceOptions = {}
+    hints: FieldUpdateOptions = {}
   ): Effect.fn.Return<Written, WriteError | E> {
     const update = buildOperation(collection, document, changes, options)
     const result = yield* Effect.result(execute(update, { idempotencyKey, timeout }))
@@ -73,11 +73,11 @@ export const make = <E>(
     const nextKey = idempotencyKey === undefined ? undefined : `${idempotencyKey}/whole`
     // The suffix can make the key too long.
     if (nextKey !== undefined && !Canonical.isId(nextKey)) return yield* Effect.fail(failure)
-    const nextHints: DifferenceOptions = {
+    const nextHints: FieldUpdateOptions = {
       ...hints,
       replacedPaths: [...(hints.replacedPaths ?? []), path]
     }
-    const nextChanges = difference(declaredFields!, document, nextHints)
+    const nextChanges = toFieldUpdate(declaredFields!, document, nextHints)
     return yield* write(
       document,
       nextChanges,
@@ -87,7 +87,8 @@ export const make = <E>(
   })
 
   return (document: Document, options: Options = {}): Effect.Effect<Written, WriteError | E> => {
-    const changes = declaredFields === undefined ? undefined : difference(declaredFields, document)
+    const changes =
+      declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, document)
     if (changes === undefined || !changes.hasEmptiedObject) return write(document, changes, options)
     const readStored = get(collection, document._id, { timeout: options.timeout })
     return Effect.flatMap(
@@ -95,7 +96,7 @@ export const make = <E>(
       readStored as Effect.Effect<Effect.Success<typeof readStored>, WriteError | E>,
       (found) => {
         const hints = { stored: Option.getOrUndefined(found)?.document }
-        return write(document, difference(declaredFields!, document, hints), options, hints)
+        return write(document, toFieldUpdate(declaredFields!, document, hints), options, hints)
       }
     )
   }

@@ -2,7 +2,7 @@
  * Inspects a schema to find the fields of a stored document.
  *
  * An update validates only the fields that it sets, so `schemaAt` finds a field's schema by path. Replacing a
- * document must keep the stored fields that the schema does not declare, so `difference` turns the new
+ * document must keep the stored fields that the schema does not declare, so `toFieldUpdate` turns the new
  * document into paths to set and paths to unset.
  */
 import * as Schema from "effect/Schema"
@@ -92,7 +92,7 @@ const withoutUndefined = (ast: SchemaAST.AST): SchemaAST.AST => {
 }
 
 /** The update that gives every declared field its new value. */
-export interface Difference {
+export interface FieldUpdate {
   /** The new values, by dotted path. */
   readonly set: Fields
   readonly unset: ReadonlyArray<string>
@@ -102,7 +102,7 @@ export interface Difference {
   readonly hasEmptiedObject: boolean
 }
 
-export interface DifferenceOptions {
+export interface FieldUpdateOptions {
   /** The current document, if it was read. It only tells which objects have undeclared fields to keep. */
   readonly stored?: Fields | undefined
   /** The paths of objects to replace as a whole. */
@@ -110,11 +110,11 @@ export interface DifferenceOptions {
 }
 
 /** Sets each declared field that `fields` has, whether or not it has changed, and unsets the others. */
-export const difference = (
+export const toFieldUpdate = (
   declaredFields: DeclaredFields,
   fields: Fields,
-  { stored, replacedPaths = [] }: DifferenceOptions = {}
-): Difference => {
+  { stored, replacedPaths = [] }: FieldUpdateOptions = {}
+): FieldUpdate => {
   const set: Record<string, Value> = {}
   const unset: Array<string> = []
   const mergedPaths: Array<string> = []

@@ -48,9 +48,9 @@ export interface Snapshots {
     pauses?: number
   ) => Effect.Effect<unknown> | undefined
   /** Makes room whenever the log is full. A full log takes no entries, so `applied` is no longer called. */
-  readonly whenFull: (state: Effect.Effect<State>) => Effect.Effect<never>
+  readonly makeRoomWhenFull: (state: Effect.Effect<State>) => Effect.Effect<never>
   /** Writes a snapshot whenever another node needs one that does not exist yet. */
-  readonly whenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
+  readonly writeWhenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
 }
 
 /** A compaction in memory is due at the latest after `compactAfterBytes` bytes of entries were applied. */
@@ -146,9 +146,9 @@ export const make = Effect.fnUntraced(function* (
       compactInMemory(state)
       return undefined
     },
-    whenFull: (state: Effect.Effect<State>): Effect.Effect<never> =>
+    makeRoomWhenFull: (state: Effect.Effect<State>): Effect.Effect<never> =>
       log.full.pipe(Effect.andThen(state), Effect.flatMap(makeRoom), Effect.forever),
-    whenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
+    writeWhenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
       (log.wanted ?? Effect.never).pipe(
         Effect.andThen(state),
         Effect.flatMap((current) => takeSnapshot(current, nextCompactionIndex, true)),

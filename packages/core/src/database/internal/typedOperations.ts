@@ -22,7 +22,7 @@ import { constraintsOf } from "./constraints.ts"
 import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import { pickDefined } from "./pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { declaredFieldsOf, difference, schemaAt } from "./schemaFields.ts"
+import { declaredFieldsOf, toFieldUpdate, schemaAt } from "./schemaFields.ts"
 import { withValidator } from "./transaction/validators.ts"
 
 export const make = <S extends DocumentSchema>(
@@ -77,7 +77,7 @@ export const make = <S extends DocumentSchema>(
       Effect.map(codec.encode(document), (encoded) => {
         // If the schema lists its fields, change only those, so that the stored document keeps its others.
         const changes =
-          declaredFields === undefined ? undefined : difference(declaredFields, encoded)
+          declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, encoded)
         return ReplaceDocument.buildOperation(collection, encoded, changes, options)
       }),
     delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),

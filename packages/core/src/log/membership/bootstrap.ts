@@ -21,7 +21,7 @@ import type { JoinResponse, JoinRequest } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId } from "../ReplicatedLog.ts"
-import { type InitialState, initialStateOf, install, newLogId } from "./initialState.ts"
+import { type InitialState, initialStateIdOf, install, newLogId } from "./initialState.ts"
 import * as PollPeers from "./pollPeers.ts"
 import type { PollResult } from "./pollPeers.ts"
 import { hasLogData, fullMeshMax } from "./pure/PollTargets.ts"
@@ -259,8 +259,10 @@ const mismatchWarning = (
   const other = replies.find((reply) => reply.durability !== durability)
   if (other !== undefined) return durabilityWarning(other, durability)
   if (initial === undefined) return
-  if (joinableLog !== undefined && initialStateOf(joinableLog) === initial.id) return
-  const foreign = replies.find(({ log }) => log !== undefined && initialStateOf(log) !== initial.id)
+  if (joinableLog !== undefined && initialStateIdOf(joinableLog) === initial.id) return
+  const foreign = replies.find(
+    ({ log }) => log !== undefined && initialStateIdOf(log) !== initial.id
+  )
   return (
     foreign &&
     `${nodeOf(foreign.id)} belongs to a cloud that was not restored from this node's backup; to restore, stop all nodes of that cloud, and start every node empty and with the same backup; to join that cloud, start this node without the backup`

@@ -27,7 +27,7 @@ export const newLogId = (uuid: string, initial: InitialState | undefined, nowMs:
   LogId.make(initial === undefined ? uuid : `${initial.id}+${nowMs}+${uuid}`)
 
 /** The id of the initial state that a log was restored from. Undefined if the log started empty. */
-export const initialStateOf = (logId: string): string | undefined => /^(\w+)\+/.exec(logId)?.[1]
+export const initialStateIdOf = (logId: string): string | undefined => /^(\w+)\+/.exec(logId)?.[1]
 
 /** Whether `logId` is from a restore, and `otherLogId` is from an earlier restore or from none. */
 export const replaces = (logId: string, otherLogId: string): boolean =>
@@ -61,3 +61,6 @@ export const install = Effect.fnUntraced(function* (
     entries
   }
 })
+
+/** @deprecated Use `initialStateIdOf`. */
+export const initialStateOf = initialStateIdOf

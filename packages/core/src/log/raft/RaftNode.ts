@@ -193,7 +193,7 @@ export class RaftNode {
 
   /** The newest complete snapshot, not counting the empty one that a cloud starts with. */
   get latestSnapshot(): SnapshotMeta | undefined {
-    return this.#snapshots.latest
+    return this.#snapshots.latestWritten
   }
 
   /** Waits until a snapshot covers all compacted entries, and requests one if necessary. */

@@ -3,7 +3,7 @@
  * are a stored format.
  *
  * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
- * conditions (expected document revisions) and unique keys fail if the data has changed. `retryOnConflict`
+ * conditions (expected document revisions) and unique keys fail if the data has changed. `handleDatabaseErrors`
  * then runs it again. Clients cannot access these collections through the database services.
  *
  * A handler that rejects a request commits nothing, so no condition checks that its reads are still
@@ -224,13 +224,13 @@ const isReadOrWriteError = Schema.is(ReadOrWriteError)
  * Runs a handler again if another write came between its reads and its commit. Also handles the database's
  * other errors: see `backOffOrFail`.
  */
-export const retryOnConflict = <A, E, R>(
+export const handleDatabaseErrors = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, Exclude<E, ReadOrWriteError> | DatabaseError, R | Directory> =>
   body.pipe(
     Effect.catch((error) =>
       isReadOrWriteError(error)
-        ? Effect.andThen(backOffOrFail(error), () => retryOnConflict(body))
+        ? Effect.andThen(backOffOrFail(error), () => handleDatabaseErrors(body))
         : Effect.fail(error as Exclude<E, ReadOrWriteError>)
     )
   )

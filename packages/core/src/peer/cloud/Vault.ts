@@ -76,7 +76,7 @@ const make = Effect.gen(function* () {
     while (dataKeys.size === 0) {
       const storedCount = yield* loadKeys
       // If two nodes add a key at once, they choose the same id, so the second `add` fails. The handler that
-      // called `seal` then runs again (`retryOnConflict`), and loads the other node's key.
+      // called `seal` then runs again (`handleDatabaseErrors`), and loads the other node's key.
       if (dataKeys.size === 0)
         yield* storedKeys.add(yield* sealDataKey(String(storedCount), yield* randomBytes(32)))
     }

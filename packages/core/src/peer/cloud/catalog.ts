@@ -7,7 +7,7 @@ import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
 import { PeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
-import { currentPeer, Directory, orUndefined, retryOnConflict } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, handleDatabaseErrors } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
 const resourceIdOf = (owner: PeerId, name: string) => hashParts(owner, name)
@@ -41,7 +41,7 @@ export const publish = Effect.fnUntraced(function* ({
     )
   )
   yield* deleteOrphanedRequests(owner)
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /**
  * Deletes viewers' requests for grants on resources that have left the catalog. These deletes would not fit
@@ -56,7 +56,7 @@ const deleteOrphanedRequests = Effect.fnUntraced(function* (owner: PeerId) {
     const entry = yield* orUndefined(resources.get(resourceIdOf(owner, name)))
     if (entry === undefined) yield* requests.deleteAll({ owner, name }, { limit: 10_000 })
   }
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const getCatalogEntry = Effect.fnUntraced(function* (owner: PeerId, name: string) {
   const { resources } = yield* Directory

@@ -21,7 +21,7 @@ import { CloudKeys } from "../PeerPlatform.ts"
 import type { Enrol } from "../Protocol.ts"
 import type { PeerInfo } from "../Records.ts"
 import { type Signed, signerOf } from "../Signed.ts"
-import { currentPeer, Directory, orUndefined, retryOnConflict } from "./Directory.ts"
+import { currentPeer, Directory, orUndefined, handleDatabaseErrors } from "./Directory.ts"
 
 export const cloudKeys = Effect.flatMap(CloudKeys, (keys) =>
   keys === undefined
@@ -52,7 +52,7 @@ export const enrol = Effect.fnUntraced(function* ({ card, invite: token }: Paylo
   if (redemption === undefined)
     yield* commit(invites.operations.add({ _id: invite.id, peer: peer.id }), ...addOperations)
   return certify(peer.name, card.by)
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const renew = Effect.fnUntraced(function* (card: Signed) {
   const { commit } = yield* Directory
@@ -61,7 +61,7 @@ export const renew = Effect.fnUntraced(function* (card: Signed) {
   const addOperations = yield* prepareAddCard(peer, card)
   if (addOperations.length > 0) yield* commit(...addOperations)
   return certify(peer.name, card.by)
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /** Verifies a peer's card. Returns the operations that store it: none if it is already stored. */
 const prepareAddCard = Effect.fnUntraced(function* ({ id, name }: PeerInfo, card: Signed) {
@@ -92,4 +92,4 @@ export const getPeer = Effect.fnUntraced(function* (idOrName: string) {
 export const findPeer = Effect.fnUntraced(function* (idOrName: string) {
   const { card, edition } = (yield* getPeer(idOrName)).document
   return { card, edition }
-}, retryOnConflict)
+}, handleDatabaseErrors)

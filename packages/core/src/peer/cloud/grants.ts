@@ -2,7 +2,7 @@
  * Stores grants, and counts their views (accesses to the resource). The rules are in `../pure/Quota.ts`.
  *
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
- * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `retryOnConflict`
+ * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `handleDatabaseErrors`
  * reruns the handler whose commit was refused.
  *
  * Field names are a stored format. `slot` is the hash of owner, viewer and resource name, and has at most one
@@ -46,7 +46,7 @@ import {
   expiresIn,
   type Operation,
   type Stored,
-  retryOnConflict
+  handleDatabaseErrors
 } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 import { Vault } from "./Vault.ts"
@@ -100,7 +100,7 @@ export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof 
     // The grant answers the viewer's request for it, if there is one.
     requests.operations.deleteAll({ _id: slot })
   )
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof ChangeGrant>) {
   const { appliedTimeMs } = yield* Directory
@@ -113,7 +113,7 @@ export const changeGrant = Effect.fnUntraced(function* (change: Payload<typeof C
     yield* commitQuota(stored, { quota, changes: changeCount + 1 })
   }
   return statusOf({ ...stored.document, quota }, yield* appliedTimeMs)
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /** Counts one view against the grant's quota, and returns the share. */
 export const takeView = Effect.fnUntraced(function* (payload: Payload<typeof TakeView>) {
@@ -137,7 +137,7 @@ export const takeView = Effect.fnUntraced(function* (payload: Payload<typeof Tak
   const reply = yield* makeViewReply(stored.document, view)
   yield* commitQuota(stored, { quota }, views.operations.add(view))
   return reply
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof FindGrant>) {
   const { appliedTimeMs, grants, resources } = yield* Directory
@@ -154,7 +154,7 @@ export const findGrant = Effect.fnUntraced(function* (selector: Payload<typeof F
     changes: grant.changes,
     contentId: currentResource?.document.contentId ?? null
   }
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const findGrantBySlot = (slot: string) =>
   Directory.use(({ grants }) =>

@@ -2,8 +2,6 @@
  * The node-side handlers that list and watch the peer directory. Any client may list the peers and the
  * catalog of published resources. The `follow` handlers are long polls for resource requests, grants and
  * connection requests, and return only those that the calling peer is a party to (PE7).
- *
- * `retryOnConflict` also handles the database's other errors, which is why handlers that only read use it.
  */
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
@@ -17,7 +15,7 @@ import { waitMaxMs } from "../../database/WatchPoll.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import type * as Protocol from "../Protocol.ts"
 import type { ListChange } from "../Records.ts"
-import { currentPeer, collections, Directory, retryOnConflict } from "./Directory.ts"
+import { currentPeer, collections, Directory, handleDatabaseErrors } from "./Directory.ts"
 import { statusOf } from "./grants.ts"
 
 const pageSize = 500
@@ -30,7 +28,7 @@ export const listPeers = Effect.fnUntraced(function* ({
     { limit: pageSize }
   )
   return toPageReply(page, ({ _id, name }) => ({ id: _id, name }))
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const listCatalog = Effect.fnUntraced(function* (
   query: Payload<typeof Protocol.ListCatalog>
@@ -39,7 +37,7 @@ export const listCatalog = Effect.fnUntraced(function* (
   const filter = { _id: { $gt: after }, ...(owner && { owner }), ...(name && { name }) }
   const page = yield* (yield* Directory).resources.read({ filter }, { limit: pageSize })
   return toPageReply(page, (entry) => Struct.omit(entry, ["_id"]))
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 const toPageReply = <D extends { readonly _id: string }, A>(
   { found, next: cursor }: Page<D>,
@@ -59,7 +57,7 @@ export const followRequests = Effect.fnUntraced(function* ({ after, role }: Foll
     id: request._id,
     ...Struct.omit(request, ["_id", "until"])
   }))
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const followGrants = Effect.fnUntraced(function* ({ after, role }: FollowPayload) {
   return yield* pollChanges(
@@ -68,7 +66,7 @@ export const followGrants = Effect.fnUntraced(function* ({ after, role }: Follow
     after,
     statusOf
   )
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const followConnectRequests = Effect.fnUntraced(function* ({
   after
@@ -77,7 +75,7 @@ export const followConnectRequests = Effect.fnUntraced(function* ({
   return yield* pollChanges(collections.connectRequests, unanswered, after, (request) =>
     Struct.omit(request, ["_id", "answer", "until"])
   )
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /**
  * One long poll: returns the changes since `after`, or the whole list if that token is missing or
@@ -95,7 +93,7 @@ const pollChanges = Effect.fnUntraced(function* <S extends Collection.DocumentSc
   const decodeItem = (fields: Fields | undefined) =>
     Effect.map(appliedTimeMs, (ms) => toItem(decode(fields), ms))
   // A partitioned node must not report "no changes". This linearizable read fails there, and
-  // `retryOnConflict` then redirects the peer to another node.
+  // `handleDatabaseErrors` then redirects the peer to another node.
   yield* documents.count(collection)
 
   const reply =

@@ -15,7 +15,7 @@ import {
   Directory,
   orUndefined,
   expiresIn,
-  retryOnConflict
+  handleDatabaseErrors
 } from "./Directory.ts"
 import { findGrantBySlot, statusOf } from "./grants.ts"
 
@@ -51,7 +51,7 @@ export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof
     isNew ? requests.operations.add(openRequest) : requests.operations.replace(openRequest)
   )
   return _id
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 export const denyRequest = Effect.fnUntraced(function* ({
   name,
@@ -68,4 +68,4 @@ export const denyRequest = Effect.fnUntraced(function* ({
     until: yield* expiresIn(7 * dayMs)
   } as const
   yield* commit(requests.operations.replace(denied, { ifRev: stored.rev }))
-}, retryOnConflict)
+}, handleDatabaseErrors)

@@ -14,7 +14,13 @@ import { redirect } from "../../rpc/RequestContext.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"
 import { type AnswerPeer, ConnectPeer } from "../Protocol.ts"
-import { currentPeer, Directory, orUndefined, expiresIn, retryOnConflict } from "./Directory.ts"
+import {
+  currentPeer,
+  Directory,
+  orUndefined,
+  expiresIn,
+  handleDatabaseErrors
+} from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
 
 const answerTimeout = "5 seconds"
@@ -58,7 +64,7 @@ export const connectPeer = Effect.fnUntraced(function* ({
     name,
     answer: answered?.answer ? { addresses: answered.answer, relay: answered.relay } : null
   }
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /** Stores the answer, unless the request has expired, is already answered, or is for another peer. */
 export const answerPeer = Effect.fnUntraced(function* ({
@@ -69,7 +75,7 @@ export const answerPeer = Effect.fnUntraced(function* ({
   const request = yield* orUndefined(connectRequests.get(session))
   if (request?.document.to === (yield* currentPeer).id && request.document.answer === null)
     yield* connectRequests.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
-}, retryOnConflict)
+}, handleDatabaseErrors)
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Avoids `failedRelay`, and

@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema"
 import { scopedKey } from "../auth.ts"
 import type { Exchange } from "./exchange.ts"
 import { badRequest, type Problem } from "./problem.ts"
-import type { Parameters } from "./route.ts"
+import type { ParameterSchemas } from "./route.ts"
 
 /** The schema of a string parameter or header, with its description for the OpenAPI document. */
 export const stringParameter = (description: string) => Schema.String.annotate({ description })
@@ -54,7 +54,7 @@ export const callOptions = (exchange: Exchange): Effect.Effect<CallOptions, Prob
  * Returns a decoder for a query string. An unknown or repeated parameter is an error, because ignoring a
  * misspelled filter would return the wrong documents. An empty value counts as absent.
  */
-export const queryDecoder = <P extends Parameters>(parameters: P) => {
+export const queryDecoder = <P extends ParameterSchemas>(parameters: P) => {
   type Query = { readonly [Name in keyof P]?: P[Name]["Type"] }
   const names = Object.keys(parameters)
   const fields = Object.fromEntries(

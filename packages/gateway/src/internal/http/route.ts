@@ -30,15 +30,15 @@ export interface Operation {
   readonly id: string
   readonly tag: string
   readonly summary: string
-  readonly query?: Parameters
-  readonly headers?: Parameters
+  readonly query?: ParameterSchemas
+  readonly headers?: ParameterSchemas
   readonly body?: Content | undefined
   /** Keyed by HTTP status. `undefined` means no body. */
   readonly responses: Readonly<Record<number, Content | undefined>>
 }
 
 /** Query parameters or headers by name, all documented as optional. Each schema has a description. */
-export type Parameters = Readonly<Record<string, Schema.Top>>
+export type ParameterSchemas = Readonly<Record<string, Schema.Top>>
 
 export interface Content {
   /** The media type, such as `text/plain`. */

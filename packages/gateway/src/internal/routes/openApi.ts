@@ -12,7 +12,7 @@ import type { GatewayOptions } from "../../GatewayOptions.ts"
 import { bytesType } from "../http/exchange.ts"
 import { stringParameter } from "../http/parameters.ts"
 import { problemMediaType } from "../http/problem.ts"
-import type { ApiRoute, Content, Parameters, Route } from "../http/route.ts"
+import type { ApiRoute, Content, ParameterSchemas, Route } from "../http/route.ts"
 
 /** The document and the page are built on first request, because the page's script alone is 5 MB. */
 export const openApiRoutes = Effect.fnUntraced(function* (
@@ -104,7 +104,7 @@ const buildDocument = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: 
 
 const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) => {
   const { body, headers = {}, id, query = {}, responses, summary, tag } = operation
-  const describeParameters = (location: string, byName: Parameters) =>
+  const describeParameters = (location: string, byName: ParameterSchemas) =>
     Object.entries(byName).map(([name, schema]) => ({
       name,
       in: location,

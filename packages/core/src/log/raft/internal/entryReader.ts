@@ -177,12 +177,12 @@ const failCompacted = (raftNode: RaftNode): Effect.Effect<never, Compacted | Una
         ? new Unavailable({ reason: "Stopping" })
         : new Compacted({
             first: LogIndex.make(committed.firstIndex),
-            snapshot: toRef(latestSnapshot)
+            snapshot: toSnapshotRef(latestSnapshot)
           })
     )
   })
 
-export const toRef = ({ bytes, index, reference }: SnapshotMeta): SnapshotRef => ({
+export const toSnapshotRef = ({ bytes, index, reference }: SnapshotMeta): SnapshotRef => ({
   id: reference,
   index: LogIndex.make(index),
   bytes

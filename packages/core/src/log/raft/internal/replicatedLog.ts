@@ -35,7 +35,7 @@ import {
   readBatch,
   type ReaderOptions,
   readLocalBatch,
-  toRef
+  toSnapshotRef
 } from "./entryReader.ts"
 import type { Target } from "./logClient.ts"
 import type { Outcome, Proposal } from "./proposals.ts"
@@ -224,7 +224,7 @@ export const makeLocal = (options: LocalOptions): Log => {
     snapshots: {
       latest: withNode((raftNode) =>
         Effect.map(raftNode.awaitSnapshot, () =>
-          Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toRef)
+          Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toSnapshotRef)
         )
       ),
       read: ({ id }, offset) =>
@@ -329,7 +329,7 @@ const writeSnapshot = Effect.fnUntraced(function* (
   data: Stream.Stream<Uint8Array>
 ) {
   const existing = raftNode.latestSnapshot
-  if (existing !== undefined && existing.index >= index) return toRef(existing)
+  if (existing !== undefined && existing.index >= index) return toSnapshotRef(existing)
   const { configurations, committed, view } = raftNode
   // A replica's database pulls entries from other nodes, so it can be ahead of the local log.
   if (index > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
@@ -342,14 +342,15 @@ const writeSnapshot = Effect.fnUntraced(function* (
   const configuration = configurations.at(index)
   // Another snapshot may have been recorded during the write.
   const latest = raftNode.latestSnapshot
-  if (latest !== undefined && (latest.index >= index || term === undefined)) return toRef(latest)
+  if (latest !== undefined && (latest.index >= index || term === undefined))
+    return toSnapshotRef(latest)
   if (term === undefined || configuration === undefined)
     return yield* new Unavailable({ reason: "Joining" })
   const time = view.log.entry(index)?.time ?? view.log.snapshot.time
   const meta: SnapshotMeta = { index, term, time, configuration, ...stored }
   // Records the snapshot, but keeps all entries.
   yield* compact(raftNode, meta, raftNode.view.log.firstIndex)
-  return toRef(meta)
+  return toSnapshotRef(meta)
 })
 
 /** Makes `snapshot` the latest and compacts the entries before `keepFrom`: in storage, then in memory. */

@@ -32,7 +32,7 @@ export class Snapshots {
   }
 
   /** The newest written snapshot, not counting the empty one that a cloud starts with (reference ""). */
-  get latest(): SnapshotMeta | undefined {
+  get latestWritten(): SnapshotMeta | undefined {
     const { snapshot } = this.#options.log
     const isWritten = snapshot.reference !== "" && snapshot.reference !== placeholderReference
     const isNewer = snapshot.index > (this.#lastWritten?.index ?? 0)
