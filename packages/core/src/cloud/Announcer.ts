@@ -168,10 +168,7 @@ const makeSender = Effect.fnUntraced(function* (
     if (connection.offer?.(head, head.length, body) === true) return
     subscriber.isBusy = true
     fork(
-      Effect.timeoutOrElse(connection.send(head, body), {
-        duration: sendTimeout,
-        orElse: () => connection.close
-      }).pipe(
+      sendOrDisconnect(connection, head, body).pipe(
         Effect.andThen(
           Effect.sync(() => {
             subscriber.isBusy = false
@@ -220,6 +217,13 @@ const makeSender = Effect.fnUntraced(function* (
 
   return { updateOwnReport, sendOwnReportOrHeartbeat, sendReports }
 })
+
+/** Waits for the subscriber to read, and closes its connection after `sendTimeout`. */
+const sendOrDisconnect = (connection: Connection, head: Uint8Array, body: Uint8Array) =>
+  Effect.timeoutOrElse(connection.send(head, body), {
+    duration: sendTimeout,
+    orElse: () => connection.close
+  })
 
 /**
  * Removes from a report what the subscriber may not see. Memoized, because `sendReport` compares by

@@ -153,7 +153,7 @@ export const make = Effect.fnUntraced(function* (options: {
   readonly self: UpdateInfo
   /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity: number | undefined
-}) {
+}): Effect.fn.Return<NodeReport, never, Database | ReplicatedLog | LogMember | Load | Server> {
   const database = yield* Database
   const log = yield* ReplicatedLog
   const member = yield* LogMember
@@ -224,17 +224,7 @@ export const make = Effect.fnUntraced(function* (options: {
     })
   })
 
-  const report: NodeReport = {
-    state,
-    setState,
-    trackClient,
-    clientCount,
-    current,
-    isCurrent,
-    load,
-    stats
-  }
-  return report
+  return { state, setState, trackClient, clientCount, current, isCurrent, load, stats }
 })
 
 const isUnchanged = (before: UpdateInfo, now: Parameters<typeof UpdateInfo.contentKey>[0]) =>

@@ -117,30 +117,6 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     book.pruneUnused(now)
   })
 
-  /** Dials `entries` in order, `nextAddressAfter` apart at most, and returns the first wanted connection. */
-  const dialFirst = Effect.fnUntraced(function* (
-    entries: ReadonlyArray<Entry>,
-    isWanted: (node: NodeId) => boolean
-  ) {
-    const unreachable: Array<Unreachable> = []
-    const slowEntries: Array<Entry> = []
-    const tryDial = (entry: Entry) =>
-      dial(entry).pipe(
-        Effect.tapError((error) =>
-          Effect.sync(() => unreachable.push({ address: entry.address, error }))
-        ),
-        Effect.filterOrFail(({ node }) => isWanted(node))
-      )
-    for (const entry of entries) {
-      const result = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
-      if (result._tag === "None") slowEntries.push(entry)
-      else if (result.value._tag === "Success") return result.value.success
-    }
-    if (slowEntries.length === 0) return yield* Effect.fail(unreachable)
-    // The timeout does not cancel a dial, so `tryDial` joins it if it is still running.
-    return yield* Effect.mapError(Effect.raceAll(slowEntries.map(tryDial)), () => unreachable)
-  })
-
   const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
     yield* syncAddresses
     const isEligible = (node: NodeId) => !exclude.has(node) && !book.connections.has(node)
@@ -149,14 +125,14 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
     const candidates = (yield* Random.shuffle(eligible)).toSorted((a, b) => a.failures - b.failures)
-    return yield* dialFirst(candidates, () => true)
+    return yield* dialFirst(dial, candidates, () => true)
   })
 
   const connectToNode = Effect.fnUntraced(function* (name: string) {
     const existing = book.connections.get(name as NodeId)
     if (existing !== undefined) return existing
     yield* syncAddresses
-    return yield* dialFirst(book.entriesOf(name, nowMs()), (found) => found === name)
+    return yield* dialFirst(dial, book.entriesOf(name, nowMs()), (found) => found === name)
   })
 
   return ConnectionPool.of({
@@ -178,6 +154,31 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     connect: (address) => Effect.suspend(() => dial(book.getOrAdd(address, nowMs()))),
     connectToAnother
   })
+})
+
+/** Dials `entries` in order, `nextAddressAfter` apart at most, and returns the first wanted connection. */
+const dialFirst = Effect.fnUntraced(function* (
+  dial: (entry: Entry) => Effect.Effect<ClientConnection, OpenError>,
+  entries: ReadonlyArray<Entry>,
+  isWanted: (node: NodeId) => boolean
+) {
+  const unreachable: Array<Unreachable> = []
+  const slowEntries: Array<Entry> = []
+  const tryDial = (entry: Entry) =>
+    dial(entry).pipe(
+      Effect.tapError((error) =>
+        Effect.sync(() => unreachable.push({ address: entry.address, error }))
+      ),
+      Effect.filterOrFail(({ node }) => isWanted(node))
+    )
+  for (const entry of entries) {
+    const result = yield* Effect.timeoutOption(Effect.result(tryDial(entry)), nextAddressAfter)
+    if (result._tag === "None") slowEntries.push(entry)
+    else if (result.value._tag === "Success") return result.value.success
+  }
+  if (slowEntries.length === 0) return yield* Effect.fail(unreachable)
+  // The timeout does not cancel a dial, so `tryDial` joins it if it is still running.
+  return yield* Effect.mapError(Effect.raceAll(slowEntries.map(tryDial)), () => unreachable)
 })
 
 /** How long a dial waits for the node's first report before it returns the connection anyway. */

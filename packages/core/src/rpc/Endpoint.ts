@@ -253,17 +253,6 @@ const makeEncoders = (
       : Effect.succeed(refusalResponse(redirect))
   }
 
-  const toSchemaViolation = (schema: "success" | "error", value: unknown) => (cause: unknown) => {
-    const detail =
-      schema === "error"
-        ? // The caller never receives this error, so include it in the log.
-          `has to catch or declare "${String(value)}", which`
-        : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
-    return new Error(
-      `the handler of ${name} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
-    )
-  }
-
   const warnOfLoss = makeLossWarning(name, Parts.of(service).success)
   const warnOfItemLoss = makeLossWarning(
     name,
@@ -273,7 +262,9 @@ const makeEncoders = (
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
-        Effect.catchEager((cause) => Effect.die(toSchemaViolation("success", items[0])(cause)))
+        Effect.catchEager((cause) =>
+          Effect.die(toSchemaViolation(name, "success", items[0])(cause))
+        )
       )
   })
 
@@ -287,7 +278,7 @@ const makeEncoders = (
       const lossWarning = warnOfLoss(value)
       if (isSuccessExit(body) && isSuccessExit(lossWarning))
         return Exit.succeed({ outcome: "success", body: body.value })
-      const toError = toSchemaViolation("success", value)
+      const toError = toSchemaViolation(name, "success", value)
       const bytes = Effect.mapError(Effect.andThen(lossWarning, body), toError)
       return Effect.matchCauseEffect(bytes, {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "success", body }),
@@ -299,7 +290,7 @@ const makeEncoders = (
     const { error } = typedFailure
     if (error instanceof RpcFailure) return Exit.succeed(refusalResponse(error.error))
     return Effect.matchCauseEffect(
-      Effect.mapError(codec.failure(error), toSchemaViolation("error", error)),
+      Effect.mapError(codec.failure(error), toSchemaViolation(name, "error", error)),
       {
         onSuccess: (body) => Effect.succeed<Response>({ outcome: "failure", body, error }),
         onFailure: onUnexpected
@@ -308,6 +299,19 @@ const makeEncoders = (
   }
   return { toResponse, withItemChecks }
 }
+
+/** Explains that a handler ended with a `value` that its schema does not allow. */
+const toSchemaViolation =
+  (serviceName: string, schema: "success" | "error", value: unknown) => (cause: unknown) => {
+    const detail =
+      schema === "error"
+        ? // The caller never receives this error, so include it in the log.
+          `has to catch or declare "${String(value)}", which`
+        : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
+    return new Error(
+      `the handler of ${serviceName} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
+    )
+  }
 
 /** Logs a warning the first time that JSON encoding drops part of a result. The result is still sent. */
 const makeLossWarning = (serviceName: string, schema: Schema.Top) => {

@@ -72,24 +72,6 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   })
 
   /**
-   * Finds out why a server lacks a committed entry. If the entry was compacted, fails with `Compacted`. If it
-   * was lost, calls `state.recordRegression`. If the server only lags, does nothing.
-   */
-  const diagnoseGap = Effect.fnUntraced(
-    function* (index: number) {
-      const { api, log, offset } = streams
-      const info = yield* attempt(() => api.info(log.name, { deleted_details: true }))
-      const seq = index - offset
-      const isRemoved = seq < info.state.first_seq || info.state.deleted?.includes(seq)
-      if (!isRemoved) return
-      // A plain read of the manifest may be stale. A no-op compare-and-swap returns the current one.
-      yield* failIfCompacted(yield* snapshots.update(identity), index)
-      state.recordRegression(`entry ${index}`, `that it was removed from the stream ${log.name}`)
-    },
-    Effect.catchTag("NatsError", () => Effect.void)
-  )
-
-  /**
    * Returns an effect that reads the next batch each time it runs. It prefers the republished (`live`)
    * messages, and fetches at the start, after a gap or a reconnect, and when nothing arrives for
    * `pollInterval`.
@@ -121,7 +103,10 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
           entries = entriesAfter(position, fetched)
           mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
-            yield* Effect.andThen(diagnoseGap(position.index + 1), Effect.sleep(retryDelay))
+            yield* Effect.andThen(
+              diagnoseGap(streams, snapshots, state, position.index + 1),
+              Effect.sleep(retryDelay)
+            )
         } else {
           const timedOut = yield* Effect.isFailure(Effect.timeout(arrivalOrNewEpoch, pollInterval))
           mustFetch = timedOut
@@ -142,6 +127,23 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
   })
   return (from: LogIndex) => Stream.scoped(Stream.fromPull(open(Math.max(1, from))))
 }
+
+/**
+ * Finds out why a server lacks a committed entry. If the entry was compacted, fails with `Compacted`. If it
+ * was lost, calls `state.recordRegression`. If the server only lags, does nothing.
+ */
+const diagnoseGap = Effect.fnUntraced(
+  function* ({ api, log, offset }: Streams, snapshots: Snapshots, state: LogState, index: number) {
+    const info = yield* attempt(() => api.info(log.name, { deleted_details: true }))
+    const seq = index - offset
+    const isRemoved = seq < info.state.first_seq || info.state.deleted?.includes(seq)
+    if (!isRemoved) return
+    // A plain read of the manifest may be stale. A no-op compare-and-swap returns the current one.
+    yield* failIfCompacted(yield* snapshots.update(identity), index)
+    state.recordRegression(`entry ${index}`, `that it was removed from the stream ${log.name}`)
+  },
+  Effect.catchTag("NatsError", () => Effect.void)
+)
 
 /** Calls `state.recordRegression` if the stream's entry at `index` now has a later time than the one that was read. */
 const detectRollback = Effect.fnUntraced(function* (

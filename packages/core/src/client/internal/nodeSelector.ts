@@ -114,23 +114,24 @@ export const makeNodeSelector = Effect.gen(function* () {
       })
     )
 
-  const connectTo = (
-    service: string,
-    address: Address.Address
-  ): Effect.Effect<Selection, CallError> =>
-    Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.connect), {
-      onSuccess: (connection) => ({ connection, ticket: undefined }),
-      onFailure: (error) => combineDialErrors(service, [{ address, error }])
-    })
-
   return {
-    connectTo,
+    connectTo: (service, address) => connectTo(pool, service, address),
     hasAlternativeNode: () => hasSeveralReadyNodes(table),
     hasReachedCloud: () => hasReachedCloud,
     select,
     selectNow
   } satisfies NodeSelector
 })
+
+const connectTo = (
+  pool: ConnectionPool["Service"],
+  service: string,
+  address: Address.Address
+): Effect.Effect<Selection, CallError> =>
+  Effect.mapBoth(Effect.flatMap(Address.checked(address), pool.connect), {
+    onSuccess: (connection) => ({ connection, ticket: undefined }),
+    onFailure: (error) => combineDialErrors(service, [{ address, error }])
+  })
 
 /**
  * Writes and the requests of transactions prefer the leader, because it appends the writes and queues the

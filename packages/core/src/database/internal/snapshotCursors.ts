@@ -85,11 +85,6 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
     pinned.cursorIds.delete(id)
     if (pinned.cursorIds.size === 0) states.delete(pinned.state)
   }
-  const touch = (pinned: PinnedState, nowMs: number) => {
-    pinned.usedAtMs = nowMs
-    states.delete(pinned.state)
-    states.set(pinned.state, pinned)
-  }
   const sweep = (nowMs: number) => {
     for (const [id, cursor] of cursors) if (isExpired(cursor, nowMs)) close(id)
   }
@@ -121,7 +116,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       const pinned = states.get(state) ?? makePinnedState(state, replacedBytes, nowMs)
       evictAtBytes = Math.min(evictAtBytes, pinned.replacedBytesAtPin + staleBytesMax)
       pinned.cursorIds.add(id)
-      touch(pinned, nowMs)
+      touch(states, pinned, nowMs)
       cursors.set(id, { pinned, openedAtMs: nowMs, usedAtMs: nowMs })
       return true
     },
@@ -129,7 +124,7 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       const cursor = cursors.get(id)
       if (cursor === undefined || isExpired(cursor, nowMs)) return undefined
       cursor.usedAtMs = nowMs
-      touch(cursor.pinned, nowMs)
+      touch(states, cursor.pinned, nowMs)
       return cursor.pinned.state
     },
     close,
@@ -144,6 +139,13 @@ export const make = (staleBytesMax: number, eviction = defaultEviction): Snapsho
       states.clear()
     }
   }
+}
+
+/** Marks `pinned` as the most recently used of `states`. */
+const touch = (states: Map<State, PinnedState>, pinned: PinnedState, nowMs: number) => {
+  pinned.usedAtMs = nowMs
+  states.delete(pinned.state)
+  states.set(pinned.state, pinned)
 }
 
 const makePinnedState = (

@@ -62,7 +62,7 @@ export const make = Effect.fnUntraced(function* (
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
   const jitter = 1 + (yield* Random.next) / 2
-  const isSnapshotDue = makeSnapshotTrigger(compactAfterBytes, jitter)
+  const growth = makeGrowthTracker(compactAfterBytes, jitter)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -72,19 +72,11 @@ export const make = Effect.fnUntraced(function* (
   let isTailNeeded = false
   /** The index through which `makeRoom` last compacted the log. */
   let freedThrough = start
-  let bytesSinceCompaction = 0
-  let bytesSinceSnapshot = 0
-  /** The size of the disk pages that the entries since the last snapshot occupy. */
-  let diskBytesSinceSnapshot = 0
   /**
    * The next compaction discards the entries up to this index: the applied index at the last
    * `compactInMemory`, or the index of the last snapshot written or restored.
    */
   let nextCompactionIndex = start
-
-  const resetCounters = (): void => {
-    bytesSinceCompaction = bytesSinceSnapshot = diskBytesSinceSnapshot = 0
-  }
 
   /**
    * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
@@ -93,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
   const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
     Effect.gen(function* () {
       writingIndex = state.index
-      resetCounters()
+      growth.recordSnapshot()
       nextCompactionIndex = yield* writeAndCompact(log, state, through)
       isTailNeeded ||= isRequested
     }).pipe(
@@ -108,7 +100,7 @@ export const make = Effect.fnUntraced(function* (
     if (writingIndex !== undefined) return
     log.forget?.(nextCompactionIndex)
     nextCompactionIndex = state.index
-    bytesSinceCompaction = 0
+    growth.recordCompaction()
     isTailNeeded = false
   }
 
@@ -129,18 +121,13 @@ export const make = Effect.fnUntraced(function* (
 
   return {
     restored: (index: LogIndex) => {
-      resetCounters()
+      growth.recordSnapshot()
       nextCompactionIndex = index
     },
     applied: (state: State, bytes: number, pauses = 0) => {
-      bytesSinceCompaction += bytes
-      // The first pause does not count: a large entry causes one, however quickly it is applied.
-      bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
-      // A batch is assumed to occupy at least one page, as a single small write does.
-      diskBytesSinceSnapshot += Math.max(bytes, pageBytes)
-      if (isOnDisk && isSnapshotDue(state, bytesSinceSnapshot, diskBytesSinceSnapshot))
-        return takeSnapshot(state, nextCompactionIndex)
-      if (bytesSinceCompaction < compactionDueBytes(state, compactAfterBytes)) return undefined
+      growth.recordBatch(bytes, pauses)
+      if (isOnDisk && growth.isSnapshotDue(state)) return takeSnapshot(state, nextCompactionIndex)
+      if (!growth.isCompactionDue(state)) return undefined
       if (log.forget === undefined)
         return isOnDisk ? undefined : takeSnapshot(state, nextCompactionIndex)
       compactInMemory(state)
@@ -157,17 +144,36 @@ export const make = Effect.fnUntraced(function* (
   }
 })
 
-const compactionDueBytes = (state: State, compactAfterBytes: number): number =>
-  Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24))
-
-const makeSnapshotTrigger = (compactAfterBytes: number, jitter: number) => {
+/** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
+const makeGrowthTracker = (compactAfterBytes: number, jitter: number) => {
   // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
   // `compactAfterBytes`, which scales with the available memory (LI29).
   const logGrowthMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
-  return (state: State, bytesSinceSnapshot: number, diskBytesSinceSnapshot: number) =>
-    bytesSinceSnapshot >=
-      jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
-    diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+  let bytesSinceCompaction = 0
+  let bytesSinceSnapshot = 0
+  /** The size of the disk pages that the entries since the last snapshot occupy. */
+  let diskBytesSinceSnapshot = 0
+  return {
+    recordBatch: (bytes: number, pauses: number) => {
+      bytesSinceCompaction += bytes
+      // The first pause does not count: a large entry causes one, however quickly it is applied.
+      bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
+      // A batch is assumed to occupy at least one page, as a single small write does.
+      diskBytesSinceSnapshot += Math.max(bytes, pageBytes)
+    },
+    recordCompaction: () => {
+      bytesSinceCompaction = 0
+    },
+    recordSnapshot: () => {
+      bytesSinceCompaction = bytesSinceSnapshot = diskBytesSinceSnapshot = 0
+    },
+    isCompactionDue: (state: State) =>
+      bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
+    isSnapshotDue: (state: State) =>
+      bytesSinceSnapshot >=
+        jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
+      diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+  }
 }
 
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */

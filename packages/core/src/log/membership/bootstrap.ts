@@ -82,7 +82,7 @@ export interface Bootstrap {
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { initialize, raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
+  const { raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
   const startedMs = nowMs()
@@ -141,18 +141,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
     }
     if (isLeaving()) return undefined
-    const mismatch = mismatchWarning(options, replies, joinableLog)
-    if (mismatch !== undefined) return yield* warn(mismatch)
-    if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
-    // Compare the names that the nodes report, because one node can have several addresses.
-    const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
-    if (unreachable.length > 0)
-      return yield* warn(
-        isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable)
-      )
-    const withLog = replies.find(({ log }) => log !== undefined)
-    if (withLog !== undefined) return yield* warn(unjoinableWarning(withLog))
-    yield* isBootstrapNode ? createCloud(options, random, replies) : warn(noCloudWarning)
+    yield* joinOrCreateCloud(options, random, warn, result, joinableLog)
   })
 
   const run = Effect.gen(function* () {
@@ -193,6 +182,29 @@ const isMemberWithLeader = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.hasLeader === true &&
   raftNode.view.leader !== undefined &&
   membersOf(raftNode).includes(id)
+
+/** For a node without a log: joins `joinableLog`, creates the cloud, or warns why it can do neither yet. */
+const joinOrCreateCloud = Effect.fnUntraced(function* (
+  options: Options,
+  random: typeof SecureRandom.SecureRandom.Service,
+  warn: (message: string) => Effect.Effect<void>,
+  { replies, unreachable }: PollResult,
+  joinableLog: LogId | undefined
+) {
+  const { id, initialize } = options
+  const mismatch = mismatchWarning(options, replies, joinableLog)
+  if (mismatch !== undefined) return yield* warn(mismatch)
+  if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
+  // Compare the names that the nodes report, because one node can have several addresses.
+  const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
+  if (unreachable.length > 0)
+    return yield* warn(
+      isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable)
+    )
+  const withLog = replies.find(({ log }) => log !== undefined)
+  if (withLog !== undefined) return yield* warn(unjoinableWarning(withLog))
+  yield* isBootstrapNode ? createCloud(options, random, replies) : warn(noCloudWarning)
+})
 
 const createCloud = Effect.fnUntraced(function* (
   { initialize, cluster, id, initial, votersMax }: Options,

@@ -164,10 +164,8 @@ const announceLeaving = (
 ): Effect.Effect<void> =>
   Effect.flatMap(transport.addresses, (otherAddresses) => {
     const isFullMesh = otherAddresses.length + 1 <= fullMeshMax
-    const mayBeConnected = (address: string) =>
-      transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
     return Effect.forEach(
-      otherAddresses.filter((address) => isFullMesh || mayBeConnected(address)),
+      otherAddresses.filter((address) => isFullMesh || mayBeConnected(transport, address)),
       (address) =>
         callAt(transport, address)(JoinLog, { cluster, id, durability, leaves: isLeaving }).pipe(
           Effect.timeoutOption(notifyTimeout),
@@ -176,6 +174,9 @@ const announceLeaving = (
       { concurrency: "unbounded", discard: true }
     )
   })
+
+const mayBeConnected = (transport: RaftTransport["Service"], address: string) =>
+  transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
 
 const sendLeaveRequest = ({
   cluster,

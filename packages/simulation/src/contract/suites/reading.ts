@@ -74,6 +74,10 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     )
     assert(setTime === undefined || times.at(-1)! >= 100_000, "timestamps come from the clock")
   }),
+  rejectedEntryTest(open)
+]
+
+const rejectedEntryTest = <R>(open: Engine<R>["open"]): ContractTest<R> =>
   contractTest("[RL9] a rejected entry never appears", function* () {
     const { leader, other } = yield* open({ retainedMaxBytes: 8192 })
     const tooLarge = yield* Effect.flip(
@@ -90,4 +94,3 @@ export const readTests = <R>({ open, setTime }: Engine<R>): ReadonlyArray<Contra
     const storedCommands = deduplicate(textsOf(yield* read(leader, 1, yield* barrier(leader))))
     assertEqual(storedCommands.length, acknowledgedCount, "the log holds only acknowledged entries")
   })
-]
