@@ -58,7 +58,7 @@ export class Snapshots {
     const configuration = configurations.at(index)
     if (entry === undefined || configuration === undefined) return undefined
     // Raft's current snapshot may be replaced by a placeholder, so remember it if it is a written one.
-    this.#lastWritten = this.latest
+    this.#lastWritten = this.latestWritten
     const keepFrom = index + 1
     // Prefer a written snapshot if it covers the compacted entries.
     if (this.#lastWritten !== undefined && this.#lastWritten.index >= index)
