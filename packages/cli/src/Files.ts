@@ -98,8 +98,9 @@ export const writeTo = Effect.fnUntraced(function* <A, E, R>(
     return yield* failCommand(
       `${file} is not a regular file; name a file, or - for standard output`
     )
-  if (existing && !mayOverwrite)
-    return yield* failCommand(`${file} exists; choose another name, or overwrite it with --force`)
+  const failAsExisting = () =>
+    failCommand(`${file} exists; choose another name, or overwrite it with --force`)
+  if (existing && !mayOverwrite) return yield* failAsExisting()
 
   // If `file` is a symbolic link, replaces its target and keeps the link.
   const target = existing ? yield* attempt(() => realpath(file)) : file
@@ -108,6 +109,8 @@ export const writeTo = Effect.fnUntraced(function* <A, E, R>(
   const handle = yield* openScoped(tempFile, "wx")
   const result = yield* use((data) => attempt(() => handle.appendFile(data)))
   yield* attempt(() => handle.sync())
+  // The file may have appeared meanwhile. `link` would check atomically, but some file systems lack it.
+  if (!mayOverwrite && (yield* statOf(file))) return yield* failAsExisting()
   yield* attempt(() => rename(tempFile, target))
   // Makes the rename durable. Windows cannot sync a folder.
   yield* Effect.ignore(

@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { newFolder } from "../../node/test/peer/cloud.ts"
 import { distri } from "../src/Distri.ts"
+import * as Files from "../src/Files.ts"
 import { screen } from "../src/Status.ts"
 import { commands, startNode } from "./inProcess.ts"
 
@@ -225,5 +226,17 @@ it.live("[CM3] [BK2] [BK7] backs up, restores in both ways, and recovers from a 
       yield* offline.text(`recover ${file} --force --from ${data}-old --from ${data}`),
       /copy of \S+data: 2 documents[^]*may be missing/
     )
+  })
+)
+
+it.live("[CM3] keeps a file that appears while one of the same name is being written", () =>
+  Effect.gen(function* () {
+    const folder = yield* newFolder
+    const file = `${folder}/shop.backup`
+    const fast = Files.writeTo(file, false, (write) => write("fast"))
+    const slow = Files.writeTo(file, false, (write) => Effect.andThen(write("slow"), fast))
+    assert.include((yield* Effect.flip(slow)).issue, "--force")
+    assert.strictEqual(fs.readFileSync(file, "utf8"), "fast")
+    assert.deepStrictEqual(fs.readdirSync(folder), ["shop.backup"])
   })
 )
