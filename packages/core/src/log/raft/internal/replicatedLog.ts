@@ -236,9 +236,12 @@ export const makeLocal = (options: LocalOptions): Log => {
     forget: (through) => options.raftNode()?.compactInMemory(through),
     wanted: snapshotNeeded.await,
     full: compactionNeeded.await,
-    members: Stream.unfold(undefined, () =>
+    members: Stream.unfold(true, (isFirst) =>
       withNode((raftNode) =>
-        Effect.map(raftNode.committed.changed, () => [membership(raftNode), undefined] as const)
+        Effect.map(
+          isFirst ? Effect.void : raftNode.committed.changed,
+          () => [membership(raftNode), false] as const
+        )
       )
     ),
     leads: Effect.sync(() => options.raftNode()?.isLeader ?? false)
