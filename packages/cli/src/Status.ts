@@ -32,7 +32,7 @@ const commonColumns: Columns<NodeStatus> = {
 const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
-  const isLogExternal = replied.length > 0 && replied.every(Stats.hasEngine)
+  const isLogExternal = replied.length > 0 && replied.every(Stats.usesExternalEngine)
   const voterNoun = isLogExternal ? "engine server" : "voter"
   const outage = isLogExternal
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."

@@ -26,7 +26,8 @@ export const Extension = Context.Reference<Layer.Layer<never, never, ProvidedByN
 
 /**
  * Defers building `layer` to the node. Provide the result only to `CloudNode.layer`, because the outputs
- * of `layer` exist only inside the node.
+ * of `layer` exist only inside the node: the result's type declares them, so that it satisfies the
+ * requirements of `CloudNode.layer`, but at run time it provides only `Extension`.
  *
  * @category layers
  */
@@ -38,4 +39,4 @@ export const buildInNode = <A, R>(
     Effect.map(Effect.context<R>(), (outerContext) =>
       Layer.provide(layer, Layer.succeedContext(outerContext))
     )
-  ) as never // The declared type claims `A`, although this layer provides only `Extension`.
+  ) as never

@@ -85,7 +85,8 @@ export class Stats extends Schema.Class<Stats>("Stats")({
  *
  * @category getters
  */
-export const hasEngine = ({ term, voters }: Stats): boolean => term > 0 && voters.length === 0
+export const usesExternalEngine = ({ term, voters }: Stats): boolean =>
+  term > 0 && voters.length === 0
 
 /**
  * `Stats` with more fields. They are separate because earlier releases reject a changed `Stats` schema.
@@ -179,7 +180,7 @@ export const render = (stats: Stats): string => {
 const describeVoters = (stats: Stats): string => {
   const faultTolerance = describeFaultTolerance(stats.survives)
   if (stats.voters.length > 0) return `${stats.voters.length}, ${faultTolerance}`
-  const reason = hasEngine(stats)
+  const reason = usesExternalEngine(stats)
     ? `the log is on the servers of an engine, ${faultTolerance}`
     : "the node has found no cloud yet, and logs the seeds that did not answer"
   return `none: ${reason}`
@@ -191,3 +192,6 @@ const describeFaultTolerance = (survives: number): string =>
     : survives === 0
       ? "none of them may be lost"
       : `${survives} of them may be lost`
+
+/** @deprecated Use `usesExternalEngine`. */
+export const hasEngine = usesExternalEngine

@@ -28,7 +28,7 @@ import {
   type BodyCodec,
   bodyCodecsOf,
   reasonMaxLength,
-  RpcFailure
+  WrappedRpcError
 } from "./internal/serverCodecs.ts"
 import * as StreamHandler from "./internal/streamHandler.ts"
 import * as Parts from "./codec/Parts.ts"
@@ -38,8 +38,10 @@ import type * as Service from "./Service.ts"
 import { optionsOf, type ServiceOptions } from "./Service.ts"
 import * as Shape from "./codec/Shape.ts"
 
-/** A handler that forwards requests fails with `RpcFailure` to pass on an `RpcError`. @category errors */
-export { RpcFailure }
+/** A handler that forwards requests fails with `WrappedRpcError` to pass on an `RpcError`. @category errors */
+export { WrappedRpcError }
+/** @deprecated Use `WrappedRpcError`. */
+export { WrappedRpcError as RpcFailure }
 
 /**
  * How a request ended. For a `failure`, `error` is the typed error that `body` encodes. A refusal has a
@@ -288,7 +290,7 @@ const makeEncoders = (
     const typedFailure = exit.cause.reasons.find(Cause.isFailReason)
     if (typedFailure === undefined) return onUnexpected(exit.cause)
     const { error } = typedFailure
-    if (error instanceof RpcFailure) return Exit.succeed(refusalResponse(error.error))
+    if (error instanceof WrappedRpcError) return Exit.succeed(refusalResponse(error.error))
     return Effect.matchCauseEffect(
       Effect.mapError(codec.failure(error), toSchemaViolation(name, "error", error)),
       {

@@ -64,13 +64,23 @@ export class SimFile {
   }
 
   /** Simulates a failed `sync`: the sectors stay cached, but count as clean, so the next sync skips them. */
-  loseWaiting(): void {
+  failSync(): void {
     this.markAllClean()
   }
 
-  /** Simulates a failed `syncWrite`: like `loseWaiting`, for the sectors of one write. */
-  loseWrite(offset: number, length: number): void {
+  /** Simulates a failed `syncWrite`: like `failSync`, for the sectors of one write. */
+  failSyncWrite(offset: number, length: number): void {
     this.markClean(offset, length)
+  }
+
+  /** @deprecated Use `failSync`. */
+  loseWaiting(): void {
+    this.failSync()
+  }
+
+  /** @deprecated Use `failSyncWrite`. */
+  loseWrite(offset: number, length: number): void {
+    this.failSyncWrite(offset, length)
   }
 
   /**

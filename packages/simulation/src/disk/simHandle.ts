@@ -36,7 +36,7 @@ export const open = (
     writeAt,
     sync: syncWithHooks(
       () => file.sync(),
-      () => file.loseWaiting()
+      () => file.failSync()
     ),
     // `DiskHooks` see two operations, so that a crash can happen between the write and the sync.
     writeDurably: (offset, bytes) =>
@@ -44,7 +44,7 @@ export const open = (
         writeAt(offset, bytes),
         syncWithHooks(
           () => file.syncWrite(offset, bytes.length),
-          () => file.loseWrite(offset, bytes.length)
+          () => file.failSyncWrite(offset, bytes.length)
         )
       )
   }

@@ -55,7 +55,7 @@ export class LiveView {
       if (this.sorted.size <= this.capacity) return
       const last = Tree.get(this.sorted, OrderKey.last(this.sorted))!
       this.remove(idOf(last.document))
-      this.truncate()
+      this.markHasMore()
     })
   }
 
@@ -68,11 +68,16 @@ export class LiveView {
   }
 
   /**
-   * Records that more matches follow the last document, which becomes the boundary. Removes nothing. The view
-   * must not be empty.
+   * Records that more matches follow the last document, which becomes the boundary. The view must
+   * not be empty.
    */
-  truncate(): void {
+  markHasMore(): void {
     this.boundary = OrderKey.last(this.sorted)
+  }
+
+  /** @deprecated Use `markHasMore`. */
+  truncate(): void {
+    this.markHasMore()
   }
 
   /** The first `count` matches, or all if there are fewer. Undefined if the view is exhausted. */

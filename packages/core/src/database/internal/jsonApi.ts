@@ -1,6 +1,6 @@
 /**
- * Decodes requests and encodes replies for database calls by name (`sendData`). The data is JSON, and the
- * first parameter is usually the collection. Decoders fail with a message for the caller.
+ * Decodes requests and encodes replies for database calls by bytes (`Client.sendData`). The data is JSON, and
+ * the first parameter is usually the collection. Decoders fail with a message for the caller.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

@@ -151,8 +151,7 @@ const fill = Effect.fnUntraced(function* <E>(
     const nextPage = { consistency: "session", cursor: page.next, limit: view.freeSlots } as const
     page = yield* source.read(query, { ...options, ...nextPage })
   }
-  // `truncate` removes nothing: it records that more matches follow the view's last document.
-  if (page.next !== undefined) view.truncate()
+  if (page.next !== undefined) view.markHasMore()
   return [firstPageVersion, page.version] as const
 })
 

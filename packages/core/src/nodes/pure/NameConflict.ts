@@ -4,7 +4,7 @@ import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 /** The lease on a name: a process that is silent for this long loses it. */
 export const silentAfterMs = 10_000
 
-/** `incarnation` is the start time of the process. */
+/** `incarnation` is the start time of the process here, unlike the incarnation in a member's id. */
 type Process = Pick<UpdateInfo, "address" | "incarnation" | "state">
 
 export const isSame = (one: Process, other: Process): boolean =>

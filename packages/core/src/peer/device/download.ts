@@ -39,14 +39,14 @@ interface Download {
   readonly connections: Connections
 }
 
-/** Returns the encrypted `file`, and as `path` the network route over which it arrived. */
+/** Returns the encrypted `file`, and the network `path` over which it arrived. */
 export const download = Effect.fnUntraced(function* (
   { cache, connections, signed, terms }: Download,
   { onProgress }: AccessOptions
 ) {
   const { bytes: total, name, owner } = terms
   /** Stays `local` if the partial file is already complete. */
-  let route: Viewed["path"] = "local"
+  let path: Viewed["path"] = "local"
 
   /** Fails with `TransferFailed` if a retry on a new connection may help. */
   const appendOverOneConnection = Effect.fnUntraced(function* (
@@ -54,7 +54,7 @@ export const download = Effect.fnUntraced(function* (
     from: number
   ) {
     const peerConnection = yield* connections.get(owner)
-    route = peerConnection.path
+    path = peerConnection.path
     const report = (received: number) =>
       onProgress?.({ received, total, path: peerConnection.path })
     report(from)
@@ -84,7 +84,7 @@ export const download = Effect.fnUntraced(function* (
       if (emptyAttempts === emptyAttemptsMax)
         return yield* new PeerUnreachable({
           peer: failure.peer,
-          tried: [{ way: route, why: failure.reason }]
+          tried: [{ way: path, why: failure.reason }]
         })
     }
   })
@@ -96,7 +96,7 @@ export const download = Effect.fnUntraced(function* (
   )
   // On a wrong hash, `cache.fill` discards the file and returns undefined. The second try starts at byte 0.
   const file = (yield* tryDownload) ?? (yield* tryDownload)
-  return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path: route }
+  return file === undefined ? yield* new ContentDamaged({ resource: name }) : { file, path }
 })
 
 /** Streams the rest of the file in order, and adapts the chunk size to the speed of the link. */

@@ -24,17 +24,17 @@ export interface BodyCodec {
   readonly decode: (
     body: Uint8Array,
     params: ReadonlyArray<string>
-  ) => Effect.Effect<unknown, RpcFailure>
+  ) => Effect.Effect<unknown, WrappedRpcError>
   /** `success` and `failure` encode the handler's result and its typed error. */
   readonly success: (value: unknown) => Effect.Effect<Uint8Array, unknown>
   readonly failure: (error: unknown) => Effect.Effect<Uint8Array, unknown>
   /** `input` and `output` handle the items of the service's streams, if it has any. */
-  readonly input: Decoder<RpcFailure> | undefined
+  readonly input: Decoder<WrappedRpcError> | undefined
   readonly output: Encoder<unknown> | undefined
 }
 
 /** Wraps an `RpcError` to distinguish it from the handler's own typed errors. */
-export class RpcFailure {
+export class WrappedRpcError {
   readonly error: RpcError
   constructor(error: RpcError) {
     this.error = error
@@ -73,7 +73,9 @@ const hasMisplacedStream = (service: Service.Any): boolean => {
 }
 
 const invalidPayload = ({ _tag: service }: Service.Any, issue: string) =>
-  new RpcFailure(new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) }))
+  new WrappedRpcError(
+    new JsonCodec.InvalidPayload({ service, issue: issue.slice(0, reasonMaxLength) })
+  )
 
 const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
   const { failure, input, output, payload, success } = codecsByMode[mode](service)
@@ -86,7 +88,7 @@ const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
       return Effect.mapError(decoded, (error) => {
         if (error._tag !== "ValueMismatch") return invalidPayload(service, error.message)
         const { path, readerType: node, writerType: caller } = error
-        return new RpcFailure(schemaMismatch(service._tag, { path, caller, node }, started))
+        return new WrappedRpcError(schemaMismatch(service._tag, { path, caller, node }, started))
       })
     }
   return {

@@ -7,12 +7,12 @@ import type { Duplex, Encoder } from "../Duplex.ts"
 import * as Parts from "../codec/Parts.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
-import { type BodyCodec, RpcFailure } from "./serverCodecs.ts"
+import { type BodyCodec, WrappedRpcError } from "./serverCodecs.ts"
 
 /** The node's end of a streaming call. */
 export interface ServerStream {
   /** Tells the caller that the handler is starting, and returns the channel for the stream's items. */
-  readonly open: Effect.Effect<Duplex<RpcFailure>>
+  readonly open: Effect.Effect<Duplex<WrappedRpcError>>
   /** Waits until the node begins to drain. */
   readonly draining: Effect.Effect<Draining>
 }
@@ -38,8 +38,8 @@ export const run = Effect.fnUntraced(function* (
 ) {
   const duplex = yield* open
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
-  const inputFailure = yield* Deferred.make<never, RpcFailure>()
-  const interruptHandler = (failure: RpcFailure) =>
+  const inputFailure = yield* Deferred.make<never, WrappedRpcError>()
+  const interruptHandler = (failure: WrappedRpcError) =>
     Effect.andThen(Deferred.fail(inputFailure, failure), Effect.never)
   const incoming =
     decoder &&
@@ -56,10 +56,14 @@ export const run = Effect.fnUntraced(function* (
   const runHandler = Effect.gen(function* () {
     const result = yield* handle(payload)
     if (encoder === undefined) return result
-    return yield* duplex.write(streamOf(service, result), encoder, (error) => new RpcFailure(error))
+    return yield* duplex.write(
+      streamOf(service, result),
+      encoder,
+      (error) => new WrappedRpcError(error)
+    )
   })
   const failAfterDrain = Effect.gen(function* () {
-    const failure = new RpcFailure(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
+    const failure = new WrappedRpcError(yield* Effect.tap(draining, Effect.sleep(drainGracePeriod)))
     if (decoder !== undefined) {
       // Interrupt the handler at its next read, so that the caller learns how many items were processed.
       duplex.abort(Effect.fail(failure))

@@ -1,5 +1,5 @@
 /** Derives the dashboard's health summary: whether writes work, and the cause and remedy of any problem. */
-import { hasEngine, type Stats } from "@distri/core/cloud/Stats"
+import { usesExternalEngine, type Stats } from "@distri/core/cloud/Stats"
 import { duration, list, number } from "../../page/format.ts"
 import type { Level, Verdict } from "../api.ts"
 import { isSilent, limits, type TrackedNode } from "./nodes.ts"
@@ -38,7 +38,9 @@ export const verdictOf = (facts: Facts): Verdict => {
       `Start the nodes, or check the network: ${error ?? "no node is known"}`
     )
   // Whether other servers, such as NATS JetStream, keep the log.
-  const isLogExternal = nodes.some(({ lastReply }) => lastReply && hasEngine(lastReply.stats))
+  const isLogExternal = nodes.some(
+    ({ lastReply }) => lastReply && usesExternalEngine(lastReply.stats)
+  )
   if (leader === undefined)
     return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
   if (divergentNodes.length > 0)

@@ -1,6 +1,7 @@
 /**
- * Lists the invariants that are checked after events, RA1 to RA16. If an event violates several, the first in
- * this list is reported. RA17 is checked by repeating a run, and RA18 by `../liveness.ts`.
+ * Lists the invariants that are checked after events, RA1 to RA16; the last two are the halves of RA16. If an
+ * event violates several, the first in this list is reported. RA17 is checked by repeating a run, and RA18 by
+ * `../liveness.ts`.
  */
 import type { Invariant } from "../Invariant.ts"
 import { atomicBatches } from "./atomicBatches.ts"
