@@ -112,6 +112,24 @@ it.effect.each([
   })
 )
 
+it.effect("the leader relays if the only other node has failed to", () =>
+  story(
+    function* () {
+      yield* Effect.sleep("8 seconds")
+      const ana = yield* serving("ana")
+      const ben = yield* join("ben")
+      const relayFor = (session: string, avoid?: Address.Address) =>
+        Effect.map(
+          ben.cloud(ConnectPeer, { session: session.repeat(32), to: ana.id, addresses: [], avoid }),
+          ({ answer }) => answer!.relay
+        )
+      const first = yield* relayFor("a")
+      assert.notStrictEqual(yield* relayFor("b", first), first)
+    },
+    { nodes: 2 }
+  )
+)
+
 it.effect("the leader is not asked to relay while another node is ready", () =>
   story(
     function* () {

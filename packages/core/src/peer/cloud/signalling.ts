@@ -78,13 +78,13 @@ export const answerPeer = Effect.fnUntraced(function* ({
 }, handleDatabaseErrors)
 
 /**
- * Picks the node that forwards frames if the peers cannot dial each other. Avoids `failedRelay`, and
- * avoids the leader even more, because relaying would take time from its work on the log.
+ * Picks the node that forwards frames if the peers cannot dial each other. Avoids the leader, because
+ * relaying would take time from its work on the log, and avoids `failedRelay` even more.
  */
 const chooseRelay = Effect.fnUntraced(function* (failedRelay: Address.Address | undefined) {
   const nodeViews = yield* SubscriptionRef.get((yield* NodeTable).nodes)
   const rankOf = ({ info }: NodeView) =>
-    info.role === "leader" ? 2 : info.address === failedRelay ? 1 : 0
+    info.address === failedRelay ? 2 : info.role === "leader" ? 1 : 0
   const best = (yield* Random.shuffle(nodeViews.values()))
     .filter(({ info, status }) => status === "up" && info.state === "ready")
     .filter(({ info }) => info.services.some(({ name }) => name === ConnectPeer._tag))
