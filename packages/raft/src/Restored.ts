@@ -26,7 +26,7 @@ export interface Restored {
  * @category constructors
  * @since 0.1.0
  */
-export const founding = (configuration: Configuration): Restored => ({
+export const bootstrapState = (configuration: Configuration): Restored => ({
   hardState: { term: 1, vote: undefined, commit: 1 },
   snapshot: snapshotAt(1, configuration),
   entries: []
@@ -49,3 +49,6 @@ export const joining: Restored = {
 function snapshotAt(index: 0 | 1, configuration: Configuration): SnapshotMeta {
   return { index, term: index, time: 0, configuration, reference: "", bytes: 0, digest: "" }
 }
+
+/** @deprecated Use `bootstrapState`. */
+export const founding = bootstrapState

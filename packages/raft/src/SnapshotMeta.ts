@@ -4,7 +4,7 @@ import type { Configuration } from "./membership/Configuration.ts"
 
 /**
  * Describes a snapshot, which replaces the log up to `index`. A new cloud starts with a snapshot of an empty
- * application state at index 1 and term 1 (`founding` in `Restored.ts`).
+ * application state at index 1 and term 1 (`bootstrapState` in `Restored.ts`).
  *
  * @category models
  * @since 0.1.0

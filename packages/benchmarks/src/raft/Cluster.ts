@@ -29,7 +29,7 @@ export class Cluster {
   }: ClusterOptions) {
     // An id is `name/incarnation`.
     const ids = Array.from({ length: nodeCount }, (_, index) => `n${index + 1}/1`)
-    const initialState = Raft.founding(withVoters(ids))
+    const initialState = Raft.bootstrapState(withVoters(ids))
     for (const id of ids) this.#nodes.set(id, Raft.make({ ...Raft.defaults, id }, initialState))
     this.#unreachableIds = new Set(ids.slice(nodeCount - unreachableFollowers))
     this.#retainedEntries = retainedEntries

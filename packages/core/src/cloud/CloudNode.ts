@@ -201,7 +201,8 @@ export class CloudNode extends Context.Service<
   /**
    * Runs a node until the scope closes, then drains it. The node is ready once the layer is built. Building
    * waits until the node has caught up and, if it is to be a voter, has its vote. The wait ends early if all
-   * other known nodes refuse connections for 2 s, or with a warning after one minute.
+   * other known nodes refuse connections for 2 s, or with a warning after one minute. The node is then ready
+   * too, but its database may be unavailable until it has joined.
    *
    * `group`: the services to offer besides the built-in ones. Requires a handler for each.
    */

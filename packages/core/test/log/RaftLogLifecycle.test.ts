@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { Snap } from "@distri/raft/Message"
-import { founding, joining } from "@distri/raft/Restored"
+import { bootstrapState, joining } from "@distri/raft/Restored"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Deferred from "effect/Deferred"
@@ -34,7 +34,7 @@ it.effect("[LM20] abandoning a log stops its downloads and its RaftNode", () =>
     yield* Deferred.await(interrupted)
     raftNode.enqueue({
       _tag: "Received",
-      message: { ...offer, snapshot: founding(voters).snapshot }
+      message: { ...offer, snapshot: bootstrapState(voters).snapshot }
     })
     yield* settle
     assert.isTrue(raftNode.isEmpty)
@@ -45,7 +45,7 @@ it.effect("[LI29] releases the stored entries once Raft has taken them over", ()
   Effect.gen(function* () {
     const storage = yield* LogStorage
     const entries = [entry(2, "a")]
-    const restored = { ...founding(withVoters([`a/${storage.incarnation}`])), entries }
+    const restored = { ...bootstrapState(withVoters([`a/${storage.incarnation}`])), entries }
     const context = yield* Layer.build(RaftLog.layer({ cluster, node: "a" })).pipe(
       Effect.provideService(LogStorage, {
         ...storage,
@@ -68,7 +68,7 @@ it.effect("[LM15] a snapshot is not downloaded if it is from an old term or alre
     const raftNode = state.raftNode!
     raftNode.enqueue({
       _tag: "Received",
-      message: { ...offer, snapshot: founding(voters).snapshot }
+      message: { ...offer, snapshot: bootstrapState(voters).snapshot }
     })
     yield* settle
     assert.deepInclude(raftNode.view, { term: 2 })
@@ -88,7 +88,7 @@ it.effect("[LM19] after a log is abandoned, `begun` waits for the next RaftNode"
     yield* start(old, joining)
     yield* abandon
     assert.isFalse(yield* Deferred.isDone(state.started))
-    yield* start(next, founding(voters))
+    yield* start(next, bootstrapState(voters))
     yield* Deferred.await(state.started)
     yield* settle
     assert.strictEqual(state.raftNode?.log, next)
@@ -104,7 +104,7 @@ it.effect("[LM20] a log with local data is not abandoned", () =>
     state.raftNode!.markHasReplicaData()
     assert.isFalse(yield* abandon)
     assert.strictEqual(state.raftNode?.log, old)
-    yield* start(next, founding(voters))
+    yield* start(next, bootstrapState(voters))
     assert.isFalse(yield* abandon)
     assert.strictEqual(state.raftNode?.log, next)
   }).pipe(provided)
@@ -114,7 +114,7 @@ it.effect("[RA7] a sole voter whose log has a leader elsewhere reports an outdat
   Effect.gen(function* () {
     const { start } = yield* make
     const halt = yield* Halt
-    const { snapshot } = founding(voters)
+    const { snapshot } = bootstrapState(voters)
     yield* start(old, { ...joining, snapshot: { ...snapshot, index: 5 } })
     const exit = yield* Effect.exit(halt.stopped)
     assert.include(String(exit), "is an older copy: it lacks 4 entries")
@@ -134,7 +134,7 @@ const offer: Snap = {
   from: "b/1",
   to: "a/1",
   term: 2,
-  snapshot: { ...founding(voters).snapshot, index: 9, reference: "9-b", bytes: 1 }
+  snapshot: { ...bootstrapState(voters).snapshot, index: 9, reference: "9-b", bytes: 1 }
 }
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 50 })

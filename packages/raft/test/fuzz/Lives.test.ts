@@ -3,14 +3,17 @@ import { withVoters } from "../../src/membership/Configuration.ts"
 import type { Message } from "../../src/Message.ts"
 import { step, take } from "../../src/Raft.ts"
 import { defaults } from "../../src/RaftConfig.ts"
-import { founding } from "../../src/Restored.ts"
+import { bootstrapState } from "../../src/Restored.ts"
 import { Node } from "./Node.ts"
 
 const random = () => 0
 const voters = ["a/1", "b/1", "c/1"]
 
 const nodeOf = (id: string) =>
-  new Node({ ...defaults, id, preVote: false, checkQuorum: false }, founding(withVoters(voters)))
+  new Node(
+    { ...defaults, id, preVote: false, checkQuorum: false },
+    bootstrapState(withVoters(voters))
+  )
 
 /** Returns the messages that are sent immediately. Those in `afterPersist` wait for the disk. */
 const taken = (node: Node): ReadonlyArray<Message> => {

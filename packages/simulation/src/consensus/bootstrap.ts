@@ -1,6 +1,6 @@
 /** Builds the state from which the initial voters of a simulated cluster start. */
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { founding as bootstrapState, type Restored } from "@distri/raft/Restored"
+import { bootstrapState, type Restored } from "@distri/raft/Restored"
 
 /** The initial disk contents: an empty snapshot at `index`, with `voterCount` voters in its configuration. */
 export const initialVoterState = (voterCount: number, index: number): Restored => {

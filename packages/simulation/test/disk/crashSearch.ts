@@ -5,7 +5,7 @@
  */
 import { Disk } from "@distri/core/log/storage/Disk"
 import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
-import { founding } from "@distri/raft/Restored"
+import { bootstrapState } from "@distri/raft/Restored"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Cause from "effect/Cause"
@@ -157,7 +157,7 @@ class Machine {
     const { work } = this.random
     const [now] = this.candidates
     if (now === undefined) {
-      const restored = founding(withVoters(voters))
+      const restored = bootstrapState(withVoters(voters))
       return yield* this.attempt(Expected.begun(restored), storage.begin(logId, restored))
     }
     const last = Expected.lastOf(now)

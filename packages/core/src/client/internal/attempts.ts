@@ -167,7 +167,7 @@ export class Call<A, E> implements Request, Expirable {
   }
 
   #attempt({ ticket, connection }: Selection): void {
-    if (this.#isDone) return ticket?.done(cancelledOutcome)
+    if (this.#isDone) return ticket?.done(unmeasuredOutcome)
     this.#placementTicket = ticket
     const { request, payload, codec } = this.#params.spec
     // `request` is already encoded in the compact format. If the node does not accept that, encode it again.
@@ -271,9 +271,8 @@ export class Call<A, E> implements Request, Expirable {
       return this.#retryOrFail(failure)
     }
     const isHandlerFailure = failure._tag === "ServiceFailed"
-    ticket?.done({
-      _tag: isHandlerFailure || failure._tag === "DeadlineExceeded" ? "Failed" : "Refused"
-    })
+    const isNodeAtFault = isHandlerFailure || failure._tag === "DeadlineExceeded"
+    ticket?.done(isNodeAtFault ? penalizedOutcome : unmeasuredOutcome)
     this.#end(Effect.fail(isHandlerFailure ? failure : (this.#unknownOutcome ?? failure)))
   }
 
@@ -323,7 +322,7 @@ export class Call<A, E> implements Request, Expirable {
   #cancelAttempt(): void {
     this.#connection?.cancel(this.#requestId)
     this.#connection = undefined
-    this.#placementTicket?.done(cancelledOutcome)
+    this.#placementTicket?.done(unmeasuredOutcome)
     this.#fiber?.interruptUnsafe()
   }
 
@@ -361,11 +360,13 @@ export class Call<A, E> implements Request, Expirable {
   }
 }
 
+// The outcomes that only Placement gets, because they end the call. It records the node's latency, a penalty,
+// or nothing.
 const answeredOutcome = { _tag: "Answered" } as const
-/** To Placement, `Refused` also means cancelled: it records no latency. */
-const cancelledOutcome = { _tag: "Refused" } as const
+const penalizedOutcome = { _tag: "Failed" } as const
+const unmeasuredOutcome = { _tag: "Refused" } as const
 
-/** The failure of one attempt. `RetryPolicy` decides by `outcome` whether the call is retried. */
+/** The failure of one attempt. `RetryPolicy` defines the outcomes, and decides by them whether to retry. */
 export class AttemptFailed<O extends RetryPolicy.Outcome = RetryPolicy.Outcome> {
   readonly node: NodeId | undefined
   readonly outcome: O

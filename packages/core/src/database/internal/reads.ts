@@ -84,6 +84,7 @@ export const make = Effect.fnUntraced(function* (
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
     const { found, next } = page
+    // A watch continues from a snapshot's version, and must detect that the log was replaced since.
     const log = mode === "snapshot" ? logId() : undefined
     const versionAndLog = { version: state.index, ...(log !== undefined && { log }) }
     if (next === undefined) {

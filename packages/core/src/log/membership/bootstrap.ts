@@ -11,7 +11,7 @@
  * later. A member polls while it has no leader, to detect that the other nodes are gone.
  */
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { founding, joining, type Restored } from "@distri/raft/Restored"
+import { bootstrapState, joining, type Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -215,7 +215,7 @@ const createCloud = Effect.fnUntraced(function* (
   const voterCount = voterCountFor(others.length + 1, votersMax)
   const otherIds = others.map((other) => other.id).toSorted()
   const voters = [id, ...otherIds.slice(0, voterCount - 1)]
-  const emptyState = founding(withVoters(voters))
+  const emptyState = bootstrapState(withVoters(voters))
   yield* initialize(logId, initial ? yield* install(initial, emptyState) : emptyState)
   if (initial !== undefined)
     yield* Effect.logInfo(`restored the backup of version ${initial.index}, digest ${initial.id}`)

@@ -168,6 +168,7 @@ export class RequestTable {
 
   #startHandler(id: number, entry: Entry): void {
     const { caller, deadlineMs, endpoint, head } = entry
+    // `seen` is the highest database version that the caller has seen, and `log` the log id of that version.
     const { idempotencyKey, log, seen } = head
     const startedMs = Admission.startedMs(this.#options.state, id)
     const context = { ...scopeIdempotencyKey(caller, idempotencyKey), seen, log, deadlineMs }
@@ -359,7 +360,7 @@ export const makeAdmit = (options: {
     return endpoint !== undefined && denialReasonFor(endpoint, caller) === undefined
   }
   const admit: Admit = (caller, head, respond, open) => {
-    const { fingerprint: callerFingerprint, mode, service } = head.target
+    const { mode, service } = head.target
     const endpoint = endpoints.get(service)
     if (endpoint === undefined) {
       const names = advertisedEndpoints(endpoints)
@@ -370,9 +371,7 @@ export const makeAdmit = (options: {
     }
     const reason = denialReasonFor(endpoint, caller)
     if (reason !== undefined) return refuse(new NotAuthorized({ service, reason }))
-    // If a call is untyped or in the tolerant encoding, the schemas may differ. In place of the fingerprint,
-    // such a call sends its `streamKind`, which says which directions are streams.
-    if (callerFingerprint !== endpoint.fingerprint && callerFingerprint !== endpoint.streamKind) {
+    if (!isCompatible(head.target, endpoint)) {
       const result = refuse(mismatchError(endpoint, head.target))
       // With the shape, a caller that used the compact encoding can fall back to the tolerant one.
       return mode === "compact" ? { ...result, body: endpoint.shape() } : result
@@ -398,6 +397,13 @@ export const makeAdmit = (options: {
   }
   return { admit, mayCall }
 }
+
+/**
+ * In the modes `typed` (JSON) and `compact`, both sides need the same schemas, and so the same fingerprint. In
+ * the other modes, a call sends its `streamKind` in that field instead: undefined if it has no stream.
+ */
+const isCompatible = ({ fingerprint }: Target, endpoint: Endpoint): boolean =>
+  fingerprint === endpoint.fingerprint || fingerprint === endpoint.streamKind
 
 /** The caller reads this error, so `ours` is the caller's side. */
 const mismatchError = (

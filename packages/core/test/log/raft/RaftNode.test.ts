@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { App, Message, VoteResp } from "@distri/raft/Message"
-import { founding } from "@distri/raft/Restored"
+import { bootstrapState } from "@distri/raft/Restored"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scheduler from "effect/Scheduler"
@@ -134,7 +134,7 @@ const make = Effect.fnUntraced(function* (
   const raftNode = new RaftNode({
     id: "a/1",
     log: "log",
-    restored: founding(withVoters(["a/1", "b/1"])),
+    restored: bootstrapState(withVoters(["a/1", "b/1"])),
     storage: {
       durability,
       isFull: () => false,

@@ -4,7 +4,7 @@ import type { HardState } from "@distri/raft/HardState"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import type { Batch } from "@distri/raft/Output"
-import { founding, type Restored } from "@distri/raft/Restored"
+import { bootstrapState, type Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import type { LogStorage, StoredSnapshot } from "../../../src/log/storage/LogStorage.ts"
 
@@ -45,7 +45,7 @@ export const appending = (first: number, ...data: ReadonlyArray<string>): Batch 
 
 /** The initial state of a log with these voters, including this node. */
 export const foundedBy = (incarnation: IncarnationId, ...others: ReadonlyArray<string>): Restored =>
-  founding(withVoters([incarnation, ...others]))
+  bootstrapState(withVoters([incarnation, ...others]))
 
 export const metaOf = (
   { reference, bytes: size, digest }: StoredSnapshot,

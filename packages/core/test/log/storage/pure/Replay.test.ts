@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import type { Batch } from "@distri/raft/Output"
-import { founding } from "@distri/raft/Restored"
+import { bootstrapState } from "@distri/raft/Restored"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { encodeBatch } from "@distri/raft/wire/RecordCodec"
 import { retainedSnapshots } from "../../../../src/log/storage/pure/LogState.ts"
@@ -14,7 +14,7 @@ import {
 import { Replay } from "../../../../src/log/storage/pure/Replay.ts"
 import { appending, batch, entry, hardState } from "../batches.ts"
 
-const { hardState: first, snapshot } = founding(withVoters(["n1/x", "n2/y"]))
+const { hardState: first, snapshot } = bootstrapState(withVoters(["n1/x", "n2/y"]))
 const head = { log: "the-log", hardState: first, snapshot, previousSnapshot: "", lastIndex: 1 }
 const at = (index: number) => ({ ...snapshot, index, reference: `s${index}` })
 

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { encodeChange } from "@distri/raft/membership/ConfChangeCodec"
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { founding } from "@distri/raft/Restored"
+import { bootstrapState } from "@distri/raft/Restored"
 import { KnownVoters } from "../../../../src/log/storage/pure/KnownVoters.ts"
 import { decodeIdentity, encodeIdentity } from "../../../../src/log/storage/pure/Identity.ts"
 import {
@@ -112,7 +112,7 @@ const voters = (
 ) => {
   const known = new KnownVoters()
   if (ids === undefined) return known
-  const { hardState, snapshot } = founding(withVoters(ids))
+  const { hardState, snapshot } = bootstrapState(withVoters(ids))
   const data = change && encodeChange({ transition: "Auto", changes: [change] })
   const entries = data ? [{ term: 1, index: 2, kind: "confChange" as const, time: 1, data }] : []
   const body = encodeHead(
