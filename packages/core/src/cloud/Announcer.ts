@@ -5,8 +5,8 @@
  * A new client receives the report of every node. After that, this node sends its own report every 2 seconds,
  * or only a heartbeat (`Alive`) if the report is unchanged. Other nodes do the same on their own connections.
  * If a change to any node affects placement, subscribers immediately receive the reports that they lack,
- * except those of nodes that are down. Such changes include a new node, a new `state` (which a node reports
- * itself) and a new `status` (whether this node still hears from it; the status itself is not sent).
+ * except those of nodes that are down. Such changes include a new node, a new `state`, and a node that is
+ * heard from again. Each report carries its age, and subscribers detect failed nodes themselves.
  *
  * An unauthenticated client receives only this node's report, with only the services that it may call. A
  * client without database access receives no collections.
@@ -15,11 +15,12 @@
  * (`UpdateInfo.routingKey`) has changed. The leader forwards all reports. In a large cloud, other nodes
  * forward only a few, enough to find the leader or the node that will bootstrap a new cloud.
  *
- * One timer serves all subscribers, one group (bucket) at a time: thousands of sends in one tick would delay
- * requests.
+ * Subscribers are refreshed in groups (buckets) that are due at different times: thousands of sends in one
+ * tick would delay requests.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
 import { memoize } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -32,10 +33,9 @@ import type { Connection } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
-const bucketCount = 20
-/** With 20 buckets, each subscriber is refreshed every 2 seconds. */
-const bucketMs = 100
-/** A bucket is filled to this size before another is used, because each bucket in use wakes the process. */
+const refreshMs = 2000
+const bucketsMax = 20
+/** A bucket is filled to this size before another opens, because each bucket wakes the process. */
 const bucketSizeMin = 50
 /** This node's report is resent after this long even if unchanged, because load and memory drift slowly. */
 const resendAfterMs = 30_000
@@ -77,8 +77,8 @@ export const make = Effect.fnUntraced(function* (
     ownNode,
     mayCall
   )
-  const buckets = Array.from({ length: bucketCount }, () => new Set<Subscriber>())
-  let currentBucket = 0
+  const fork = yield* FiberSet.makeRuntime()
+  const buckets = new Set<Set<Subscriber>>()
   let previousViews: Views = new Map()
 
   yield* SubscriptionRef.changes(nodes).pipe(
@@ -93,23 +93,31 @@ export const make = Effect.fnUntraced(function* (
     ),
     Effect.forkScoped
   )
-  // The timer sleeps until the next bucket that has subscribers is due, and refreshes them.
-  yield* Effect.suspend(() => {
-    let bucketsAhead = 1
-    while (
-      bucketsAhead < bucketCount &&
-      buckets[(currentBucket + bucketsAhead) % bucketCount]!.size === 0
-    )
-      bucketsAhead++
-    // If no other bucket is in use, the wait need not be precise, so it uses the cheaper shared timer.
-    const wait = bucketsAhead === bucketCount ? coarseSleep : Effect.sleep
-    return Effect.map(wait(bucketsAhead * bucketMs), () => {
-      currentBucket = (currentBucket + bucketsAhead) % bucketCount
-      const bucket = buckets[currentBucket]!
-      if (bucket.size > 0) updateOwnReport()
-      for (const subscriber of bucket) sendOwnReportOrHeartbeat(subscriber)
-    })
-  }).pipe(Effect.forever({ disableYield: true }), Effect.forkScoped)
+
+  /** Opens a bucket with its own timer. It closes at the first refresh that finds it empty. */
+  const openBucket = () => {
+    const bucket = new Set<Subscriber>()
+    const refreshAfter = (ms: number): Effect.Effect<void> =>
+      // The shared timer is cheaper, but imprecise: it would make several buckets due at once.
+      Effect.flatMap(buckets.size === 1 ? coarseSleep(ms) : Effect.sleep(ms), () => {
+        if (bucket.size === 0) return Effect.sync(() => void buckets.delete(bucket))
+        updateOwnReport()
+        for (const subscriber of bucket) sendOwnReportOrHeartbeat(subscriber)
+        return refreshAfter(refreshMs)
+      })
+    // The offset keeps apart the buckets that open at the same time.
+    const offsetMs = (buckets.size * refreshMs) / bucketsMax
+    buckets.add(bucket)
+    fork(refreshAfter(refreshMs - offsetMs))
+    return bucket
+  }
+
+  /** The smallest bucket, or a new one if all are full. */
+  const chooseBucket = () => {
+    const [smallest] = Array.from(buckets).toSorted((one, other) => one.size - other.size)
+    const isFull = smallest === undefined || smallest.size >= bucketSizeMin
+    return isFull && buckets.size < bucketsMax ? openBucket() : smallest!
+  }
 
   return (
     connection: Connection,
@@ -127,9 +135,7 @@ export const make = Effect.fnUntraced(function* (
         isBusy: false,
         hasSkippedReport: false
       }
-      // The fallback is the current bucket: it is due last, and this subscriber gets its reports now.
-      const bucket =
-        buckets.find(({ size }) => size > 0 && size < bucketSizeMin) ?? buckets[currentBucket]!
+      const bucket = chooseBucket()
       bucket.add(subscriber)
       updateOwnReport()
       sendReports(subscriber)

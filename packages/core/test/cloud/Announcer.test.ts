@@ -64,6 +64,31 @@ describe("Announcer", () => {
     }).pipe(Effect.provide(Table))
   )
 
+  it.effect.each([
+    { subscribers: 40, perTick: 40 },
+    { subscribers: 120, perTick: 50 },
+    { subscribers: 1200, perTick: 60 }
+  ])("refreshes $subscribers subscribers in time, $perTick at once", ({ subscribers, perTick }) =>
+    Effect.gen(function* () {
+      const table = yield* NodeTable
+      const announce = yield* Announcer.make(nodeId("own"))
+      yield* table.report(reportOf("own"))
+      let heartbeats = 0
+      const clients = Array.from({ length: subscribers }, () =>
+        listener(({ _tag }) => (heartbeats += Number(_tag === "Alive")))
+      )
+      for (const { connection } of clients) yield* Effect.forkScoped(announce(connection, 2))
+      const byTick: Array<number> = []
+      for (let tick = 0; tick < 21; tick++) {
+        heartbeats = 0
+        yield* TestClock.adjust("100 millis")
+        byTick.push(heartbeats)
+      }
+      assert.strictEqual(Math.max(...byTick), perTick)
+      assert.isTrue(clients.every(({ heard }) => heard.includes("Alive")))
+    }).pipe(Effect.provide(Table))
+  )
+
   it.effect("[SE2] names collections to nodes, and to clients that may use the database", () =>
     Effect.gen(function* () {
       const table = yield* NodeTable
