@@ -21,7 +21,7 @@ export const folder = Flag.String("folder").pipe(
  * override the addresses that `distri enrol` stored.
  */
 export const resolveHome = (folderFlag: Option.Option<string>) =>
-  Effect.map(AddressFlag, (addressList = process.env["DISTRI_NODES"]): NodePeer.Home => {
+  Effect.map(AddressFlag, (addressList = process.env["DISTRI_NODES"]): NodePeer.PeerLocation => {
     const { DISTRI_PEER } = process.env
     return {
       folder:

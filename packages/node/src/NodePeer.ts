@@ -46,7 +46,7 @@ export { PeerFolderRefused } from "./internal/peerFile.ts"
  * @category models
  * @since 0.1.0
  */
-export interface Home {
+export interface PeerLocation {
   readonly folder: string
   /** The node addresses. Default: those in the invite. */
   readonly seeds?: ReadonlyArray<string> | undefined
@@ -63,7 +63,10 @@ export interface Home {
  * @since 0.1.0
  */
 export const enrol = Effect.fnUntraced(
-  function* (text: string, { again = false, folder, seeds }: Home & { readonly again?: boolean }) {
+  function* (
+    text: string,
+    { again = false, folder, seeds }: PeerLocation & { readonly again?: boolean }
+  ) {
     const encodedInvite = Invite.extract(String(text)) ?? ""
     const invite = Invite.read(encodedInvite)
     if (invite === undefined) return yield* new InviteInvalid()
@@ -106,7 +109,7 @@ export const enrol = Effect.fnUntraced(
  * @since 0.1.0
  */
 export const layer = <Rpcs extends Rpc.Any = never>(
-  options: Home & PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
+  options: PeerLocation & PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
 ): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -128,9 +131,9 @@ export const layer = <Rpcs extends Rpc.Any = never>(
  * @since 0.1.0
  */
 export const layerClient = (
-  home: Home
+  location: PeerLocation
 ): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
-  Layer.unwrap(Effect.map(loadPeer(home), ({ ClientLayer }) => ClientLayer)).pipe(
+  Layer.unwrap(Effect.map(loadPeer(location), ({ ClientLayer }) => ClientLayer)).pipe(
     Layer.provide(PlatformWithoutTransport)
   )
 
@@ -172,7 +175,7 @@ const findEnrolmentConflict = (
 }
 
 /** Reads the enrolled peer in `folder`, and builds its layers. They always use the latest credential. */
-const loadPeer = Effect.fnUntraced(function* ({ folder, seeds: givenSeeds }: Home) {
+const loadPeer = Effect.fnUntraced(function* ({ folder, seeds: givenSeeds }: PeerLocation) {
   yield* checkFolder(folder)
   const disk = yield* Disk
   const file = yield* PeerFile.read(folder)
@@ -237,3 +240,6 @@ const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({
   signing: Redacted.make(signing),
   exchange: Redacted.make(exchange)
 })
+
+/** @deprecated Use `PeerLocation`. */
+export type Home = PeerLocation
