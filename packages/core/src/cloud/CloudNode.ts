@@ -12,9 +12,7 @@
  * ```
  *
  * ```
- *   starting --> catchingUp --> ready --> draining --> stopped
- *                                      ^
- *                                      the scope closes (SIGTERM)
+ *   starting --> catchingUp --> ready --the scope closes (SIGTERM)--> draining --> stopped
  * ```
  *
  * **Gotchas**
@@ -276,6 +274,7 @@ const assemble = Effect.fnUntraced(function* (
     BackupService.layer,
     NodeReport.layerStats,
     NodeList.layer,
+    // The layer that was passed to `buildInNode`, if any.
     yield* Extension
   )
   const callers = configuredCallers(options, { hasCloudKey: transport.isProven === true })
@@ -304,8 +303,8 @@ const assemble = Effect.fnUntraced(function* (
 })
 
 /**
- * The access rules that the options set, by service name. Without a cloud key, `database: "nodes"` is also
- * the default for backups, because any client could otherwise read the database through one.
+ * The access rules that the options set, by service name. Without a cloud key, `database: "nodes"` makes
+ * `backup` default to `nodes` too, because any client could otherwise read the database through a backup.
  */
 const configuredCallers = (
   options: CloudNodeOptions,

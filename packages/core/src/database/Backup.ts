@@ -150,8 +150,8 @@ export const openFolder = Effect.fnUntraced(function* (directory: string) {
   const folderOrIssue = yield* inspectFolder({ disk: yield* Disk, directory })
   if (typeof folderOrIssue === "string")
     return yield* new BackupError({ issue: `${directory} ${folderOrIssue}` })
-  const { cluster, log, node, restored, snapshot: snapshotBytes } = folderOrIssue
-  const { entries, hardState, snapshot } = restored
+  const { cluster, log, node, restored: raftState, snapshot: snapshotBytes } = folderOrIssue
+  const { entries, hardState, snapshot } = raftState
   const last = entries.at(-1) ?? snapshot
   const backup = Effect.gen(function* () {
     // An empty `reference` means that the snapshot has no data.

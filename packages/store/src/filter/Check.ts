@@ -44,6 +44,7 @@ const equalTo = (operand: Value): Predicate => {
       value.length === itemTests.length &&
       itemTests.every((isEqual, at) => isEqual(value[at]))
   }
+  // A date or bytes.
   if (!isObject(operand)) return (value) => equals(value, operand)
   const members = Object.entries(operand).map(([name, each]) => ({ name, isEqual: equalTo(each) }))
   return (value) =>

@@ -38,7 +38,7 @@ const changeTimeoutMs = 5000
 const candidateExpiryMs = 600_000
 /** Within this time, every live non-member is expected to have polled a new leader. */
 const candidatesKnownAfterMs = 1000
-/** Polls from a node that left are ignored for this long, because they may be delayed requests. */
+/** Polls from an incarnation that left are ignored for this long, because they may be delayed requests. */
 const leavingExpiryMs = 60_000
 /** Nodes that leave within this window are stopping together. A node that left earlier may be restarting. */
 const stopTogetherWindowMs = 100
@@ -56,7 +56,7 @@ export class Autopilot {
   readonly #candidates = new Map<string, { readonly id: IncarnationId; readonly atMs: number }>()
   /** The incarnations to remove, and when the removal was last requested. */
   readonly #leaving = new Map<IncarnationId, number>()
-  /** When this leader first saw each member. */
+  /** When this leader first saw each member. `observedSilentMs` leaves out any silence before that. */
   readonly #memberSinceMs = new Map<IncarnationId, number>()
   /** For each node name, the recent times at which it was added as a learner. */
   readonly #rejoins = new Map<string, ReadonlyArray<number>>()
@@ -78,7 +78,6 @@ export class Autopilot {
   /** Records a `JoinLog` poll, which makes the caller a candidate for membership. */
   addCandidate(id: IncarnationId): void {
     const node = nodeOf(id)
-    // A delayed poll must not re-add a node that left.
     if (this.#leaving.has(id)) return
     const atMs = this.#nowMs()
     const existing = this.#candidates.get(node)

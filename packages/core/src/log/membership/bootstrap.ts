@@ -4,14 +4,14 @@
  *
  * The node whose name sorts first is the bootstrap node. It creates the log, but only after every known
  * address has replied that it has none. An unreachable node therefore never causes a second cloud. The other
- * nodes join when a reply comes from a node that holds data of the log. If the bootstrap node keeps its log in
+ * nodes join once a node that holds data of the log replies. If the bootstrap node keeps its log in
  * memory and dies before it has replicated anything, all nodes abandon its log id permanently and start over.
  *
  * Non-members (nodes that are neither voters nor learners) keep polling, so that the leader can add them
  * later. A member polls while it has no leader, to detect that the other nodes are gone.
  */
 import { withVoters } from "@distri/raft/membership/Configuration"
-import { bootstrapState, joining, type Restored } from "@distri/raft/Restored"
+import { bootstrapState, joining as joiningState, type Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -93,6 +93,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     nowMs
   )
   const abandonedLogDetector = new AbandonedLogDetector()
+  /** The members as other nodes last reported them, except those of a recreated cloud. */
   let lastMembers: ReadonlyArray<string> = []
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
@@ -194,7 +195,7 @@ const joinOrCreateCloud = Effect.fnUntraced(function* (
   const { id, initialize } = options
   const mismatch = mismatchWarning(options, replies, joinableLog)
   if (mismatch !== undefined) return yield* warn(mismatch)
-  if (joinableLog !== undefined) return yield* initialize(joinableLog, joining)
+  if (joinableLog !== undefined) return yield* initialize(joinableLog, joiningState)
   // Compare the names that the nodes report, because one node can have several addresses.
   const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
   if (unreachable.length > 0)

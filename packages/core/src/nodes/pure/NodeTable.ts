@@ -16,8 +16,8 @@
  *
  * - If a machine's clock was set back, its node restarts with a lower incarnation. The table accepts that
  *   incarnation only once the old report is stale; before that, it looks like a delayed message.
- * - A report may omit the node's list of collections. The table therefore takes that list even from a delayed
- *   report, unless a later report has brought one.
+ * - A report omits the node's list of collections if it is unchanged, so a delayed report may be the only one
+ *   with the current list. The table takes the list from it, unless a later report has brought one.
  */
 import { invariant } from "../../invariant.ts"
 import type { CollectionInfo, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
@@ -95,7 +95,7 @@ export interface State {
 export const initial: State = { nowMs: Number.NEGATIVE_INFINITY, nodes: new Map() }
 
 /**
- * The next time at which a status changes or a node is removed, unless a message arrives first.
+ * The next time at which silence worsens a status or removes a node, unless a message arrives first.
  * `heartbeats`: the heartbeat times since the last tick.
  */
 export const dueAtMs = ({ nodes }: State, heartbeats: ReadonlyMap<NodeId, number>): number => {
@@ -155,9 +155,9 @@ const onReported = (state: State, event: Extract<Event, { _tag: "Reported" }>): 
   const [higherHeardAtMs, lowerHeardAtMs] = isHigher
     ? [heardAtMs, previous.heardAtMs]
     : [previous.heardAtMs, heardAtMs]
-  const isHigherStale = nowMs - higherHeardAtMs >= staleAfterMs && lowerHeardAtMs > higherHeardAtMs
-  // The higher incarnation wins unless it is stale.
-  const replacesPrevious = isHigher ? !isHigherStale : isHigherStale
+  const isHigherStale = nowMs - higherHeardAtMs >= staleAfterMs
+  const lowerWins = isHigherStale && lowerHeardAtMs > higherHeardAtMs
+  const replacesPrevious = isHigher ? !lowerWins : lowerWins
   if (!replacesPrevious) return { ...state, nowMs }
   return withEntry(state, nowMs, makeEntry(info, heardAtMs, previous.disconnectedAtMs))
 }

@@ -73,6 +73,7 @@ export const publish = Effect.fnUntraced(function* (
       .map(({ name }) => name)
       .filter((name) => !desired.has(name) && !keep(name))
       .slice(0, Protocol.publishBatchMax)
+    // The same bytes under two names have two content ids, so an id also identifies the name.
     const put = [...desired.values()]
       .filter(({ contentId }) => !listedContentIds.has(contentId))
       .slice(0, Protocol.publishBatchMax)
@@ -170,8 +171,8 @@ export const updateGrant = Effect.fnUntraced(function* (id: GrantId, change: Gra
   const expiresMs =
     expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
   return yield* retryOnConflict(
-    Effect.flatMap(call(Protocol.FindGrant, id), ({ changes: revision }) =>
-      call(Protocol.ChangeGrant, { grant: id, changes: revision, views, expiresMs, revoke })
+    Effect.flatMap(call(Protocol.FindGrant, id), ({ changes: changeCount }) =>
+      call(Protocol.ChangeGrant, { grant: id, changes: changeCount, views, expiresMs, revoke })
     )
   )
 })

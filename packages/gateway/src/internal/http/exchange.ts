@@ -189,7 +189,7 @@ export class Exchange {
 
   /**
    * Completes when the socket has taken all of `data`. Until then, `resources.unsent` may disconnect the
-   * client to make room for newer responses. A disconnect interrupts the request, which also ends `onStall`.
+   * client to make room for newer responses. On any disconnect, the server interrupts the request.
    */
   #write(data: string | Uint8Array): Effect.Effect<void> {
     const bytes = typeof data === "string" ? Buffer.from(data) : data
