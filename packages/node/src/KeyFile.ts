@@ -176,6 +176,7 @@ export const clientNameIn = ({
 const parse = (text: string): Result.Result<Key, string> =>
   text.includes("-----BEGIN") ? parseClientKey(text) : parseCloudKey(text)
 
+/** Any whitespace separates the lines. */
 const parseCloudKey = (text: string): Result.Result<CloudKey, string> => {
   const lines = text.split(/\s+/).filter((line) => line !== "")
   const invalidIndex = lines.findIndex((line) => !isValidSecret(line))

@@ -1,10 +1,11 @@
 /**
- * The costliest operations that the limits in docs/database-reference.md allow. A scenario's steps run in
- * order, and later steps use the data of earlier ones.
+ * The costliest operations that the limits in docs/database-reference.md allow. A scenario's operations run
+ * in order, and later ones use the data of earlier ones.
  *
  * `fill(batches, size, make)` adds `batches` batches of `size` documents. `update(count, change)` changes the
  * document "0" `count` times in one batch. `largestOrFilter` builds an `$or` of 198 clauses. The first two
  * arguments of `runTimes` are the count and the concurrency. `deleteAll` deletes at most 10,000 matches.
+ * `watch(count, filter, write)` opens `count` watches, runs `write`, and waits until each has seen a change.
  */
 import { DatabaseFull } from "@distri/core/database/DatabaseError"
 import type { ResumeToken } from "@distri/core/database/Documents"

@@ -125,9 +125,9 @@ export class QueryServices extends RpcGroup.make(
 ) {}
 
 /** Makes the handlers. A request is one flat object, so most pass it twice: as the query and as options. */
-export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
+export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]) =>
   Effect.map(Pacer.make, (pacer) => {
-    const source = { read: documents.read, openChanges: localChanges(poll), pacer }
+    const source = { read: documents.read, openChanges: localChanges(pollWatch), pacer }
     return QueryServices.of({
       "distri/Find": (request) =>
         serveRead(({ timeout }) => documents.read(request, { ...request, timeout })),
@@ -135,7 +135,7 @@ export const makeHandlers = ({ documents, poll }: Database["Service"]) =>
         serveRead(({ timeout }) => documents.explain(request, { ...request, timeout })),
       // `WatchText`: the service `Watch`, under a name that only nodes with text search offer.
       "distri/Watch": (request) =>
-        Effect.tapErrorTag(poll(request), "Unavailable", redirectUnavailable),
+        Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable),
       "distri/Aggregate": (request) =>
         serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout })),
       "distri/Distinct": ({ collection, filter, path, ...options }) =>

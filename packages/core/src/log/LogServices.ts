@@ -222,6 +222,7 @@ export class LogServices extends RpcGroup.make(
         yield* checkCluster(request)
         const logId = yield* localLog.identity
         if (request.log === undefined || request.log === logId) return logId
+        // Logs with different ids differ from their start.
         return yield* new LogRegressed({ index: startIndex, expected: request.log, found: logId })
       })
 

@@ -1,4 +1,4 @@
-/** Formats the events, faults and failures of the Raft simulator as text. `7/2` is index 7 of term 2. */
+/** Formats the Raft simulator's events, faults, failures and replay commands. `7/2` is index 7 of term 2. */
 import type { Event } from "@distri/raft/Event"
 import type { Message } from "@distri/raft/Message"
 import type { Batch } from "@distri/raft/Output"

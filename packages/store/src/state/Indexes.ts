@@ -208,13 +208,13 @@ const idOf = ({ _id }: Document) => _id
 const withoutId = (key: IndexKey, { _id }: Document) => key.slice(0, key.length - _id.length)
 
 /** Uniqueness is not enforced for an all-null key, so documents that lack the fields do not conflict. */
-const isEnforced = ({ keys }: IndexDefinition, key: IndexKey) =>
-  !key.startsWith(KeyText.nullTag.repeat(keys.length))
+const isEnforced = ({ keys: paths }: IndexDefinition, key: IndexKey) =>
+  !key.startsWith(KeyText.nullTag.repeat(paths.length))
 
 /** Computes the keys, and charges the cost of that and of the tree updates to the current step. */
 const computeKeys = (index: Index, { bytes, document }: Stored) => {
   const computed = keysOf(index, document)
-  // Refused values and duplicate elements are encoded but give no key, so the document's size is charged.
+  // After a refusal, or if an array has duplicates, the keys understate the cost. Add the document's size.
   if (computed._tag !== "Keys" || computed.multi) Work.spend(bytes)
   if (computed._tag === "Keys")
     for (const key of computed.keys) Work.spend(Work.entryCost + key.length)

@@ -94,7 +94,7 @@ const listChanges = (update: Operators) => {
   return all
 }
 
-/** A string is the old path (see `listChanges`). Any other operand was given in place of the new path. */
+/** If the rename is valid, `listChanges` has replaced its operand, the new path, with the old path. */
 const rename = (operand: Value) =>
   typeof operand === "string" ? copyFrom(operand) : Issue.make("expected the new path of the field")
 

@@ -181,7 +181,7 @@ export const withDurations =
 
 const noOptions: Options = {}
 
-/** The `repeat` option of a service, if a known node reports that service. */
+/** The service's idempotency level, if a known node reports that service. */
 const repeatOf = (nodes: ReadonlyMap<NodeId, NodeView>, service: string): Repeat | undefined => {
   for (const { info } of nodes.values()) {
     const serviceInfo = NodeStats.findService(info.services, service)
