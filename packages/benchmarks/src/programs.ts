@@ -12,7 +12,7 @@ import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:f
 import { tmpdir } from "node:os"
 import { basename, join } from "node:path"
 
-/** Where a contender keeps its data: on the machine's disk, or in memory. */
+/** Where a system under test keeps its data: on the machine's disk, or in memory. */
 export type Storage = "disk" | "memory"
 
 export interface Options extends SpawnOptions {
@@ -37,12 +37,11 @@ let stoppedCpuUs = 0
 let isClosed = false
 
 let rejectServerExit: (reason: Error) => void
-/** Rejects when an external server exits, so that startup does not wait for it forever. */
+/** Rejects when the first external server exits, so that startup does not wait for it forever. */
 export const externalServerExit = new Promise<never>((_, reject) => (rejectServerExit = reject))
-// Programs normally exit long after startup, when this rejection would be unhandled.
+// A normal stop rejects it too, and that must not count as an unhandled rejection.
 externalServerExit.catch(() => {})
 
-/** How long a program may take to stop before it gets SIGKILL. */
 const stopTimeoutMs = 15_000
 
 /** Resolves once the program runs. `kill` or `stopAll` stops it. */
@@ -77,7 +76,7 @@ export const versionOf = (command: string): string | undefined => {
   return match === null ? undefined : `${basename(command)} ${match[0]}`
 }
 
-/** Sends `signal` to one program, and resolves when it has exited. */
+/** Sends `signal` to one program, and SIGKILL after `stopTimeoutMs`. Resolves when it has exited. */
 export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
   if (child.exitCode !== null || child.signalCode !== null) return
   const exited = once(child, "exit")
@@ -120,7 +119,7 @@ export interface User {
   readonly gid: number
 }
 
-/** The processor time of all programs, in microseconds. 0 on systems without /proc. */
+/** The processor time of the running and the killed programs, in microseconds. 0 on systems without /proc. */
 export const cpuUs = (): number =>
   [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), stoppedCpuUs)
 

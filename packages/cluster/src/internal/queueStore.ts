@@ -131,7 +131,7 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     documents
       .execute({ _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes })
       .pipe(ignoreObsolete)
-  const settle = (job: Job, update: Operators) =>
+  const releaseClaim = (job: Job, update: Operators) =>
     updateIfClaimed(job, { ...update, unset: ["claim"] }).pipe(
       Effect.catch(({ message }) =>
         Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
@@ -157,9 +157,9 @@ const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
     if (job === undefined) return Option.none()
     // The lease of the last allowed attempt expired without an outcome.
     if (job.attempts > options.maxAttempts)
-      return yield* Effect.as(settle(job, markFailed), Option.none())
+      return yield* Effect.as(releaseClaim(job, markFailed), Option.none())
     yield* Effect.addFinalizer((exit) =>
-      Effect.flatMap(outcomeUpdate(exit, job, options), (update) => settle(job, update))
+      Effect.flatMap(outcomeUpdate(exit, job, options), (update) => releaseClaim(job, update))
     )
     return Option.some(job)
   }, Effect.uninterruptible)

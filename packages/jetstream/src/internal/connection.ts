@@ -116,7 +116,7 @@ export const open = Effect.fnUntraced(function* (
   return { nats, connectionState, api, client: jetstream(nats, options), settings }
 })
 
-/** Retries a transient `NatsError`. The default outlasts two JetStream elections of up to 9 s each. */
+/** Retries a transient `NatsError`, by default for longer than two JetStream elections of up to 9 s each. */
 export const retry = <A, E, R>(
   self: Effect.Effect<A, E, R>,
   durationMs = 20_000

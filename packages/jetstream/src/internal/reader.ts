@@ -10,8 +10,8 @@
  * maximum of all timestamps so far, and a reader starts at a snapshot, which records that maximum (JS2).
  *
  * A stream that has lost its last entries gives their indexes to new ones (a rollback). So after each fetch
- * and each reconnect, a reader checks its last delivered entry before it delivers more (JS5). If the entry
- * has changed, the reader calls `state.recordRegression`, which fails all further calls to the log.
+ * and each reconnect, a reader checks its last delivered entry before it delivers more (JS5). If that index
+ * now holds a later entry, the reader calls `state.recordRegression`, and all further calls to the log fail.
  */
 import {
   Compacted,
@@ -101,6 +101,7 @@ export const make = (streams: Streams, snapshots: Snapshots, state: LogState) =>
           mustCheckRollback = true
           const fetched = yield* fetchFrom(streams, position.index + 1)
           entries = entriesAfter(position, fetched)
+          // The reader has caught up once a fetch returns nothing and no later entry is known.
           mustFetch = isBehind || fetched.length > 0
           if (mustFetch && entries.length === 0)
             yield* Effect.andThen(
@@ -145,7 +146,7 @@ const diagnoseGap = Effect.fnUntraced(
   Effect.catchTag("NatsError", () => Effect.void)
 )
 
-/** Calls `state.recordRegression` if the stream's entry at `index` now has a later time than the one that was read. */
+/** Records a regression if the stream's entry at `index` can be read, and is later than `time`. */
 const detectRollback = Effect.fnUntraced(function* (
   { api, connectionState, log, offset }: Streams,
   state: LogState,
@@ -227,7 +228,7 @@ const subscribeToLive = Effect.fnUntraced(function* (streams: Streams, state: Lo
     awaitArrival: arrived.await,
     clear,
     hasMessages: () => buffer.length > 0,
-    /** Removes and returns up to one batch of consecutive messages from `index` on, duplicates included. */
+    /** Removes and returns the messages up to a gap: at most a batch from `index` on, plus stale ones. */
     takeFrom: (index: number) => {
       arrived.closeUnsafe()
       let count = 0

@@ -95,8 +95,8 @@ export const make = (runCall: RunCall): Calls => {
 }
 
 /**
- * Decodes a reply. `unknownOutcome` is set if an earlier attempt may have run. If the reply's error applies
- * only to the latest attempt, such as "no leader" for a write, the call fails with `unknownOutcome` instead.
+ * `unknownOutcome` is the error of an earlier attempt that may have run. It replaces an error in the reply
+ * that applies only to the latest attempt, such as "no leader" for a write.
  */
 const decodeResult: DecodeReply<unknown, unknown> = (reply, { codecs, target }, unknownOutcome) => {
   if (unknownOutcome === undefined || reply.head.outcome === "success") return codecs.decode(reply)

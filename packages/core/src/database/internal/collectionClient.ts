@@ -55,7 +55,7 @@ export const make = <S extends DocumentSchema, E>(
     ),
     migrate: migrate(documents, codec),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
-    // The cast narrows `Written` to `Added`. With `never`, the errors are those that `Client` declares.
+    // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>
         documents.execute(operation, pickWriteOptions(options))
@@ -132,13 +132,13 @@ const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
     if (event.kind === "ready") return event
     if (event.kind === "initial") return { ...event, ...(yield* codec.decode(event)) }
     const { after, before, ...rest } = event
-    const { token: resume, version: rev } = event
+    const { token, version: rev } = event
     const decodedAfter =
       after === undefined
         ? undefined
         : yield* Effect.mapError(
             codec.decode({ document: after, rev }),
-            (error) => new DocumentDecodeError({ ...error, resume })
+            (error) => new DocumentDecodeError({ ...error, resume: token })
           )
     // An undecodable `before` is omitted, so that the change that repairs a document is still delivered.
     const decodedBefore =

@@ -67,7 +67,7 @@ const isRounded = (literal: string): boolean => {
   return sourceDigits !== parsedDigits.padEnd(sourceDigits.length, "0")
 }
 
-/** Also drops the last code point before the cut, which may be half of a surrogate pair. */
+/** Cuts a long text one code point before `max`, so that it does not end in half a surrogate pair. */
 const truncate = (text: string, max: number) =>
   text.length > max ? `${Array.from(text.slice(0, max)).slice(0, -1).join("")}...` : text
 

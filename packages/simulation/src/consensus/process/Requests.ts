@@ -17,6 +17,7 @@ export type Reply =
 
 export interface Request {
   readonly operation: Operation
+  /** Enlarges the log entry of a write. */
   readonly paddingBytes: number
   readonly sendReply: (reply: Reply) => void
 }
@@ -76,7 +77,7 @@ export class Requests {
       )
     }
     for (const { token, leader } of refused) {
-      // `leader` is an incarnation id, which has the node's name before the slash.
+      // `leader` is a member id: `name/incarnation`.
       const reply: Reply = { _tag: "Refused", leader: leader?.split("/")[0] }
       for (const request of this.proposedWrites.get(token) ?? []) request.sendReply(reply)
       this.readsAwaitingIndex.get(token)?.request.sendReply(reply)
