@@ -66,7 +66,7 @@ export const measure = async (
       const load = { inFlight, durationMs }
       // Each load needs its own warm-up: under a heavy one, code that runs once per batch stays cold.
       for (const runner of runners) {
-        // A failure repeats in the first round, which reports it.
+        // Only the rounds report a contender's failure.
         await warmUpJit(runner, load, warmUpOperations, options.warmUpMaxMs).catch(() => {})
       }
       results.push(...(await runRounds(runners, load, rounds, warmUpRounds)))

@@ -102,7 +102,7 @@ export const print = (line: string) =>
 export const warn = (line: string) =>
   Effect.map(StandardStreams, ({ stderr }) => void stderr.write(`${line}\n`))
 
-/** Prints text, or JSON if `args` has `--json`. A usage error occurs before any flag is parsed. */
+/** Prints text, or JSON with `--json`. Searches the raw `args`, because a usage error has no parsed flags. */
 const printError = (args: ReadonlyArray<string>, error: unknown) =>
   warn(
     args.includes("--json") && error instanceof Error

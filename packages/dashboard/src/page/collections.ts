@@ -22,7 +22,7 @@ const rowWithPanel = accordion((name, closed) => new CollectionPanel(name, close
 
 export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
   /** `changedAtMs` is undefined if the dashboard has seen no change since its first poll, at `sinceMs`. */
-  const ago = (changedAtMs: number | undefined) => {
+  const describeLastChange = (changedAtMs: number | undefined) => {
     if (changedAtMs === undefined) return muted(`before ${time(sinceMs)}`)
     return changedAtMs === atMs ? "now" : `${duration(atMs - changedAtMs)} ago`
   }
@@ -30,7 +30,7 @@ export const collectionsSection = ({ atMs, collections, sinceMs }: Status) => {
     rowWithPanel(collection.name, /* note */ undefined, [
       cell(number(collection.documents)),
       cell(bytes(collection.bytes)),
-      cell(ago(collection.changedAtMs))
+      cell(describeLastChange(collection.changedAtMs))
     ])
   )
   return section(
@@ -198,7 +198,7 @@ class CollectionPanel implements Panel {
         )) {
           this.#watchStatusText = "live"
           // While "Freeze tables" is on, changes are dropped.
-          if (frozen.status) continue
+          if (frozen.status !== undefined) continue
           this.#changes = [...changes.toReversed(), ...this.#changes].slice(0, changesMax)
           redraw()
         }

@@ -1,8 +1,8 @@
 /**
  * Simulates a human operator who changes the cluster's membership. It works on one plan at a time, proposing
  * steps to the current leader until the plan is complete or times out. Members that lost their disks are
- * removed first. It skips changes that would leave no quorum of voters that still have their disks, because
- * no protocol survives that.
+ * removed first. It holds back a plan that would leave no quorum of voters that still have their disks,
+ * because no protocol survives that.
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChange, ConfChangeStep } from "@distri/raft/membership/ConfChange"
@@ -119,8 +119,8 @@ export class Operator {
     for (const { node } of plan.targets) provision(node)
     const { configuration } = leader.raft!
     if (!this.keepsQuorum(configuration, steps) || this.shouldAwaitCatchUp(leader, steps)) return
-    const drawsTransition = steps.length > 1 || this.random.chance(0.1)
-    const transition = drawsTransition
+    const usesRandomTransition = steps.length > 1 || this.random.chance(0.1)
+    const transition = usesRandomTransition
       ? this.random.pick(["Auto", "JointImplicit", "JointExplicit"] as const)
       : "Auto"
     this.propose(leader, transition, steps)

@@ -1,8 +1,9 @@
 /**
  * Selects the node for the next attempt of a call, and returns a connection to it.
  *
- * A write goes to the leader if the leader is connected and can take it. Otherwise Placement picks among the
- * connected nodes. If none can take the request, the selector dials one more node and asks Placement again.
+ * A write, or a request of a transaction, goes to the leader if the leader is connected and can take it.
+ * Otherwise Placement picks among the connected nodes. If none can take the request, the selector dials one
+ * more node and asks Placement again.
  */
 import * as Effect from "effect/Effect"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -155,9 +156,6 @@ const leaderAsCandidates = (pool: ConnectionPool["Service"], table: NodeTable["S
 /** Dial errors which mean that nothing listens at the address, or that the server is not a Distri node. */
 const notANodeTags: ReadonlySet<string> = new Set(["DialFailed", "FrameTooLarge"])
 
-/** If one node rejects this client and all other dials fail with these errors, retrying cannot help. */
-const rejectedOrDownTags: ReadonlySet<string> = new Set(["DialFailed", "HelloRefused"])
-
 const offers = ({ nodes }: NodeTable["Service"], node: NodeId, service: string) =>
   SubscriptionRef.getUnsafe(nodes)
     .get(node)
@@ -221,9 +219,9 @@ const noNodeFailure = (
     return toAttemptFailed(dialError, { permanent: true })
   // For a node that was dialled, report the dial error instead of Placement's "is not connected".
   const dialled = new Set<string>(failedDials.map(({ address }) => address))
-  const skipped = tried.filter(({ node }) => !dialled.has(nodes.get(node)?.info.address ?? ""))
+  const notDialled = tried.filter(({ node }) => !dialled.has(nodes.get(node)?.info.address ?? ""))
   return toAttemptFailed(
-    new CloudUnreachable({ service, tried: [...skipped, ...describeDials(failedDials)] }),
+    new CloudUnreachable({ service, tried: [...notDialled, ...describeDials(failedDials)] }),
     {
       permanent: false,
       ...(retryAfterMs !== undefined && { retryAfterMs })
@@ -234,7 +232,7 @@ const noNodeFailure = (
 const toAttemptFailed = (
   error: CallError,
   outcome: { readonly permanent: boolean; readonly retryAfterMs?: number }
-) => new AttemptFailed(undefined, { _tag: "NoNodeAvailable", ...outcome }, error)
+) => new AttemptFailed(/* node */ undefined, { _tag: "NoNodeAvailable", ...outcome }, error)
 
 /**
  * Combines failed dials into one error: `NotAuthorized` if the running nodes reject this client,
@@ -251,7 +249,7 @@ const combineDialErrors = (
   )?.error
   if (
     rejection?._tag === "HelloRefused" &&
-    failedDials.every(({ error }) => rejectedOrDownTags.has(error._tag))
+    failedDials.every(({ error }) => error._tag === "HelloRefused" || error._tag === "DialFailed")
   )
     return new NotAuthorized({ service, reason: rejection.reason })
   const mismatch = failedDials.find(({ error }) => error._tag === "VersionMismatch")?.error

@@ -158,7 +158,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       const token = Token.decode(after)
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
       if (token.log !== log) return yield* rejectOtherLog
-      // The position is before or within the entry `index`, which may not be written yet.
+      // A position names the next change to read, so its entry may not be written yet.
       yield* catchUpTo(token.place.index - 1)
       return token
     }
@@ -182,12 +182,12 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     collection: string,
     filter: Fields | undefined,
     after: WatchPoll["after"],
-    seenMax: number = chunkEventsMax
+    eventsMax: number = chunkEventsMax
   ): Effect.fn.Return<Watch, WatchError> {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parseFilter(filter)))
     const session = yield* sessionPosition
     const { place: position, uid } = yield* startPosition(collection, after, session)
-    const limits = { ...WatchFilter.defaultLimits, seenMax }
+    const limits = { ...WatchFilter.defaultLimits, seenMax: eventsMax }
     return { watcher: { collection, uid, ...matcher }, keys, log: session.log, limits, position }
   })
 }
@@ -207,7 +207,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
     const { limits, watcher } = watch
     for (;;) {
-      // The pacer may delay the scan, so the scan reads the state only when it starts.
+      // The pacer may delay the scan to a later time slice, so the scan reads the state only when it starts.
       let state!: State
       const scan = yield* pacer.run(() => {
         state = replica.current()

@@ -40,23 +40,22 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   const users = new Map<string, User>()
   const serverContext = yield* startServer(settings, users, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
-  const awaitDrained = Effect.all([
-    draining.await,
-    serverContext.server.awaitIdle,
-    Effect.sleep("1 second")
-  ])
+  const awaitDrained = draining.await.pipe(
+    Effect.andThen(serverContext.server.awaitIdle),
+    Effect.andThen(Effect.sleep("1 second"))
+  )
   let nextConnectionId = 0
 
   const serve = Effect.fnUntraced(function* (
     exchange: Exchange,
     id: number,
-    authenticate: Effect.Effect<unknown, Problem>
+    logIn: Effect.Effect<unknown, Problem>
   ) {
-    const login = yield* Effect.result(authenticate)
+    const result = yield* Effect.result(logIn)
     const connection = yield* accept(exchange, String(id))
     // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
-    if (login._tag === "Failure")
-      return yield* Handshake.reject(connection, { reason: login.failure.detail })
+    if (result._tag === "Failure")
+      return yield* Handshake.reject(connection, { reason: result.failure.detail })
     yield* Effect.ignore(
       Effect.raceFirst(ServerConnection.serve(serverContext, connection, id), awaitDrained)
     )
@@ -66,13 +65,13 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
     const id = nextConnectionId++
-    const authenticate = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
+    const logIn = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
       users.set(String(id), user)
     )
     // `holdOpen` repeats `recheck` to notice revocation.
-    exchange.recheck = authenticate
+    exchange.recheck = logIn
     return Effect.ensuring(
-      exchange.holdOpen(serve(exchange, id, authenticate)),
+      exchange.holdOpen(serve(exchange, id, logIn)),
       Effect.sync(() => users.delete(String(id)))
     )
   }
@@ -132,7 +131,7 @@ const startServer = Effect.fnUntraced(function* (
     const { body, head } = encodeNode(info, /* ageMs */ 0)
     yield* connection.send(head, body)
   })
-  const announce = Effect.fnUntraced(function* (connection: Connection) {
+  const announceUntilDrain = Effect.fnUntraced(function* (connection: Connection) {
     yield* sendReport(connection, "ready")
     const heartbeat = Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
     yield* Effect.raceFirst(Effect.forever(heartbeat), awaitDraining)
@@ -142,7 +141,8 @@ const startServer = Effect.fnUntraced(function* (
     node,
     cluster: "gateway",
     server,
-    announce: (connection) => Effect.andThen(Effect.ignore(announce(connection)), Effect.never),
+    announce: (connection) =>
+      Effect.andThen(Effect.ignore(announceUntilDrain(connection)), Effect.never),
     trackClient: identity,
     onHeartbeat: constUndefined,
     onClose: constUndefined,
@@ -179,7 +179,7 @@ const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, id:
 
 const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
   const base = toByteSocket(webSocket)
-  webSocket.pause()
+  webSocket.pause() // A `ByteSocket` reads nothing until `resume` is called.
   // Skips the pong while the send buffer is full. Otherwise a client that never reads could make it grow.
   webSocket.on("ping", (data) => {
     if (!socket.writableNeedDrain) webSocket.pong(data)

@@ -73,7 +73,7 @@ export const make = (options: Options): Log => {
           Stream.catchTag("Unavailable", (error) => {
             const target = randomMember(options)
             return error.reason === "SnapshotGone" && target !== undefined
-              ? remote.readSnapshot(target, ref, offset, undefined)
+              ? remote.readSnapshot(target, ref, offset, /* member */ undefined)
               : Stream.fail(error)
           })
         )
@@ -140,7 +140,7 @@ const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
       // If this node has meanwhile left that log, the reply no longer applies.
       if (options.raftNode() !== raftNode)
         return Effect.fail(new Unavailable({ reason: "NoLeader" }))
-      // The database may load this snapshot, so this node must no longer count as empty.
+      // The database may load this snapshot, so this node may now hold data of this log.
       if (Option.isSome(remoteRef)) raftNode.markHasReplicaData()
       return Effect.succeed(newerSnapshot(localRef, remoteRef))
     })
@@ -222,6 +222,7 @@ export const makeLocal = (options: LocalOptions): Log => {
       ),
     hurry: () => options.raftNode()?.requestCommitIndex(),
     snapshots: {
+      // If entries were compacted in memory only, first waits until their snapshot is written.
       latest: withNode((raftNode) =>
         Effect.map(raftNode.awaitSnapshot, () =>
           Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toSnapshotRef)
@@ -336,9 +337,9 @@ const writeSnapshot = Effect.fnUntraced(function* (
   const { configurations, committed, view } = raftNode
   // A replica's database pulls entries from other nodes, so it can be ahead of the local log.
   if (index > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
-  const reference = `${index}-${storage.incarnation}`
+  const snapshotId = `${index}-${storage.incarnation}`
   const stored = yield* storage.snapshots
-    .write(reference, data)
+    .write(snapshotId, data)
     .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
   // Undefined if the log no longer has the entry.
   const term = view.log.term(index)
@@ -356,7 +357,10 @@ const writeSnapshot = Effect.fnUntraced(function* (
   return toSnapshotRef(meta)
 })
 
-/** Makes `snapshot` the latest and compacts the entries before `keepFrom`: in storage, then in memory. */
+/**
+ * Makes `snapshot` the latest and compacts the entries before `keepFrom`: in storage, then in memory. Does
+ * nothing if the storage has a newer snapshot.
+ */
 const compact = (
   raftNode: RaftNode,
   snapshot: SnapshotMeta,
