@@ -1,8 +1,6 @@
 /**
  * Dispatches an incoming message, first by term (Raft §5.1) and then by role. Vote requests are handled
- * alike in all roles. This file corresponds to figure 2 of the Raft paper.
- *
- * `Message.ts` explains the messages.
+ * alike in all roles. `Message.ts` explains the messages.
  */
 import { campaign, onVoteResponse } from "./election/campaign.ts"
 import { becomeFollower } from "./election/roles.ts"
@@ -85,7 +83,7 @@ const acceptTerm = (state: State, message: Message): boolean => {
 
 /**
  * Drops a message from an earlier term, but responds to a stale leader or pre-candidate. With `checkQuorum`
- * or `preVote` (see `RaftConfig.ts`), this node's vote requests may not raise the sender's term, so the
+ * or `preVote` (see `RaftConfig.ts`), this node's vote requests might never raise the sender's term, so the
  * sender has to learn the current term from this response.
  */
 const onLowerTerm = (state: State, message: Message): void => {

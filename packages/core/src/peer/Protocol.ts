@@ -2,7 +2,7 @@
  * The wire protocol of peers: the services that a peer calls on its cloud, and `ReadResource`, which it calls
  * on another peer. Applications use `Peer` instead.
  *
- * The connection authenticates the caller, so no payload identifies it. Every call is safe to retry. A
+ * A service learns the calling peer's identity from the connection. Every call is safe to retry. A
  * write to a catalog or grant either detects that it was already applied, or carries the version that it
  * expects and fails with `Conflict` on any other. So a delayed duplicate cannot undo a newer write.
  *
@@ -58,7 +58,10 @@ export type CloudError = CallError | DatabaseError
 const withDatabaseErrors = <const Own extends ReadonlyArray<Schema.Top>>(...errors: Own) =>
   Schema.Union([...errors, ...databaseErrors])
 
-/** `repeat: "pure"` makes the client retry a call whose outcome is unknown, a write included. */
+/**
+ * `repeat: "pure"` makes the client retry a call whose outcome is unknown, a write included. A service
+ * without `callers` admits nodes, and clients with a key.
+ */
 const baseOptions = { repeat: "pure", bodyBytesMax: 8192 } as const
 const peerOnlyOptions = {
   ...baseOptions,
@@ -134,8 +137,8 @@ export class ListCatalog extends Service.make("distri/ListCatalog", {
 }) {}
 
 /**
- * The maximum length of `put`, and of `remove`, in one `Publish`. Each entry of `put` becomes one operation
- * of a database batch, which holds at most 100. `Publish` adds two more: one deletes entries, and one
+ * The maximum length of `put`, and of `remove`, in one `Publish`. It must not exceed 98: a database batch
+ * holds 100 operations, and `Publish` needs one per entry of `put`, one that deletes entries, and one that
  * increments the catalog's `edition`.
  */
 export const publishBatchMax = 96
@@ -311,6 +314,7 @@ export class FollowRequests extends Service.make("distri/FollowRequests", {
   payload: RoleLongPollPayload
 }) {}
 
+/** Long-polls the grants in which the caller has `role`. */
 export class FollowGrants extends Service.make("distri/FollowGrants", {
   ...longPollOf(GrantStatus),
   payload: RoleLongPollPayload

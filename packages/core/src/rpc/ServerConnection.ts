@@ -86,7 +86,8 @@ const idleMaxMs = 60_000
 
 /**
  * Serves the connection until it closes. Fails on a lost connection (the usual end), a malformed frame or a
- * failed handshake. May succeed if a relay ends, or the deny list disconnects the caller.
+ * failed handshake. Succeeds if the quota rejects the connection. May also succeed if a relay ends, or the
+ * deny list disconnects the caller.
  *
  * `connectionId` identifies the connection within this process.
  *
@@ -121,7 +122,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   const { cluster, node, server } = context
   const { proof = local } = connection
   const denyList = yield* CurrentDenyList
-  // In a hello, `seen` is the database version that the sender has applied.
+  // In a hello, `seen` is the database version that the sender has applied. It lets the receiver ignore a
+  // stale entry for the sender on its deny list.
   const ownAppliedVersion = denyList.versionForHello(node)
   const negotiated = yield* Handshake.accept(
     connection,
@@ -198,7 +200,8 @@ const readFrames = Effect.fnUntraced(function* (
         })
   })
   const flushCancelled = Effect.sync(() => requests.flushCancelled())
-  // `requests` collects the cancellations in a batch of frames, and applies them when it is flushed.
+  // `requests` holds cancellations back until a flush. `followUp` may handle more frames, so a flush
+  // also follows it.
   const handleAndFlush = (frames: ReadonlyArray<Uint8Array>) => {
     const followUp = handleFrames(frames)
     requests.flushCancelled()
@@ -233,7 +236,7 @@ const readFrames = Effect.fnUntraced(function* (
 
 /** The maximum number of connected clients without a key, whose proof is `Nothing`. */
 const anonymousMax = 256
-/** Connection slots reserved for nodes. */
+/** Of `connectionsMax`, the slots that clients may not take. */
 const reservedForNodes = 64
 
 /**

@@ -5,8 +5,8 @@
  *
  * A partition is a group of operations that no other operation affects, such as those on one key. Each
  * partition is searched separately (Horn and Kroening, "P-compositionality", 2015). All partitions get a
- * small budget of `model.step` calls first, the undecided ones then get ten times as much, and so on.
- * Otherwise one hard partition would hide an easy violation in another.
+ * small budget of `model.step` calls first, the undecided ones then restart with ten times as much, and
+ * so on. Otherwise one hard partition would hide an easy violation in another.
  *
  * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
  * operations per partition and 10 concurrent clients.
@@ -114,7 +114,7 @@ const checkPartition = <State, Input, Output>(
     const { steps } = search
     if (verdict === "linearizable") return { _tag: "Linearizable", steps }
     if (verdict === "unknown") return { _tag: "Unknown", steps, partitions: [partition] }
-    // For the report: the longest valid order found, the state after it, and the possible next operations.
+    // For the report: the longest valid order found, the state after it, and where the search got stuck.
     const prefix = replay(model, partition, operations, search.longestOrder)
     const last = prefix.at(-1)
     const state = last === undefined ? model.initial(partition, operations) : last.state
@@ -149,8 +149,8 @@ const replay = <State, Input, Output>(
 }
 
 /**
- * The operations that could follow the order found so far, whose indexes are in `linearized`: the remaining
- * operations that were called no later than the earliest return among them. Omits those that never
+ * The operations that real-time order allows next, after those whose indexes are in `linearized`: the
+ * remaining operations that were called no later than the earliest return among them. Omits those that never
  * returned and have no known outcome.
  */
 const nextCandidates = <Input, Output>(

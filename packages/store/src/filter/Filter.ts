@@ -45,6 +45,7 @@ export const parse = (filter: unknown): Filter | FilterRefused => parseIn(undefi
 
 /** Like `parse`, in the given language. Undefined means the latest. @category constructors */
 export const parseIn = (language: number | undefined, filter: unknown): Filter | FilterRefused => {
+  // This also validates every value in the filter.
   const canonical = Canonical.ofFilter(filter)
   if (canonical._tag === "Issue") return toFilterError(canonical)
   if (canonical.bytes > filterMaxBytes)
@@ -206,6 +207,7 @@ const checkDepth = (depth: number): Issue.Issue | undefined =>
     ? undefined
     : Issue.make(`filters stand in each other at most ${filterDepthMax} deep`)
 
+/** Returns an issue if this clause exceeds the limit. */
 const countClause = (context: Context): Issue.Issue | undefined => {
   context.clauses += 1
   return context.clauses > filterClausesMax

@@ -59,7 +59,7 @@ export const group = Work.fn(function* (
 
   // A top-k sort: the tree keeps only the first `rowsMax` rows.
   const { sort } = grouping
-  const edit = Tree.makeEdit()
+  const inPlaceEdit = Tree.makeEdit()
   const rowsMax = skip + (limit ?? Infinity)
   let sorted = Tree.empty<OrderKey.OrderKey, Row>((a, b) => OrderKey.compare(sort, a, b))
   let { memoryBytes } = table
@@ -69,8 +69,8 @@ export const group = Work.fn(function* (
     const key = yield* Work.wait(OrderKey.of(sort, row.fields, row.bytes))
     memoryBytes += OrderKey.size(key)
     if (memoryBytes > memoryMaxBytes) return memoryExceeded
-    sorted = Tree.set(sorted, key, row, edit)
-    if (sorted.size > rowsMax) sorted = Tree.remove(sorted, OrderKey.last(sorted), edit)
+    sorted = Tree.set(sorted, key, row, inPlaceEdit)
+    if (sorted.size > rowsMax) sorted = Tree.remove(sorted, OrderKey.last(sorted), inPlaceEdit)
   }
   return takeRows(sorted, skip)
 })
@@ -112,7 +112,7 @@ class GroupTable {
   }
 }
 
-/** Adds each match to its groups (`distinct` can have several). Stops as soon as a limit is exceeded. */
+/** Adds each match to its groups: one, or any number in a `distinct` query. Stops if a limit is exceeded. */
 function* accumulate(
   search: Search,
   { access, fallback }: AccessPlan,
@@ -124,6 +124,7 @@ function* accumulate(
   const matches = openMatches(search, access, Sort.byId)
   matches.setBudget(Infinity)
   for (let matched = 1; ; matched += 1) {
+    // `next` also returns false when a pause is due.
     while (!matches.next()) {
       if (matches.ended) return table
       yield

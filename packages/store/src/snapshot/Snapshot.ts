@@ -124,11 +124,11 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
   ): Work.Steps<string | undefined> {
     const decoded = decodeFooter(footer)
     if (decoded._tag === "Failure") return decoded.failure.message
-    const { sha256: expectedHash, digest: expectedDigest, ...counts } = decoded.success[1]
+    const [, { sha256: expectedHash, digest: expectedDigest, ...expectedCounts }] = decoded.success
     if (!equals(hash.digest(), expectedHash)) return "the SHA-256 differs"
     const state = yield* builder.finish()
     if (typeof state === "string") return state
-    if (!equals(Records.counts(state), counts)) return "the counts differ"
+    if (!equals(Records.counts(state), expectedCounts)) return "the counts differ"
     if (digest(state) !== expectedDigest) return "the digest of the state differs"
     loaded = { _tag: "State", state, header }
     return

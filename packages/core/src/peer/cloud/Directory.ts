@@ -48,7 +48,7 @@ const indexOn = <const Key extends string>(key: Key, { unique = false } = {}) =>
 })
 
 /**
- * A grant's secret share (see `Grant.ts`), encrypted with the data key (see `Vault.ts`) whose id is `key`.
+ * A grant's secret share (see `../Grant.ts`), encrypted with the data key (see `Vault.ts`) whose id is `key`.
  */
 const SealedShare = Schema.Struct({ key: Schema.String, bytes: Schema.Uint8Array })
 export type SealedShare = typeof SealedShare.Type
@@ -63,7 +63,7 @@ export const collections = {
   invites: Collection.make(`${systemPrefix}invites`, {
     document: Schema.Struct({ _id, peer: PeerId })
   }),
-  /** The published resources. `_id` is `hashParts(owner, name)` (see `internal/bytes.ts`). */
+  /** The published resources. `_id` is `hashParts(owner, name)` (see `../internal/bytes.ts`). */
   resources: Collection.make(`${systemPrefix}resources`, {
     document: Schema.Struct({ _id, ...CatalogEntry.fields }),
     indexes: [indexOn("owner")]
@@ -170,7 +170,7 @@ export class Directory extends Context.Service<
         Collection.over(documents, collection, { onUndecodable: "fail" })
       )
       // `time` is the timestamp of the last entry, which is old if the log is idle. So this first writes an
-      // entry that changes nothing.
+      // entry that changes nothing: no key has an empty id.
       const readLogTime = Effect.andThen(clients.keys.deleteAll({ _id: "" }), time)
       return Directory.of({
         ...(clients as unknown as Pick<Directory["Service"], keyof CollectionsByName>),
@@ -221,8 +221,8 @@ type ReadOrWriteError = typeof ReadOrWriteError.Type
 const isReadOrWriteError = Schema.is(ReadOrWriteError)
 
 /**
- * Runs a handler again if another write came between its reads and its commit. Also handles the database's
- * other errors: see `backOffOrFail`.
+ * Runs a handler again, with no limit on attempts, if another write came between its reads and its commit,
+ * or its session, cursor or watch has ended. `backOffOrFail` decides for each of the database's errors.
  */
 export const handleDatabaseErrors = <A, E, R>(
   body: Effect.Effect<A, E, R>
@@ -261,9 +261,9 @@ const backOffOrFail = (error: ReadOrWriteError): Effect.Effect<void, DatabaseErr
       )
     // A redirect ends the handler. Without one, as when too little time is left, the call fails with `error`.
     case "Unavailable":
-      return Effect.andThen(redirectUnavailable(error), error)
+      return Effect.andThen(redirectUnavailable(error), Effect.fail(error))
     case "Ambiguous":
-      return Effect.andThen(redirectAmbiguous, error)
+      return Effect.andThen(redirectAmbiguous, Effect.fail(error))
     case "Overloaded":
     case "DatabaseFull":
       return Effect.fail(error)
