@@ -196,13 +196,13 @@ const load = Effect.fnUntraced(
     }).pipe(
       Effect.catchTag(
         "AddAllFailed",
-        Effect.fnUntraced(function* ({ added, position, reason }) {
+        Effect.fnUntraced(function* ({ added: processed, position, reason }) {
           // `position` names a refused document. Without it, the failed batch may have been written.
           const where = position === undefined ? "" : `line ${yield* lineAt(position)}: `
-          const progress = `imported ${formatNumber(added)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
+          const progress = `imported ${formatNumber(processed)} of ${plural(total, "document")}${position === undefined ? ", and perhaps up to 100 more" : ""}`
           const advice =
             withoutId > 0
-              ? `the rest begins in line ${yield* lineAt(added)}`
+              ? `the rest begins in line ${yield* lineAt(processed)}`
               : `to continue, repeat the import with --on-conflict ${onConflict === "fail" ? "keep or replace" : onConflict}`
           return yield* failCommand(`${where}${reason.message}\n${progress}; ${advice}`)
         })

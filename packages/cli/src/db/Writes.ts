@@ -255,6 +255,7 @@ const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Field
       limit: matchesMax
     })
     deleted += modified
+    // Unlike an update, a delete has no limit in bytes, so a short batch is the last.
     if (modified < matchesMax) return deleted
     yield* progress(modified)
   }

@@ -122,7 +122,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   readonly create: Effect.Effect<void, WriteError | E>
 
   /**
-   * Makes the stored definition equal to this one, in one step: sets `expires` and the limits, builds new and
+   * Makes the stored definition equal to this one, atomically: sets `expires` and the limits, builds new and
    * changed indexes, and drops the others. If the documents violate the new definition, nothing is changed.
    */
   readonly alter: Effect.Effect<Written, WriteError | E>
@@ -141,7 +141,7 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
    *
    * A retry with the same `idempotencyKey` must produce the same document, or it fails with
    * `IdempotencyKeyReused`. So pass a value for each field whose default varies, such as a timestamp or a
-   * random id. Only `_id` may be omitted.
+   * random id. `_id` is the exception: it may still be omitted.
    */
   readonly add: (
     document: NewDocument<S>,

@@ -9,8 +9,8 @@ import { Durability, type LogChange, noChange } from "./Durability.ts"
 import { noEntries, EntryBuffer } from "./EntryBuffer.ts"
 
 /**
- * The log of one node, and how far it is committed, handed out (returned to the calling code by `take`, to
- * be applied), applied and durable.
+ * The log of one node, and how far it is committed, handed out (returned by `takeCommittedEntries`, to be
+ * applied), applied and durable.
  *
  * A follower truncates its log where it conflicts with the leader's, never at or below `commit`. A snapshot
  * from the leader replaces the whole log. Until that snapshot is durable, no entries are handed out, and
@@ -46,7 +46,8 @@ export class Log extends EntryBuffer implements LogView {
     // `firstIndex`.
     const overlaps = first !== undefined && first.index <= snapshot.index
     super(overlaps ? first.index : snapshot.index, overlaps ? first.term : snapshot.term)
-    this.push(entries, overlaps ? 1 : 0)
+    const skipCount = overlaps ? 1 : 0
+    this.push(entries, skipCount)
     invariant(this.matches(snapshot.index, snapshot.term), "RA3: the snapshot matches the log")
     this.snapshot = snapshot
     this.commit = Math.max(stored.commit, snapshot.index)

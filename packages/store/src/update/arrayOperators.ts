@@ -39,12 +39,12 @@ export const push: Operator = (operand) =>
 /** The operand is an element, or `{ $each }`. @category operators */
 export const addToSet: Operator = (operand) =>
   withElements(operand, ["$each"], (added) => {
-    const { find: memberIndexOf } = ValueSet.make(added)
+    const { find: indexInAdded } = ValueSet.make(added)
     return onArrayOrEmpty((elements) => {
-      const present = new Set(elements.map(memberIndexOf))
+      const present = new Set(elements.map(indexInAdded))
       const missing = added.filter((value) => {
         // Equal values have one index, so only the first of them is added.
-        const index = memberIndexOf(value)
+        const index = indexInAdded(value)
         const isMissing = !present.has(index)
         present.add(index)
         return isMissing
@@ -63,9 +63,9 @@ export const pop: Operator = (end) =>
 export const pull: Operator = (condition) => {
   if (!isObject(condition))
     return withStorable(condition, (value) => {
-      const { find: memberIndexOf } = ValueSet.make([value])
+      const unwanted = ValueSet.make([value])
       return onExistingArray((elements) =>
-        succeed(elements.filter((each) => memberIndexOf(each) === undefined))
+        succeed(elements.filter((each) => unwanted.find(each) === undefined))
       )
     })
   // A filter tests documents, so `withoutMatches` wraps each element in one: `{ array: [element] }`.
@@ -155,9 +155,9 @@ const parseSort = (sort: Value): ReadonlyArray<SortKey> | Issue.Issue => {
 const sortBy = (keys: ReadonlyArray<SortKey>, elements: Elements): Work.Work<Elements> =>
   Work.reduce(keys.toReversed(), elements, (sortedSoFar, { segments, sign }) => {
     const keyed = sortedSoFar.map((element) => {
-      const key = KeyText.of(segments.reduce(resolveSegment, element) ?? null)
-      Work.spend(Work.entryCost + key.length)
-      return { element, key }
+      const sortableText = KeyText.of(segments.reduce(resolveSegment, element) ?? null)
+      Work.spend(Work.entryCost + sortableText.length)
+      return { element, key: sortableText }
     })
     return keyed.toSorted((a, b) => sign * byText(a.key, b.key)).map(({ element }) => element)
   })

@@ -4,8 +4,8 @@
  *
  * The filter is tested on the document before and after each change, to decide whether the document entered
  * the watched set, changed in it or left it. Applying the events after a position to the set at that
- * position yields the current set (ST16). A position is a log index and `op`, the number of a change within
- * that entry.
+ * position yields the current set (ST16). A position lies between two changes, and names the next one: its
+ * log index and `op`, its number within that entry.
  *
  * **Gotchas**
  *

@@ -43,7 +43,7 @@ type FollowUp = Effect.Effect<void, Wire.MalformedFrame> | undefined
 export interface Options {
   readonly headCodec: Wire.HeadCodec
   readonly limits: ConnectionLimits
-  /** Default: no limit. */
+  /** A larger reply in chunks counts as malformed. Default: no limit. */
   readonly replyMaxBytes?: number
   readonly send: (id: number, request: Request) => void
   /** Sends a body larger than `Wire.inlineMaxBytes`, in chunks. */
@@ -77,7 +77,7 @@ export class PendingRequests {
   #inFlightCount = 0
   #inFlightBytes = 0
   #isFlushScheduled = false
-  /** Opens when a request with `canRetryElsewhere` is added. */
+  /** Opens when a request with `canRetryElsewhere` is added. `keepalive.ts` awaits and closes it. */
   readonly retryableAdded = Latch.makeUnsafe(false)
 
   constructor(options: Options) {
@@ -185,7 +185,10 @@ export class PendingRequests {
     }
   }
 
-  /** Calls `onLost` of each request whose `canRetryElsewhere` returns true. `onLost` must cancel it. */
+  /**
+   * For a silent node: calls `onLost` of each request, other than an open stream, whose `canRetryElsewhere`
+   * returns true. `onLost` must cancel the request.
+   */
   failRetryable(): void {
     for (const { isSent, request, stream } of Array.from(this.#entries)) {
       if (stream === undefined && request.canRetryElsewhere?.() === true)

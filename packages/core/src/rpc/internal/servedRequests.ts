@@ -128,8 +128,8 @@ export class ServedRequests {
 
   /**
    * Call this after each batch of frames. It passes the batch's cancellations to `Server`, the newest request
-   * first. In the other order, each cancellation would free a slot and start a queued request that is about
-   * to be cancelled too.
+   * first. In the other order, each cancellation would make room for a queued request that is about to be
+   * cancelled too.
    */
   flushCancelled(): void {
     const ids = this.#cancelledIds
@@ -221,8 +221,8 @@ export class ServedRequests {
   }
 
   /**
-   * Sends a reply. Closes the connection if one frame takes longer than `replyTimeout`, or the whole reply
-   * longer than any caller waits.
+   * Sends a reply, and reports each sent frame to `Server` as progress of the request `id`. Closes the
+   * connection if one frame takes longer than `replyTimeout`, or the whole reply longer than `timeoutMaxMs`.
    */
   #replyWithTimeout(
     wireId: number,
