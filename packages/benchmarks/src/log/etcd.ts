@@ -10,8 +10,9 @@ import type { Contender } from "../Benchmark.ts"
 import { freePorts } from "../freePorts.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
+import { makeKeyGenerator, loopPromiseWrites, value as writtenValue } from "./writes.ts"
 
+/** The storage, memory or disk, is a query parameter of the URL by which this module was imported. */
 export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 /** Resolves with the port of the leader. */
@@ -57,7 +58,7 @@ export const connect: Contender["connect"] = async (port) => {
     }
     return Number(count)
   }
-  return loopPromiseWrites(() => put(session, nextKey(), value), {
+  return loopPromiseWrites(() => put(session, nextKey(), writtenValue), {
     count: countKeys,
     leader: () => leaderSeenBy(port)
   })

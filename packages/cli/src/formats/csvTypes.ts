@@ -2,8 +2,8 @@
  * Infers the type of a CSV column from all of its cells. Also escapes text that looks like a formula.
  *
  * Every parser is tried on each cell, and the column gets the parser that accepts all cells. If one accepts
- * most cells but not all, or if two disagree (as on 01/02/2026) and `resolve` finds no hint, the user has to
- * decide (CM6).
+ * most cells and none of the rest looks like an identifier, or if two disagree (as on 01/02/2026) and
+ * `resolve` finds no hint, the user has to decide (CM6).
  */
 import { equals } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
@@ -72,6 +72,9 @@ const wordOrJsonStart = /^[a-z[{]/i
 /** `(4.25)` and `4.25-`. */
 const accountingNegative = /^(?:\((.+)\)|(.+)-)$/
 
+const unicodeMinus = "−"
+const leadingPlusAndZeros = /^\+?(?:0+(?=\d+$))?/
+
 /** If the user has declared the type, also accepts currency signs, leading zeros and `accountingNegative`. */
 const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser => ({
   type: "number",
@@ -82,7 +85,7 @@ const numberParser = (decimal: "point" | "comma", isDeclared: boolean): Parser =
     const amount = isDeclared
       ? cell.replaceAll(/\s?\p{Sc}\s?/gu, "").replace(accountingNegative, "-$1$2")
       : cell
-    const text = amount.replace("−", "-").replace(/^\+?(?:0+(?=\d+$))?/, "")
+    const text = amount.replace(unicodeMinus, "-").replace(leadingPlusAndZeros, "")
     if (!numberPatterns[decimal].test(text)) return undefined
     const plain = text
       .replaceAll(decimal === "point" ? /[,'’\s]/g : /[.'’\s]/g, "")

@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type * as Tracer from "effect/Tracer"
 import { DatabaseServices } from "../../database/DatabaseServices.ts"
-import type { Ticket } from "../../nodes/Placement.ts"
+import type { Ticket as PlacementTicket } from "../../nodes/Placement.ts"
 import type { Repeat } from "../../rpc/Access.ts"
 import {
   type ClientConnection,
@@ -87,7 +87,7 @@ export class Call<A, E> implements Request, Expirable {
   /** The connection of the current attempt, until the node replies. */
   #connection: ClientConnection | undefined
   /** Placement counts the attempt as in flight until `done` is called. */
-  #placementTicket: Ticket | undefined
+  #placementTicket: PlacementTicket | undefined
   #requestId = 0
   /** False while the request is queued in the connection, which calls `head` at the moment it sends. */
   #isSent = false
@@ -360,8 +360,8 @@ export class Call<A, E> implements Request, Expirable {
   }
 }
 
-// The outcomes that only Placement gets, because they end the call. It records the node's latency, a penalty,
-// or nothing.
+// These outcomes end the call, so `RetryPolicy` never gets them. Placement records, respectively, the node's
+// latency, a penalty, or nothing.
 const answeredOutcome = { _tag: "Answered" } as const
 const penalizedOutcome = { _tag: "Failed" } as const
 const unmeasuredOutcome = { _tag: "Refused" } as const

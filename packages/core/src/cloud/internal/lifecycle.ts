@@ -24,7 +24,7 @@ import { DenyListEntries } from "../AccessServices.ts"
 import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
-import * as Collections from "./collections.ts"
+import { ensure as ensureInBackground } from "./collections.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
 import * as Reporting from "./reporting.ts"
@@ -88,14 +88,14 @@ export const startNode = Effect.fnUntraced(function* (
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
   if ((yield* transportOf("a CloudNode")).isProven === true)
-    yield* Collections.ensure([DenyListEntries])
+    yield* ensureInBackground([DenyListEntries])
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
 
   const collections = options.collections ?? []
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  yield* Collections.ensure(typeof collections === "function" ? [collections] : collections)
+  yield* ensureInBackground(typeof collections === "function" ? [collections] : collections)
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.
@@ -148,8 +148,8 @@ const leaveIfNeeded = (
 ): Effect.Effect<void, Unavailable> => {
   if (leaveOnStop !== undefined) return leaveOnStop ? leaveForShutdown : Effect.void
   if (data === undefined) return leaveForShutdown
-  // A voter stays, unless it is the only one: all writes would wait for its return. A replica is not a
-  // member, but its leaving tells the leader not to promote it now.
+  // A member stays, except the sole voter: if that stayed, all writes would wait for its return. A replica
+  // is not a member, but its leaving tells the leader not to promote it now.
   return Effect.flatMap(status, ({ role, voters }) =>
     role === "replica" || (voters.length === 1 && voters[0] === node)
       ? leaveForShutdown

@@ -6,9 +6,9 @@
  *           <───list───
  * ```
  *
- * Members are the voters and learners. Each node sends its report (`UpdateInfo`) to the leader, and polls
- * the leader each second for the list of nodes that are up. From that list it learns the status of the nodes
- * that it is not connected to. If the list is unchanged, the reply is only its hash (`digest`).
+ * A replica sends its report (`UpdateInfo`) to the leader only, a member to all members. Both poll the leader
+ * each second for the list of nodes that are up, and learn from it the status of the nodes that they are not
+ * connected to. If the list is unchanged, the leader sends its hash (`digest`) without the list.
  */
 import * as Base64 from "@distri/store/value/Base64"
 import * as Effect from "effect/Effect"
@@ -98,8 +98,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     // Unlike the node table, the pool's addresses leave out this node.
     return Effect.map(pool.addresses, ({ size }) => size + 1 <= fullMeshMax)
   }
-  // Also checks the role that `node` reports: if this node was removed as a member, its list of members is
-  // stale.
+  // If this node was removed as a member, its `LogStatus` is stale. So the role in a report counts too.
   const mayBeMember =
     ({ leader, learners, voters }: LogStatus) =>
     (node: NodeId) =>

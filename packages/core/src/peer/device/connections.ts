@@ -86,14 +86,14 @@ const connect = Effect.fnUntraced(function* (
 ) {
   const { call } = yield* Client
   const firstConnection = yield* Deferred.make<PeerConnection>()
-  const released = Latch.makeUnsafe(false)
-  yield* Effect.addFinalizer(() => released.open)
+  const scopeClosed = Latch.makeUnsafe(false)
+  yield* Effect.addFinalizer(() => scopeClosed.open)
   /** Runs for each route that connects. Returning closes the connection, so only the first one waits. */
   const onConnection = Effect.fnUntraced(function* (rawConnection: Connection, path: Path) {
     const name = rawConnection.proof?._tag === "Client" ? rawConnection.proof.name : peer
     const connection = yield* ClientConnection.openToPeer(rawConnection, name, replyMaxBytes)
     if (yield* Deferred.succeed(firstConnection, { name, path, connection }))
-      yield* Effect.race(connection.closed, released.await)
+      yield* Effect.race(connection.closed, scopeClosed.await)
   }, Effect.scoped)
 
   const failureByRoute = new Map<string, string>()
@@ -191,7 +191,7 @@ export const makeCallMethods = (connections: Connections) => {
   const upload = (...args: CallArguments) => Streaming.result(prepareStream("upload", args))
   const call = Effect.fnUntraced(function* (...args: CallArguments) {
     const [, service] = args
-    // If the reply is a stream, `upload` dies with a message that names the right method.
+    // `call` also accepts an upload. If the reply is a stream, `upload` dies and says to use `stream`.
     if (ServiceCodec.of(service).streamKind !== undefined) return yield* upload(...args)
     const sent = Effect.scoped(sendWithReconnect(connections, args))
     const result = Effect.flatMap(sent, ({ request, reply }) => request.codecs.decode(reply))

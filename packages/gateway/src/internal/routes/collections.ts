@@ -247,6 +247,7 @@ const writeById = (
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
     const { document, matched, modified, version } = yield* write(id, body as object, options)
+    // If the document is missing, a write without `upsert` has failed with `DocumentNotFound`.
     const wasUpserted = matched === 0
     // The revision of a changed document is the `version` of the write.
     const hasNewRevision = modified > 0 && method !== "DELETE"

@@ -128,7 +128,7 @@ export const toLogEntry = (entry: Entry | undefined, index: LogIndex): LogEntry 
  * members at the snapshot's index rather than the current ones.
  */
 export class ConfigurationHistory {
-  /** Sorted by index. The first element took effect before all retained entries. */
+  /** Sorted by index. `at` returns undefined for an index before the first element. */
   #history: ReadonlyArray<readonly [LogIndex, Configuration]>
 
   constructor(index: LogIndex, configuration: Configuration) {
