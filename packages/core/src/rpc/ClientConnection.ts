@@ -151,6 +151,7 @@ export const open = Effect.fnUntraced(function* (
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
   const denyList = yield* CurrentDenyList
+  // With the two database versions, each end can ignore an outdated entry of its deny list (`DenyList.ts`).
   const localDatabaseVersion =
     hello.node === undefined ? undefined : denyList.versionForHello(hello.node)
   const negotiated = yield* Handshake.exchange(connection, {
@@ -166,7 +167,7 @@ export const open = Effect.fnUntraced(function* (
   const name = nodeEntry(node)
   if (denyList.has(name, remoteDatabaseVersion))
     return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
-  // Only nodes have a deny list (`DenyList.ts`). Disconnect if the remote node is added to it.
+  // If this process is a node, it also disconnects when the remote node is denied later.
   if (hello.node !== undefined)
     yield* Effect.forkScoped(
       Effect.andThen(
@@ -242,7 +243,7 @@ const startConnection = Effect.fnUntraced(function* (
       finalReply: Deferred.makeUnsafe(),
       cancel: () => client.cancel(id)
     }),
-    upload: (id, body) => fork(Effect.ignore(upload(connection, () => pending.has(id), id, body)))
+    upload: (id, body) => fork(Effect.ignore(sendChunks(connection, pending, id, body)))
   })
   // Lets the transport read a chunk of a large reply directly into that reply's buffer.
   connection.placeLarge?.((firstPart, restBytes) =>
@@ -321,7 +322,7 @@ const make = ({
     sendRaft: (messages) => sendIfOpen(() => connection.send(Wire.encodeLog(), messages)),
     trySendRaft: (messages) => {
       const head = Wire.encodeLog()
-      return connection.offer?.(head, head.length, messages, "now") === true
+      return connection.offer?.(head, head.length, messages, /* flush */ "now") === true
     },
     sendReport: (report) =>
       sendIfOpen(() => {
@@ -397,16 +398,16 @@ export const sendRequest = (
   )
 
 /** Sends a body that is too large for the request's own frame, as a series of chunks. */
-const upload = (
+const sendChunks = (
   connection: Connection,
-  isPending: () => boolean,
+  pending: PendingRequests,
   id: number,
   body: Uint8Array
 ): Effect.Effect<void, ConnectionLost> =>
   Effect.gen(function* () {
-    for (const part of Wire.chunks(body, 0)) {
+    for (const part of Wire.chunks(body, /* from */ 0)) {
       // The reply can arrive before the last chunk is sent, for example if the node starts draining.
-      if (!isPending()) return
+      if (!pending.has(id)) return
       yield* connection.send(Wire.encodeChunk(id), part)
     }
   })

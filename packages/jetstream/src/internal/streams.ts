@@ -76,8 +76,8 @@ const layoutOf = ({ maxBytes, replicas, stream }: Settings, identity: Identity) 
   return { prefix, log, state }
 }
 
-/** Opens both streams and checks their settings. Creates a missing log with `ifMissing`, or else fails. */
-export const open = Effect.fnUntraced(function* (connection: Connection, ifMissing?: Identity) {
+/** Opens both streams and checks their settings. If there is no log, creates it as `createAs`, or fails. */
+export const open = Effect.fnUntraced(function* (connection: Connection, createAs?: Identity) {
   const { settings } = connection
   const { stream } = settings
   // Looks up the state stream first, since it is created last. Otherwise, while another node creates both,
@@ -89,9 +89,9 @@ export const open = Effect.fnUntraced(function* (connection: Connection, ifMissi
       return yield* failWithIssue(
         `the stream ${stream} is missing, but ${foundState.config.name} exists; restore ${stream}, or delete ${foundState.config.name} too for an empty database`
       )
-    if (ifMissing === undefined)
+    if (createAs === undefined)
       return yield* failWithIssue(`there is no stream ${stream}; check the name`)
-    logInfo = yield* create(connection, layoutOf(settings, ifMissing).log)
+    logInfo = yield* create(connection, layoutOf(settings, createAs).log)
   }
   const identity = Option.getOrUndefined(
     Schema.decodeUnknownOption(Identity)(logInfo.config.metadata)
@@ -133,7 +133,10 @@ const create = ({ api }: Connection, config: Config) =>
     )
   )
 
-/** A compare-and-set register for JSON in the state stream. `get` may be stale; `swap` then fails. */
+/**
+ * A compare-and-set register for JSON in the state stream. Its `revision` is the sequence number of the last
+ * message, or 0. `get` may be stale; `swap` then fails.
+ */
 export const register = <A>(
   { api, client, prefix, state }: Streams,
   key: string,

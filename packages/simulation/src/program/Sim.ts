@@ -127,7 +127,7 @@ export interface SearchOptions<in out Input, in out Output, Extra = never> exten
 > {
   /**
    * The seeds to run, in order. To reproduce a failure, the environment variables `SEED` and `INTERLEAVE`
-   * override `seeds` and `interleave`.
+   * override `seeds` and `interleave`, the seed of the scheduler.
    */
   readonly seeds: ReadonlyArray<number>
   /** The maximum number of runs spent on shrinking a failure. Default 100. */

@@ -197,8 +197,8 @@ const hasRoom = (collection: Collection, delta: Collections.Delta) =>
   Collections.checkDelta(collection, delta) === undefined
 
 /**
- * Removes the `expired` documents, then further expired ones until the collection has room for `delta`, the
- * size that a write adds.
+ * Removes the `expired` documents, then further expired ones until the collection has room for `delta`. The
+ * result may still lack room; `Collections.put` then refuses the write.
  */
 const makeRoom = (
   draft: Draft.Draft,

@@ -93,7 +93,7 @@ export const keysOf = (
   keyEnd += document._id
   if (multiAt < 0)
     return keyStart.length + keyEnd.length > Limits.indexKeyMax
-      ? refuseKeyLength(definition, document, "")
+      ? refuseKeyLength(definition, document, /* longest */ "")
       : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false }
   const multiPath = paths[multiAt]!
   const reached = expandPath(document, multiPath)
@@ -121,8 +121,9 @@ export const singleValueAt = (
   let reached: Value | undefined = document
   for (let at = 0; at < path.segments.length; at += 1) {
     const segment = path.segments[at]!
-    // A segment that is not a number applies to every element of an array.
-    if (segment.index < 0 && Array.isArray(reached)) return multiValued
+    const isFieldName = segment.index < 0
+    // Unlike an array index, a field name applies to every element of an array.
+    if (isFieldName && Array.isArray(reached)) return multiValued
     reached = step(reached, segment)
   }
   return Array.isArray(reached) ? multiValued : reached

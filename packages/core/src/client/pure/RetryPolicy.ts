@@ -88,8 +88,8 @@ export const initial = (repeat: Repeat, { isDatabase = false } = {}): State => (
 /**
  * Whether the call may abandon its next attempt if the node stops responding (CL26).
  *
- * A resend is never abandoned. Placement avoids silent nodes, so if the resend goes to one too, there is no
- * other, and it is better to wait.
+ * A resend is never abandoned: Placement avoids silent nodes, so if it chooses one again, waiting is better
+ * than a further retry.
  */
 export const abandonsSilentNode = ({ repeat, resends }: State): boolean =>
   repeat !== "once" && resends === 0
@@ -139,10 +139,8 @@ export const step = (
       const allIncompatible =
         state.incompatible.size > 0 && state.incompatible.size === state.exclude.size
       const isPermanent = allIncompatible || outcome.permanent
-      const ms = waitMs(
-        { ...state, retryAfterMs: shorterDelay(state.retryAfterMs, outcome.retryAfterMs ?? 0) },
-        context.random
-      )
+      const retryAfterMs = shorterDelay(state.retryAfterMs, outcome.retryAfterMs ?? 0)
+      const ms = waitMs(retryAfterMs, state.backoffs, context.random)
       if (isPermanent || ms >= context.remainingMs) return [state, { _tag: "GiveUp" }]
       const next = {
         ...state,
@@ -160,10 +158,10 @@ const shorterDelay = (one: number, other: number): number =>
   one === 0 ? other : other === 0 ? one : Math.min(one, other)
 
 /** The delay that a node asked for plus up to 50% jitter, or else exponential backoff with full jitter. */
-const waitMs = (state: State, random: number): number =>
-  state.retryAfterMs > 0
-    ? state.retryAfterMs * (1 + random / 2)
+const waitMs = (retryAfterMs: number, backoffs: number, random: number): number =>
+  retryAfterMs > 0
+    ? retryAfterMs * (1 + random / 2)
     : Math.max(
         backoffMinMs,
-        random * Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(state.backoffs + 1, 10))
+        random * Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(backoffs + 1, 10))
       )

@@ -15,7 +15,7 @@
  *   half its size if that is more. So the snapshots written while a database fills take time linear in its
  *   size (LI15). Jitter keeps the nodes from all writing at once;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
- * - the log is full, and compaction in memory frees nothing;
+ * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
  * - the log is in memory, and cannot discard entries without one.
  */
 import * as Effect from "effect/Effect"
@@ -25,7 +25,7 @@ import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import type { State } from "@distri/store/state/State"
-import { start, type LogIndex } from "@distri/store/value/LogIndex"
+import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
 import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Sha256 from "../../sha256.ts"
 
@@ -71,12 +71,12 @@ export const make = Effect.fnUntraced(function* (
    */
   let isTailNeeded = false
   /** The index through which `makeRoom` last compacted the log. */
-  let freedThrough = start
+  let freedThrough = logStart
   /**
    * The next compaction discards the entries up to this index: the applied index at the last
    * `compactInMemory`, or the index of the last snapshot written or restored.
    */
-  let nextCompactionIndex = start
+  let nextCompactionIndex = logStart
 
   /**
    * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
@@ -138,7 +138,9 @@ export const make = Effect.fnUntraced(function* (
     writeWhenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
       (log.wanted ?? Effect.never).pipe(
         Effect.andThen(state),
-        Effect.flatMap((current) => takeSnapshot(current, nextCompactionIndex, true)),
+        Effect.flatMap((current) =>
+          takeSnapshot(current, nextCompactionIndex, /* isRequested */ true)
+        ),
         Effect.forever
       )
   }

@@ -18,7 +18,7 @@ export type Mode = "starting" | "ready" | "draining" | "stopped"
 export interface Limits {
   /** Queued requests per service. Default 1,024. A higher limit means longer waits and more memory. */
   readonly queueMax: number
-  /** Queued requests across all services. Default 10,000. */
+  /** Queued and uploading requests across all services. Default 10,000. */
   readonly waitingMax: number
   /** Total body bytes of accepted, unanswered requests. Default 256 MiB, less with a small heap. */
   readonly heldBytesMax: number
@@ -151,7 +151,7 @@ export interface State {
    */
   readonly usages: Map<number, ConnectionUsage>
   readonly counters: Counters
-  /** Includes uploading requests. `queued`, `running` and `heldBytes` omit `always` services. */
+  /** Requests that are queued or uploading. `queued`, `running` and `heldBytes` omit `always` services. */
   queued: number
   running: number
   /** How many of `running` are long polls or streams. */
