@@ -6,7 +6,7 @@
  *
  * On the wire, requests and replies are lists of strings:
  *
- * - `open`: `[]`, answered with the channel's key, `[the server's incarnation, channel id]`.
+ * - `open`: `[]`, answered with the channel's key, `[the server's boot id, channel id]`.
  * - `send`: `[...key, the sender's database version, ...messages]`, each message as JSON.
  * - `receive`: `key`, answered with a batch of responses as JSON.
  */
@@ -68,22 +68,22 @@ const makeServer = RpcServer.Protocol.make(
     const { serve } = yield* NodeRequests
     const { barrier, version } = yield* Database
     // Distinguishes the channels of this process from those before a restart.
-    const incarnation = yield* (yield* SecureRandom).ulid
+    const bootId = yield* (yield* SecureRandom).ulid
     const disconnects = yield* Queue.make<number>()
     const channels = new Map<number, { readonly outbox: Outbox; wasTouched: boolean }>()
     const context = yield* Effect.context<never>()
     let lastChannelId = 0
 
     /** Finds the channel whose key starts the request, and keeps it from being closed as idle. */
-    const touchChannel = ([keyIncarnation, id]: ReadonlyArray<string>) => {
-      const channel = keyIncarnation === incarnation ? channels.get(Number(id)) : undefined
+    const touchChannel = ([keyBootId, id]: ReadonlyArray<string>) => {
+      const channel = keyBootId === bootId ? channels.get(Number(id)) : undefined
       if (channel === undefined) return Effect.fail(new CallFailed({ started: false }))
       channel.wasTouched = true
       return Effect.succeed({ id: Number(id), outbox: channel.outbox })
     }
     const handleOpen = Effect.sync(() => {
       channels.set(++lastChannelId, { outbox: new Outbox(), wasTouched: true })
-      return [incarnation, String(lastChannelId)]
+      return [bootId, String(lastChannelId)]
     })
     const handleSend = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
       const { id } = yield* touchChannel(body)
@@ -163,6 +163,7 @@ class Channel {
   readonly outbox = new Outbox()
   /** Maps Effect's id of each pending request to its id on the wire. */
   readonly wireIds = new Map<RequestId, number>()
+  /** `clientId` identifies the RPC client that made the request; several can share the channel. */
   readonly requestsByWireId = new Map<
     RequestId,
     { readonly clientId: number; readonly id: RequestId }

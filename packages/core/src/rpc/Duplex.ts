@@ -123,14 +123,14 @@ export class Duplex<E = never> {
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
-    let acknowledgedByReader = 0
-    let lastAcknowledgedNanos = 0n
+    let receivedAtLastCredit = 0
+    let lastRefillNanos = 0n
     const decodeBatches = this.#decodeBatches(decoder)
     /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
     const refill = Effect.gen({ self: this }, function* () {
-      lastAcknowledgedNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - acknowledgedByReader
-      acknowledgedByReader = this.received
+      lastRefillNanos = yield* Clock.monotonicTimeNanos
+      const items = this.received - receivedAtLastCredit
+      receivedAtLastCredit = this.received
       if (items > 0) yield* this.#acknowledge(items)
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
@@ -149,7 +149,7 @@ export class Duplex<E = never> {
       return items
     }
     const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
-      this.#decoded.length > 0 && now - lastAcknowledgedNanos < acknowledgeEveryNanos
+      this.#decoded.length > 0 && now - lastRefillNanos < acknowledgeEveryNanos
         ? Effect.succeed(takeChunk())
         : refill
     )

@@ -43,6 +43,7 @@ export class Process implements SimNode {
   /** False for a spare node that has never been added to the cluster, and so does not run. */
   isProvisioned: boolean
   applier: Applier
+  /** The pending requests of clients. */
   requests: Requests
   /** The membership at the last crash, for use while this node is down. */
   lastConfiguration: Configuration | undefined = undefined
@@ -109,6 +110,7 @@ export class Process implements SimNode {
     this.isFlushing = false
     this.isFlushScheduled = false
     this.missedTicks = 0
+    // If the core throws, the simulation attributes the exception to `currentNode`.
     cloud.currentNode = this
     this.core = Raft.make(this.config, disk.restore())
     this.raft = Raft.view(this.core)

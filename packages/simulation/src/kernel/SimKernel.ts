@@ -176,7 +176,10 @@ export class SimKernel {
     this.dispatch(owner, run)
   }
 
-  /** Fibers catch their program's exceptions, so an exception here is a bug in a plain callback. */
+  /**
+   * The owner runs the task, buffers it if paused, or drops it if ended. Fibers catch their program's
+   * exceptions, so an exception here is a bug in a plain callback.
+   */
   private dispatch(owner: SimProcess, run: () => void): void {
     try {
       owner.deliver(run)

@@ -121,8 +121,8 @@ const findIncompatibility = (service: Service.Any, encodedShape: Uint8Array) =>
   )
 
 /** A reply can fail to decode even if the schema hashes are equal, because they omit refinements. */
-const toVersionMismatch = ({ _tag }: Service.Any, part: string, error: DecodeError) => {
-  const { path, readerType } = error._tag === "ValueMismatch" ? error : mismatchOf(part, error)
+const toVersionMismatch = ({ _tag }: Service.Any, pathRoot: string, error: DecodeError) => {
+  const { path, readerType } = error._tag === "ValueMismatch" ? error : mismatchOf(pathRoot, error)
   const writerType = error._tag === "ValueMismatch" ? error.writerType : "another value"
   const hasHandlerStarted = true
   return schemaMismatch(_tag, { path, caller: readerType, node: writerType }, hasHandlerStarted)
@@ -139,10 +139,10 @@ const makeEncoder = (service: Service.Any, mode: BodyEncoding) => {
     new InvalidPayload({ service: service._tag, issue })
   const orInvalidPayload = <A>(effect: Effect.Effect<A, DecodeError>) =>
     isSuccessExit(effect) ? effect : Effect.mapError(effect, toInvalidPayload)
-  const orVersionMismatch = <A>(part: string, effect: Effect.Effect<A, DecodeError>) =>
+  const orVersionMismatch = <A>(pathRoot: string, effect: Effect.Effect<A, DecodeError>) =>
     isSuccessExit(effect)
       ? effect
-      : Effect.mapError(effect, (error) => toVersionMismatch(service, part, error))
+      : Effect.mapError(effect, (error) => toVersionMismatch(service, pathRoot, error))
   /** Wraps `encode` to reject values that would lose data in JSON. */
   const withLossCheck = <A>(
     encode: (value: A) => Effect.Effect<Uint8Array, DecodeError>,
