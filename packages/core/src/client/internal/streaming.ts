@@ -62,8 +62,8 @@ const openStream = Effect.fnUntraced(function* ({
   let stream: OpenStream | undefined
   yield* Effect.addFinalizer(() => Effect.sync(() => stream?.cancel()))
   const { codecs, target } = yield* open((opened) => (stream = opened))
-  // `duplex` carries the items in both directions. `finalReply` ends the call, and is undefined if the
-  // connection was lost.
+  // `open` succeeds only after it has set `stream`. `duplex` carries the items in both directions.
+  // `finalReply` ends the call, and is undefined if the connection was lost.
   const { cancel, duplex, finalReply, node } = stream!
   const failBroken = (reason: StreamBroken["reason"]) =>
     Effect.failSync(() => {
@@ -104,7 +104,8 @@ const openStream = Effect.fnUntraced(function* ({
     duration: idleMs,
     orElse: () => failBroken("Idle")
   })
-  return { output: duplex.read(codecs.output ?? noItems, Infinity, withIdleTimeout), outcome }
+  const chunkSize = Infinity
+  return { output: duplex.read(codecs.output ?? noItems, chunkSize, withIdleTimeout), outcome }
 })
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }

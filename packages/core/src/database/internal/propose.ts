@@ -190,8 +190,8 @@ const makeProposeAll = (
         duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
         orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
       })
-    // The log times the first attempt itself, but only to within one tick. For a long timeout that is precise
-    // enough, and only the retries need a timer.
+    // The log ends the first attempt at `giveUpMs`, or up to one tick later. With a long timeout that is
+    // still in time, so only what follows that attempt needs a timer.
     const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
     return Effect.andThen(
       replica.ensureRunning,
@@ -202,7 +202,7 @@ const makeProposeAll = (
   }
 }
 
-/** From this timeout on, `giveUpMs` is at least 200 ms earlier, which is two of the log's default ticks. */
+/** From this value on, a timeout exceeds its `giveUpMs` by at least 200 ms: two default ticks of the log. */
 const logTimerSufficesFromMs = 4000
 
 const highestIndex = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
@@ -253,7 +253,7 @@ const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
 const toRefusal = Schema.decodeSync(Refusal)
 export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
-/** Converts the store's result into the caller's. `mayBeDuplicate`: see `Appended`. */
+/** Converts the store's result into the caller's. `mayBeDuplicate`: an earlier attempt may be in the log. */
 const toResult = (
   storeResult: StoreResult | undefined,
   id: string,
@@ -324,9 +324,9 @@ const makeAppender = (
   const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
     const known = proposals.map(knownResult)
     const toAppend = proposals.filter((_, at) => known[at] === undefined)
-    const appended = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
-    if (appended === undefined) return Effect.succeed(known)
-    return Effect.map(appended, (appendResults) => {
+    const append = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
+    if (append === undefined) return Effect.succeed(known)
+    return Effect.map(append, (appendResults) => {
       let next = 0
       return known.map((result): FirstAttempt => {
         if (result !== undefined) return result

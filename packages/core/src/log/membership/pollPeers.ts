@@ -2,9 +2,9 @@
  * Polls the other nodes of the cloud (Raft peers, unrelated to `Peer`) with `JoinLog`, which asks what they
  * know about the log. From their recent replies, `bootstrap.ts` decides which log this node joins.
  *
- * A round asks the leader, then a subset, then all nodes, and stops at the first stage whose replies show
- * that this node must neither bootstrap a new cloud nor abandon its log. `pure/PollTargets.ts` chooses the
- * addresses.
+ * A round asks the leader, then a subset, then all nodes. It stops early if the replies are sufficient (they
+ * show that this node must neither bootstrap a new cloud nor abandon its log), or if a node of the subset may
+ * still reply. `pure/PollTargets.ts` chooses the addresses.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -28,7 +28,7 @@ export interface PollResult {
   readonly replies: ReadonlyArray<JoinResponse>
   /** The addresses without a reply, except those whose node has replied at another address. */
   readonly unreachable: ReadonlyArray<string>
-  /** Whether every address refused the connection. A node that only times out may be alive and hold data. */
+  /** Whether every polled address, if any, refused the connection. A node that times out may be alive. */
   readonly isRefused: boolean
   /** When the oldest of the requests behind this result was sent. Infinity if none has ended recently. */
   readonly sentAtMs: number

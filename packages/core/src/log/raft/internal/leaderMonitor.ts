@@ -62,7 +62,7 @@ export class LeaderMonitor {
   }
 
   /**
-   * Pings the leader for its commit index, unless it has done so since the commit index last advanced.
+   * Pings the leader for its commit index, at most once until the local commit index advances.
    * Returns whether it queued a ping.
    */
   requestCommitIndex(): boolean {
