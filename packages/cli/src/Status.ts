@@ -143,6 +143,7 @@ export const screen = (
 }
 
 const clearScreen = "\u001B[H\u001B[J"
+const rowsIfUnknown = 1000
 
 export const top = Command.make(
   "top",
@@ -152,14 +153,14 @@ export const top = Command.make(
   },
   Effect.fnUntraced(function* ({ count = Infinity, interval = Duration.seconds(2) }) {
     const { stdout } = yield* StandardStreams
-    yield* discover
+    yield* discover // Fills the node table that `currentStats` reads.
     let before: ReadonlyArray<Stats.Stats> = []
     for (let sample = 0; sample < count; sample += 1) {
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
       const text = screen(before, all)
       const linesThatFit = text
-        .split("\n", (stdout.rows || 1000) - 1)
+        .split("\n", (stdout.rows || rowsIfUnknown) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))
       yield* report(
         { time: new Date().toISOString(), nodes: all },

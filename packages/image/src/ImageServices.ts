@@ -20,10 +20,10 @@ import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
 
 /**
- * The default content limit of `Encrypt` and `Hide`: 4 MiB, so that the resulting PNG, which is four times as
- * large before compression, fits in a reply. By default, each colour byte holds 2 bits of content; with
- * `bits: 4` the limit doubles, and with `bits: 1` it halves. With `carrier: "none"` there is no PNG, and only
- * the reply size limits the content.
+ * The default content limit of `Encrypt` and `Hide`: 4 MiB. By default, each colour byte holds 2 bits of
+ * content, so the PNG then has 16 MiB of pixels, which fit in a reply only after compression. With `bits: 4`
+ * the limit doubles, and with `bits: 1` it halves. With `carrier: "none"` there is no PNG, and only the reply
+ * size limits the content.
  *
  * @category constants
  * @since 0.1.0

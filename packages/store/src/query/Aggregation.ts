@@ -1,7 +1,12 @@
 /** Defines aggregations. Compiles an aggregation, or a query for distinct values, to a `Grouping`. */
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "../command/Command.ts"
-import { parsePath, step, values, type Segment } from "../filter/Path.ts"
+import {
+  parsePath,
+  step as resolveSegment,
+  values as valuesAt,
+  type Segment
+} from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import { quoteName } from "../value/Issue.ts"
 import type { Fields, Value } from "../value/Value.ts"
@@ -9,8 +14,6 @@ import { byOperator, type Accumulator } from "./Accumulator.ts"
 import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
 import { Query } from "./Query.ts"
 import * as Sort from "./Sort.ts"
-
-const { collection, filter, sort } = Query.fields
 
 /**
  * Groups the documents that match `filter`, and computes `fields` for each group.
@@ -23,18 +26,18 @@ const { collection, filter, sort } = Query.fields
  * @category schemas
  */
 export const Aggregation = Schema.Struct({
-  collection,
-  filter,
+  collection: Query.fields.collection,
+  filter: Query.fields.filter,
   groupBy: Schema.optionalKey(Schema.Union([Schema.String, Schema.Array(Schema.String)])),
   fields: Schema.optionalKey(FieldsSchema),
-  sort,
+  sort: Query.fields.sort,
   skip: Schema.optionalKey(Schema.Number),
   limit: Schema.optionalKey(Schema.Number)
 })
 /** @category models */
 export type Aggregation = typeof Aggregation.Type
 
-/** A compiled aggregation. @category models */
+/** A compiled aggregation, without its `filter`, `skip` and `limit`. @category models */
 export interface Grouping {
   readonly _tag: "Grouping"
   /** The ids of the groups that a document belongs to: one for `parse`, any number for `parseDistinct`. */
@@ -64,7 +67,7 @@ export const parse = ({
   sort = []
 }: Aggregation): Grouping | QueryRefused => {
   const idOf = parseGroupBy(groupBy)
-  if ("issue" in idOf) return idOf
+  if (typeof idOf !== "function") return idOf
   if (Object.keys(fields).length > fieldsMax)
     return invalidQuery("fields", `an aggregation has at most ${fieldsMax} fields`)
   const computed: Array<ComputedField> = []
@@ -96,7 +99,7 @@ export const parseDistinct = (pathText: string): Grouping | QueryRefused => {
   if (path._tag === "Issue") return invalidQuery("path", path.issue)
   const idsOf = (document: Fields) => {
     const ids: Array<Value> = []
-    for (const value of values(document, path))
+    for (const value of valuesAt(document, path))
       if (Array.isArray(value)) for (const item of value) ids.push(item)
       else if (value !== undefined) ids.push(value)
     return ids
@@ -112,7 +115,7 @@ const parseGroupBy = (groupBy: Aggregation["groupBy"]): Getter | QueryRefused =>
   const getters: Array<Getter> = []
   for (const [index, pathText] of groupBy.entries()) {
     const getter = parseGetter(pathText, `groupBy[${index}]`)
-    if ("issue" in getter) return getter
+    if (typeof getter !== "function") return getter
     getters.push(getter)
   }
   return (document) => getters.map((get) => get(document) ?? null)
@@ -135,7 +138,7 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
       `expected { $count: {} }, or one of $sum, $avg, $min and $max with a path, as in { $sum: "total" }`
     )
   const input = isCount ? () => null : parseGetter(operand, `fields.${name}.${operator}`)
-  return "issue" in input ? input : { name, input, makeAccumulator }
+  return typeof input === "function" ? { name, input, makeAccumulator } : input
 }
 
 const parseGetter = (pathText: unknown, errorPath: string): Getter | QueryRefused => {
@@ -156,7 +159,7 @@ const resolve = (
   const segment = segments[depth]!
   const isArrayIndex = segment.index >= 0
   if (isArrayIndex || !Array.isArray(value))
-    return resolve(step(value, segment), segments, depth + 1)
+    return resolve(resolveSegment(value, segment), segments, depth + 1)
   return value
     .filter(isObject)
     .map((item) => resolve(item, segments, depth))

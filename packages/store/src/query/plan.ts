@@ -3,10 +3,10 @@
  *
  * A lookup by id is best. Next is the index with the most leading field paths that have points (equality
  * conditions). Ties go to an index with a range on the next path, then to one that provides the sort order,
- * then to the first by name. The last resort is a full scan in id order.
+ * then to the primary index (by id), then to the first by name. The last resort is a full scan in id order.
  *
  * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
- * and these all have the same direction. `_id` breaks ties in both.
+ * and these all have the same direction. `_id` counts as the last path of both, because it breaks ties.
  *
  * **Gotchas**
  *
@@ -47,7 +47,7 @@ export interface AccessPlan {
   readonly fallback: AccessPath | undefined
 }
 
-/** The maximum number of key ranges that one query scans in a secondary index. */
+/** The most key ranges to scan in a secondary index. If a path's points would exceed it, they are unused. */
 const rangesMax = 100
 
 /** @category constructors */

@@ -41,7 +41,7 @@ interface Batch {
   readonly context: Context.Context<never>
   /** If the reads were started inside a handler, the deadline of its request. Otherwise `Infinity`. */
   readonly deadlineMs: number
-  /** When the reads' own timeout expires. */
+  /** When `options.timeout` expires, counted from the start of the first read. */
   readonly timeoutAtMs: number
   readonly reads: Array<Read>
 }
@@ -71,10 +71,8 @@ class ReadBatcher {
   #pending: Array<Batch> = []
   /** The newest pending batch of each collection, which further reads may join. */
   readonly #openBatches = new Map<string, Batch>()
-  readonly #scheduler = new BatchScheduler(
-    () => this.#flush(),
-    () => this.#pending.length > 0
-  )
+  readonly #hasPending = () => this.#pending.length > 0
+  readonly #scheduler = new BatchScheduler(() => this.#flush(), this.#hasPending)
   #batchingResumesAtMs = -Infinity
 
   constructor(call: Call, nowMs: () => number) {

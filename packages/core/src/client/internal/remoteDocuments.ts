@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function* (
         skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
           : call(Find, { ...queryFields, ...pageOptions, skip }, options)
-      const read = Effect.suspend(() => {
+      const readFollowingCursor = Effect.suspend(() => {
         const startMs = nowMs()
         const readAt = (node: Address.Address) =>
           readPage({ node, timeout: Math.max(0, millisOf(timeout) - (nowMs() - startMs)) })
@@ -78,7 +78,7 @@ export const make = Effect.fnUntraced(function* (
           )
         )
       })
-      return withValidFilter(query.filter, read)
+      return withValidFilter(query.filter, readFollowingCursor)
     },
     get: ReadBatcher.make(call, nowMs),
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
