@@ -47,7 +47,7 @@ type Views = ReadonlyMap<NodeId, NodeView>
 interface Subscriber {
   readonly connection: Connection
   readonly isNode: boolean
-  /** False in a cloud without a key, which trusts its anonymous callers (`isLocal`). */
+  /** Anonymous and not trusted. A cloud without a key trusts its anonymous callers (`isLocal`). */
   readonly isUnauthenticated: boolean
   /** Whether the subscriber may see the list of collections. */
   readonly seesCollections: boolean

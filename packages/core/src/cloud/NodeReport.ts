@@ -14,7 +14,7 @@ import { Database } from "../database/Database.ts"
 import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
-import { PeerIdentity } from "../rpc/Access.ts"
+import { PeerIdentity as CallerIdentity } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/DatabaseServices.ts"
 import { DetailedStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
@@ -81,7 +81,7 @@ export const statsForCaller = (
   { mayCall }: Pick<Server["Service"], "mayCall">,
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
-  Effect.zipWith(stats, PeerIdentity, (all, identity) => {
+  Effect.zipWith(stats, CallerIdentity, (all, identity) => {
     // Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats
     // calls, and a node that does not authenticate listens on loopback only.
     const caller = { identity, isLocal: identity._tag === "Anonymous" }

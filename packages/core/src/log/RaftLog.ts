@@ -252,7 +252,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
           { node: nodeOf(from), log: logId },
           { id: reference, index: LogIndex.make(index), bytes },
           0, // offset
-          id
+          id // this member, so that the leader sees its progress
         ),
       onComplete: (message) => raftNode.enqueue({ _tag: "Received", message })
     })
@@ -276,7 +276,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     const isFoundingVoter = isVoterOfNewLog(raftNode, restored)
     const startup = Effect.gen(function* () {
       if (!isFoundingVoter) yield* checkDataFolder(raftNode, transport, remote, config.tickMs)
-      // A new log has no leader to wait for, and neither has a sole voter.
+      // If the log is new, or this node is its sole voter, there is no leader to wait for.
       if (isFoundingVoter || isOnlyVoter(restored.snapshot.configuration, id))
         yield* campaignNow(raftNode)
     })

@@ -2,7 +2,8 @@
  * Implements a client's writes and transactions as calls of the database services.
  *
  * The log's commands have a version, their language. An operation that language 1 cannot express
- * (`requiresLatest`) goes to a `V2` service, which nodes of earlier releases lack.
+ * (`requiresLatest`) goes to a `V2` service, which nodes of earlier releases lack. An operation that needs
+ * language 2 only for its schema checks (`canDowngrade`) goes to the older services.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"

@@ -96,8 +96,8 @@ export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles
 const isReference = (reference: string): boolean => /^[A-Za-z0-9-]+$/.test(reference)
 
 /**
- * Returns a snapshot that the log already refers to. Its file is never rewritten: after a crash, the new
- * contents might not match the log's record.
+ * Checks the footer of a snapshot that the log already refers to, instead of rewriting its file: after a
+ * crash, the new contents might not match the log's record.
  */
 const verifyExisting = Effect.fnUntraced(function* (
   folder: Folder,

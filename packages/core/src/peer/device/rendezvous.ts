@@ -4,8 +4,10 @@
  *
  * Each peer dials all addresses of the other, so a direct connection needs only one of them to be
  * reachable. If there is no connection after a second, both dial the relay, a node that forwards their
- * frames. On every route, the other end's key is verified before any data is sent (PT1). On a direct route,
- * the dialling end then sends `session`, the random id by which the listener finds the matching attempt.
+ * frames. A peer dials the relay at once if its option `direct` is off, or if the other has no addresses.
+ *
+ * On every route, the other end's key is verified before any data is sent (PT1). On a direct route, the
+ * dialling end then sends `session`, the random id by which the listener finds the matching attempt.
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
