@@ -2,8 +2,8 @@
  * Describes what a node reports about its work.
  *
  * Every node answers Stats even while it starts, drains or is overloaded (CL11). The numbers obey two
- * equations at every moment (CL21): `received = accepted + refused`, and `accepted = completed + failed +
- * cancelled + handedBack + queued + running`.
+ * equations at every moment (CL21): `received = accepted + sum of refused`, and `accepted = completed +
+ * failed + cancelled + handedBack + queued + running`.
  */
 import * as Schema from "effect/Schema"
 import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/UpdateInfo.ts"
@@ -13,11 +13,12 @@ import { CollectionInfo, LoadInfo, LogRole, NodeId, NodeState } from "../rpc/Upd
  *
  * - `received`: requests for the application's services and the database, counted on the node that got them.
  * - `accepted`: the admitted requests. `refused`: the rejected ones, by reason.
- * - `completed`: ended with a result or a typed error. `failed`: ended in a defect or at the deadline.
+ * - `completed`: ended with a result or a typed error. `failed`: ended in a defect, at the deadline, or by a
+ *   forced stop.
  * - `cancelled`: cancelled by the caller. `handedBack`: queued requests and long polls that a drain ended,
  *   so that the client tries another node.
  * - `outages`: how often the node stopped being `ready`, other than to drain.
- * - `taskTimeMs`: handler time of the completed requests.
+ * - `taskTimeMs`: handler time of the completed requests, except long polls and streams.
  *
  * @category schemas
  * @since 0.1.0

@@ -8,9 +8,9 @@
  * state with the same operations (Lowe, "Testing for linearizability").
  *
  * Two optimizations lose no solutions. A read that can come next is placed at once, because any valid order
- * stays valid with the read moved there. An operation that never returned is optional and is placed as late
- * as possible: only where omitting or postponing it would change the result of the next operation. All other
- * operations are required.
+ * stays valid with the read moved there. An optional operation (`isOptional`) is placed as late as possible:
+ * only where omitting or postponing it would change the result of the next operation. All other operations
+ * are required.
  */
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"

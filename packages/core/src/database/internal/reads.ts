@@ -29,7 +29,10 @@ import type { SnapshotPage } from "./watchStart.ts"
 /** `Database` and `Documents` describe the read methods. */
 export interface Reads
   extends ReadConsistency.ReadConsistency, Pick<Documents, "read" | "get" | "count" | "explain"> {
-  /** Like `get`, but returns `undefined` if the read would have to wait. */
+  /**
+   * Like `get`, but returns `undefined` if the read would have to wait. `request` has the highest version
+   * that the caller has seen, which session consistency needs.
+   */
   readonly getNow: (
     collection: string,
     id: string,

@@ -9,12 +9,13 @@
  * Pure: no clock, no I/O. Time arrives as `nowMs`. Each service has a bulkhead, its own FIFO queue and
  * concurrency limit, so one service cannot starve another. An expired request never starts. The counters that
  * the service `Stats` reports live here, because this state machine checks that they add up (CL21). A service
- * with the option `always` is served in every mode and under any load, and is not counted. All others are
- * "sheddable".
+ * with the option `always` is served in every mode, is refused only past `alwaysLimits`, and is not counted.
+ * All others are "sheddable". Long polls and streams are "long-lived".
  *
  * **Gotchas**
  *
- * The state is mutated in place, because this is the node's hot path. Do not share it outside `Server`.
+ * The state is mutated in place, because this is the node's hot path. Only `Server.ts` and
+ * `requestTable.ts` may hold it.
  */
 import { invariant } from "../../invariant.ts"
 import type { Overloaded, RpcError } from "../RpcError.ts"
@@ -218,8 +219,8 @@ export const cancel = (state: State, id: number): ReadonlyArray<Command> => {
 }
 
 /**
- * Enforces deadlines. If a request was refused for lack of memory since the last tick, also disconnects
- * stalled transfers.
+ * Enforces deadlines and `uploadIdleMs`. If a request was refused for lack of memory since the last tick,
+ * also disconnects stalled transfers.
  */
 export const tick = (state: State, nowMs: number): ReadonlyArray<Command> => {
   if (nowMs < state.earliestExpiryMs && !state.isMemoryShort) return noCommands

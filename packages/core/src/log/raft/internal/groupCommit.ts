@@ -135,7 +135,7 @@ export class GroupCommit {
       messages: batches.flatMap(({ afterPersist }) => afterPersist),
       snapshot
     }
-    // A change of only the commit index needs no write; it is stored with the next entries.
+    // A change of only the commit index counts as durable without a write; the next write stores it.
     const write = batches.some(({ mustSync }) => mustSync)
       ? this.#storage.write(batches)
       : Effect.void
