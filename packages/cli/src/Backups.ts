@@ -118,10 +118,10 @@ export const restore = Command.make(
       )
     }
 
-    const backup = yield* Backup.read(bytes, Files.inputNameOf(file))
-    const { collections } = backup
+    const contents = yield* Backup.read(bytes, Files.inputNameOf(file))
+    const { collections } = contents
     if (check) {
-      const { json, text } = summarize(file, backup)
+      const { json, text } = summarize(file, contents)
       const list = table(collections, {
         COLLECTION: ({ name }) => name,
         DOCUMENTS: ({ count }) => count

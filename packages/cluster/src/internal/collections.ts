@@ -93,6 +93,7 @@ export class Replies extends Collection.make(`${prefix}replies`, {
     request: Schema.String,
     /** The final reply has the highest number. */
     sequence: Schema.Number,
+    /** Effect Cluster's `Reply`, as JSON. */
     reply: Schema.String
   }),
   indexes: [{ name: "request", keys: ["request", "sequence"] }]
@@ -133,6 +134,7 @@ export const open = <S extends Collection.DocumentSchema>(
 export const isTransient = (error: unknown): boolean =>
   ["Unavailable", "Ambiguous", "Overloaded"].some((tag) => Predicate.isTagged(error, tag))
 
+/** Retries without limit, also after `Ambiguous`, when a write of `effect` may have taken effect. */
 export const retryTransient = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.retry(effect, {
     while: isTransient,

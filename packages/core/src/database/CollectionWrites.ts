@@ -49,7 +49,8 @@ export interface DeleteAllOptions {
  * Each write takes effect atomically, so concurrent writes do not lose each other's changes. An update fails
  * with `InvalidDocument` if it would make a document violate the schema.
  *
- * `E` is the additional error type of the underlying `Documents`. `When` is the type of `returning`.
+ * `E` is the additional error type of the underlying `Documents`. `When` is the type of `returning`. `Guard`
+ * adds the option `if`, a filter that the stored document must match.
  *
  * @category models
  */

@@ -8,8 +8,8 @@
  *
  * Typed callers use `Client.collection` and `Client.documents`, which call these services.
  *
- * The names and schemas are a wire format. A new service gets the prefix `distri/`, so that it cannot collide
- * with a user's service.
+ * The names and schemas are a wire format; `packed` encodes a value as one byte array, with its dates and
+ * bytes. A new service gets the prefix `distri/`, so that it cannot collide with a user's service.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -312,30 +312,26 @@ export class DatabaseServices extends RpcGroup.make(
         ExecuteAll: executeAll,
         Execute: ({ operation }) => execute(operation),
         ReadCollection: ({ query, ...options }) =>
-          serveRead((timeoutOption) => documents.read(query, { ...options, ...timeoutOption })),
+          serveRead(({ timeout }) => documents.read(query, { ...options, timeout })),
         GetDocument: ({ collection, id, ...options }, { client }) => {
           const request = Context.getOrUndefined(client.annotations, CurrentRequest)
           // Fast path: `getNow` answers synchronously, unless the read has to wait.
           const immediate = request && getNow?.(collection, id, options, request)
           if (immediate !== undefined) return Effect.mapEager(immediate, toGetDocumentReply)
           return Effect.map(
-            serveRead((timeoutOption) =>
-              documents.get(collection, id, { ...options, ...timeoutOption })
-            ),
+            serveRead(({ timeout }) => documents.get(collection, id, { ...options, timeout })),
             toGetDocumentReply
           )
         },
         "distri/GetDocuments": ({ collection, ids, ...options }) =>
-          serveRead((timeoutOption) => getAll(collection, ids, { ...options, ...timeoutOption })),
+          serveRead(({ timeout }) => getAll(collection, ids, { ...options, timeout })),
         CountDocuments: ({ collection, filter, ...options }) =>
-          serveRead((timeoutOption) =>
-            documents.count(collection, filter, { ...options, ...timeoutOption })
-          ),
+          serveRead(({ timeout }) => documents.count(collection, filter, { ...options, timeout })),
         ExplainQuery: ({ query, ...options }) =>
-          serveRead((timeoutOption) => documents.explain(query, { ...options, ...timeoutOption })),
+          serveRead(({ timeout }) => documents.explain(query, { ...options, timeout })),
         // `describe` is optional in `Documents`, but `hideSystemCollections` always defines it.
         "distri/DescribeCollection": ({ collection }) =>
-          serveRead((timeoutOption) => documents.describe!(collection, timeoutOption)),
+          serveRead((options) => documents.describe!(collection, options)),
         Watch: (request) =>
           Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
       })

@@ -1,6 +1,6 @@
 /**
  * The node-side services for peers: a directory of peers and resources, the counting of views (accesses to a
- * resource), and a relay for peers that cannot dial each other.
+ * resource), and signalling. `PeerServices.layer` also runs a relay for peers that cannot dial each other.
  *
  * ```ts
  * CloudNode.layer(PeerServices, { ...(await DistriNode.settings()), database: "nodes" }).pipe(

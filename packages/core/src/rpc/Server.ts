@@ -50,7 +50,7 @@ export interface RequestStats {
    * load.
    */
   readonly longLived: number
-  /** Measured since the server started. Omits the services with the option `always`. */
+  /** Measured since the server started. Omits services that are never shed (the option `always`). */
   readonly services: ReadonlyArray<{
     readonly name: string
     readonly completed: number
@@ -284,7 +284,7 @@ const bulkheadOptionsOf = (
       service: name,
       concurrency: concurrency === "cores" ? cores : concurrency,
       isSheddable: !always,
-      // A database service limits the body bytes that it processes at once.
+      // Limits the total body bytes of the running requests of a database service.
       decodingBytesMax:
         access === "database" ? memoryBudgets(memory?.heapBytes).decoding : undefined,
       isLongLived: waits || streamKind !== undefined,

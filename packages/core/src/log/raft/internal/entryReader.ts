@@ -71,6 +71,7 @@ export const readBatch = (
       Effect.flatMap((entries) => {
         // Discard the entries if this node has abandoned their log meanwhile (`membership/bootstrap.ts`).
         if (entries.length === 0 || options.raftNode() !== raftNode) return retry
+        // These entries bypass the Raft log, so `raftNode.isEmpty` would otherwise miss them.
         raftNode.markHasReplicaData()
         return Effect.succeed(entries)
       })
