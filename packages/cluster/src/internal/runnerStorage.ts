@@ -2,7 +2,8 @@
  * Implements Effect Cluster's `RunnerStorage` for one runner: its registration, and its locks on shards.
  *
  * The runner has one lease, which expires by the log's clock. A lock names its owner's lease, and is free
- * once that lease has ended. So one write renews all locks of a runner.
+ * once that lease has ended. So one write renews all locks of a runner. If its lease ends, the runner is
+ * missing from `getRunners`, so Effect Cluster registers it again, which creates a new lease.
  *
  * In an update, `currentDate: { until: leaseMs }` sets the lease's expiry to the log's time plus `leaseMs`.
  */
@@ -166,7 +167,8 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
   }, Semaphore.makeUnsafe(1).withPermits(1))
 
   const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {
-    // The locks are read before the leases, so a lock's lease can be missing only because it has ended.
+    // The locks are read first, and linearizably. So the local replica then lacks a lock's lease only if that
+    // lease has ended.
     const lockDocuments = yield* Stream.runCollect(locks.stream({}, { limit: lockPageSize }))
     const ownerByShard = new Map(
       lockDocuments.map(({ document }) => [document._id, document.lease])

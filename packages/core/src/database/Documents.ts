@@ -163,7 +163,7 @@ export interface WatchSpec {
 
 /**
  * `E` is the errors that an implementation adds, such as a client's `CallError`. Nodes and clients have all
- * members. Some are optional only so that an implementation written for an earlier release still compiles.
+ * methods. Some are optional only so that an implementation written for an earlier release still compiles.
  *
  * @category models
  * @since 0.1.0

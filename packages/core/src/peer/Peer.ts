@@ -268,6 +268,7 @@ const make = Effect.fnUntraced(function* (
           note: (note ?? "").replaceAll(/\s+/g, " ").trim()
         })
       ),
+    // For `views: 0` the result is undefined, despite the cast. The public type says so.
     grantResource: (...args) =>
       provideDeps(Effect.map(Owner.grant(ownerContext, ...args), (grant) => grant as GrantId)),
     updatePermissions: (...args) => provideDeps(Owner.updateGrant(...args)),

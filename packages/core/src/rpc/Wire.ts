@@ -22,8 +22,8 @@
  *
  * The first three fields are the prefix. The heads of requests and replies depend on the protocol version
  * (`Head.ts`), so encoding and decoding take the connection's `HeadCodec`. The heads of Probe and Load use
- * `SchemaBinary`. Bodies are raw bytes. The `encode` functions build the prefix and head, and the caller
- * sends the body after them.
+ * `SchemaBinary`, and those of Items and Credit are numbers (`headBytes.ts`). Bodies are raw bytes. The
+ * `encode` functions build the prefix and head, and the caller sends the body after them.
  */
 import { Equivalence as bytesEqual } from "effect/Bytes"
 import * as Result from "effect/Result"
@@ -193,7 +193,7 @@ export const encodeEnd = (id: number): Uint8Array => encodePrefixAndHead("End", 
 
 /** A Log frame gets no reply, so it needs no id. */
 const logPrefix = encodePrefixAndHead("Log", 0, empty)
-/** The Raft messages follow as the body. */
+/** The Raft messages follow as the body. Returns a copy, because a connection owns the arrays it sends. */
 export const encodeLog = (): Uint8Array => logPrefix.slice()
 
 export const encodeAlive = (): Uint8Array => encodePrefixAndHead("Alive", 0, empty)

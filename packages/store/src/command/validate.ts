@@ -2,8 +2,8 @@
  * Validates an operation without reading the state: names, ids, sizes and contents.
  *
  * A node validates a command before appending it, to keep invalid ones out of the log. Every node validates
- * it again when applying it, so that the result depends on the log alone. Refusals are stored in the
- * replicated state, so their texts and the order of the checks must not change.
+ * it again when applying it (see `checkMetadata`), so that the result depends on the log alone. Refusals are
+ * stored in the replicated state, so their texts and the order of the checks must not change.
  */
 import * as Schema from "effect/Schema"
 import { own, parsePath } from "../filter/Path.ts"
@@ -32,7 +32,7 @@ export const checkInSteps = (operation: Command.Operation): Work.Work<Refused | 
 /**
  * Like `check`, but only for the metadata of the operation, such as names and ids. Skips the parts that
  * applying the operation validates anyway: document contents (`Collections.toStored`), update paths and
- * values (`update`) and filters (`Filter.parse`).
+ * values (`Changes.of`) and filters (`Filter.parse`).
  *
  * `language` selects the rules for index definitions. Default: the latest version.
  *
@@ -351,21 +351,21 @@ const invalid = (path: string, issue: string): OperationRefused => ({
 })
 
 /**
- * Serializes an operation with sorted keys and without generated ids. Each member is serialized separately,
- * because the rules for field names and depth apply per member.
+ * Serializes an operation with sorted keys and without generated ids. Each of its fields is serialized
+ * separately, because the rules for names and depth apply to each value, not to the whole operation.
  */
 const operationText = (operation: Command.Operation): string => {
-  const members = operation as unknown as { readonly [name: string]: Value | undefined }
+  const fields = operation as unknown as { readonly [name: string]: Value | undefined }
   let text = ""
   for (const name of sortedNames(operation)) {
-    const member = members[name]
-    if (name === "newId" || member === undefined) continue
+    const value = fields[name]
+    if (name === "newId" || value === undefined) continue
     if (operation._tag === "Batch" && name === "operations") {
       text += `${name}:[${operation.operations.map(operationText).join(",")}] `
       continue
     }
     // `ofFilter` allows dots and `$` in field names, which filters and updates contain.
-    const canonical = Canonical.ofFilter(member)
+    const canonical = Canonical.ofFilter(value)
     text += `${name}:${canonical._tag === "Canonical" ? canonical.text : ""} `
   }
   return text

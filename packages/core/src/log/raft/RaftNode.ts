@@ -355,7 +355,7 @@ export class RaftNode {
 
   readonly #step = (event: Event): void => {
     const wasLeader = this.isLeader
-    step(this.#raft, event, this.#options)
+    step(this.#raft, event, /* supplies `random` */ this.#options)
     if (wasLeader && !this.isLeader) this.#steppedDownAtMs = this.#options.nowMs()
   }
 
@@ -382,7 +382,7 @@ export class RaftNode {
     this.#isTickDue = false
     this.#step({ _tag: "Ticked" })
     this.#monitor.pingIfSilent(nowMs)
-    // If the leader seems to have failed, campaign without waiting for Raft's election timeout.
+    // If the leader was declared dead and no new one is known, campaign before Raft's election timeout.
     const isCampaignDue = this.#monitor.failureDetector.tick(this.view.role)
     if (isCampaignDue && !this.hasLeader) this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
