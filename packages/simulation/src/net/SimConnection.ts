@@ -137,9 +137,10 @@ export class SimConnection {
       receiver: to.process,
       onPacket: (isFin) => {
         const [, receiver] = sides()
+        const isReceiverOpen = !receiver.isClosed
         const completesClose = isFin && receiver.sentFin
-        if (receiver.isClosed && !completesClose) this.sendReset(receiver)
-        return !receiver.isClosed
+        if (!isReceiverOpen && !completesClose) this.sendReset(receiver)
+        return isReceiverOpen
       },
       onUnacknowledged: () => {
         if (isAckTimerSet) return
@@ -161,7 +162,7 @@ export class SimConnection {
     const link = from === this.client ? toServer : toClient
     if (from.host.isPoweredOff || link.isCut) return
     const { kernel } = this.networkProcess
-    kernel.setTimer(this.networkProcess, link.drawDelayMs(kernel.nowMs, 1), () =>
+    kernel.setTimer(this.networkProcess, link.drawDelayMs(kernel.nowMs, /* bytes */ 1), () =>
       this.dropSilently(other)
     )
   }

@@ -1,6 +1,6 @@
 /**
- * Builds the operations of `@distri/store` for a typed collection's writes, validated and encoded with its
- * schema.
+ * Builds the operations of `@distri/store` for a typed collection's writes. Its schema encodes whole
+ * documents. Filters and update operands arrive in encoded form, and the schema only validates the operands.
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -44,10 +44,10 @@ export const make = <S extends DocumentSchema>(
       ...pickDefined(options, optionNames),
       ...pickDefined(options, alwaysForwardedOptions)
     }) as never
-  const checkUpdate = (update: Update) => enforceSchema(update, schema, codec) as never
+  const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
-    checkUpdate(
+    withSchemaEnforced(
       build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options, [
         ...byFilterOptions,
         "upsert",
@@ -65,7 +65,7 @@ export const make = <S extends DocumentSchema>(
         document: fields
       })),
     update: (id, changes, options) =>
-      checkUpdate(
+      withSchemaEnforced(
         build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [
           ...byIdOptions,
           "upsert"

@@ -118,7 +118,10 @@ const hasStayingNode = ({ raftNode, id, nowMs, autopilot }: Options): boolean =>
   )
 }
 
-/** Asks the autopilot to replace this node, the sole voter, with another node, and waits until it has. */
+/**
+ * Asks the autopilot to replace this node, the sole voter, with another node. Fails if there is no successor,
+ * or if the replacement takes longer than `replaceTimeout`.
+ */
 const replaceSoleVoter = (
   options: Options,
   leavingSinceMs: number

@@ -114,6 +114,7 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
   const jsonSchemaOf = ({ schema, type }: Content) => {
     if (!schema) return { type: "string", ...(type === bytesType && { format: "binary" }) }
     if (type !== problemMediaType) return schemas.add(schema)
+    // For a problem, `schema` describes only its `error` field.
     return schemas.add(Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) }))
   }
   const describeContent = (content: Content) => ({
