@@ -63,7 +63,8 @@ export const encodeMessage = (message: Message): Uint8Array => {
 
 /**
  * Never throws. The entries of an App (AppendEntries message) are views of one copy of `bytes`, so the
- * caller may reuse its buffer. The copy stays in memory as long as any of those entries does.
+ * caller may reuse its buffer. The copy stays in memory as long as any of those entries does. An entry
+ * longer than `limit.entryMaxBytes` (without `limit`, Raft's default) makes the message `Malformed`.
  *
  * @category constructors
  * @since 0.1.0

@@ -10,7 +10,7 @@
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
 import type { Expression, Test } from "./Expression.ts"
-import { member, own, some, step, type Segment } from "./Path.ts"
+import { member, own, some as someValueAt, step, type Segment } from "./Path.ts"
 import * as ValueSet from "./ValueSet.ts"
 
 /** Returns a predicate for the documents that match `node`. @category constructors */
@@ -104,7 +104,7 @@ const containsAll = (
   return (document) => {
     traversal += 1
     missing = size
-    return some(document, segments, 0, visit)
+    return someValueAt(document, segments, 0, visit)
   }
 }
 
@@ -169,7 +169,7 @@ const compileChecks = (
     checks.map((check): Check.Predicate => {
       const predicate: Check.Predicate = (value) =>
         Array.isArray(value) ? Check.testArray(check, value) : check.test(value)
-      return (document) => some(document, segments, 0, predicate)
+      return (document) => someValueAt(document, segments, 0, predicate)
     })
   )
   return (document) => {

@@ -1,10 +1,10 @@
 /**
  * Opens a data folder at startup: checks which node it belongs to, replays the write-ahead log (a series of
- * segment files, of which the last is the active one), and cleans up after a crash so that appending can
- * resume.
+ * segment files; the last one with records is the active one), and cleans up after a crash so that
+ * appending can resume.
  *
  * If a sync failed before the restart, the data that recovery reads may exist only in the page cache.
- * Recovery therefore copies the last segment to a new file and syncs the copy before relying on it (WA8).
+ * Recovery therefore copies the active segment to a new file and syncs the copy before relying on it (WA8).
  * The copy also omits the remains of a torn (partly written) record.
  */
 import * as Effect from "effect/Effect"

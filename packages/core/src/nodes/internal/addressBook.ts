@@ -17,7 +17,10 @@ export interface Entry {
   release?: Effect.Effect<void>
   /** The result of the dial in progress, which concurrent callers share. */
   pendingDial: Deferred.Deferred<ClientConnection, OpenError> | undefined
-  /** Consecutive failures. Each doubles the backoff, which ends at `nextDialMs`. */
+  /**
+   * Each failed dial or lost connection doubles the backoff, which ends at `nextDialMs`. `ConnectionPool`
+   * resets the count once a new connection has stayed open for a while.
+   */
   failures: number
   nextDialMs: number
   lastError: OpenError | undefined

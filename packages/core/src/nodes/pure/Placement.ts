@@ -62,7 +62,7 @@ interface ScoreInput {
 }
 
 interface ChoiceInput extends ScoreInput {
-  /** Nodes with a live connection. */
+  /** The nodes to which this client has a connection, whatever their `status`. */
   readonly candidates: ReadonlyArray<NodeView>
   /** Nodes that this request has already tried. */
   readonly exclude: ReadonlySet<NodeId>

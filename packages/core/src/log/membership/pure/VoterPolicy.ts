@@ -81,8 +81,8 @@ export const defaultLimits: Limits = {
 const silentLearnerMs = 30_000
 
 /**
- * A shrinking cloud keeps up to this many voters even if `voterCountFor` is lower: two full copies are safer
- * than one.
+ * A shrinking cloud keeps up to this many voters even if `voterCountFor` is lower. With two nodes left, both
+ * stay voters: two full copies are safer than one.
  */
 const votersMinWhenShrinking = 3
 
