@@ -10,7 +10,7 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
-import { withSynchronousDigest } from "../kernel/synchronousDigest.ts"
+import { withSynchronousDigest as withSynchronousSha256 } from "../kernel/synchronousDigest.ts"
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { collectDigests } from "./digests.ts"
@@ -29,7 +29,7 @@ export interface RunResult {
 }
 
 export const simulate = (options: AnyOptions): RunResult =>
-  withSynchronousDigest(() => runWorld(options))
+  withSynchronousSha256(() => runWorld(options))
 
 const runWorld = (options: AnyOptions): RunResult => {
   const { check: checks = [noStalls] } = options
@@ -147,6 +147,7 @@ const tryVerify = (world: World, options: AnyOptions): boolean => {
   if (clients.some(({ isDone }) => !isDone)) return false
   const clientIndex = clients.length
   const verifier = world.makeClient(`c${clientIndex + 1}`, clientIndex, options.verify, "Verify")
+  // Otherwise `SimClient.untilEnd` would start no round in `verify`.
   recorder.isStopping = false
   verifier.boot()
   world.advance(livenessPhaseMs(options), () => verifier.isDone)

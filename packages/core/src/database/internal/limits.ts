@@ -99,8 +99,8 @@ const mayAddDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
     return operation.operations.some((each) => mayAddDocument(state, each))
   if (operation._tag === "UpdateDocuments") return operation.upsert === true
-  if (operation._tag !== "UpdateDocument" || operation.upsert !== true)
-    return operation._tag === "AddDocument"
+  if (operation._tag === "AddDocument") return true
+  if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return false
   const collection = Tree.get(state.collections, operation.collection)
   return collection === undefined || Tree.get(collection.documents, operation.id) === undefined
 }
@@ -141,7 +141,7 @@ export interface HeapLimit {
 
 export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited): HeapLimit => {
   const budgetBytes = memoryBudgets(heapBytes).database
-  /** `spare` returns the free memory, as a new object after each garbage collection. */
+  /** Each full garbage collection measures the free memory, which `spare` then returns as a new object. */
   let lastSpare: ReturnType<typeof spare> | undefined
   /** The second limit: the footprint plus the free memory, at the latest measurement. */
   let ceilingBytes = Infinity
@@ -155,7 +155,7 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
     isFull: (state) => {
       observe(state)
       const footprint = footprintOf(state)
-      // The program may have released memory since the last measurement, so request a new one.
+      // The program may have released memory since the last measurement, so request a garbage collection.
       if (footprint >= ceilingBytes) collect()
       return footprint >= Math.min(budgetBytes, ceilingBytes)
     },
