@@ -38,9 +38,9 @@ import * as Option from "effect/Option"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as Collections from "./internal/collections.ts"
-import * as Messages from "./internal/messageStorage.ts"
+import * as DistriMessageStorage from "./internal/messageStorage.ts"
 import * as Queues from "./internal/queueStore.ts"
-import * as Runners from "./internal/runnerStorage.ts"
+import * as DistriRunnerStorage from "./internal/runnerStorage.ts"
 import * as Transaction from "./internal/transaction.ts"
 import * as Transport from "./internal/transport.ts"
 
@@ -95,19 +95,20 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
 
   yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
   const checkQuota = yield* Collections.makeCheckQuota(bytesMax)
-  const runners = yield* Runners.make(leaseMs)
-  const { hasWork: workSignal, storage: messageStorage } = yield* Messages.make(
-    runners.fence,
+  // `fence` makes a write fail unless this runner still owns the shard (WF3).
+  const { fence, storage: runnerStorage } = yield* DistriRunnerStorage.make(leaseMs)
+  const { hasWork: workLatch, storage: messageStorage } = yield* DistriMessageStorage.make(
+    fence,
     checkQuota
   )
   // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
   // message ids unique.
   const registered = Latch.makeUnsafe()
-  const getRunners = Effect.tap(runners.storage.getRunners, registered.open)
+  const getRunners = Effect.tap(runnerStorage.getRunners, registered.open)
 
   const start = Effect.gen(function* () {
     const { pollStorage } = yield* Sharding
-    const pollOnWork = Effect.all([workSignal.await, workSignal.close, pollStorage])
+    const pollOnWork = Effect.all([workLatch.await, workLatch.close, pollStorage])
     yield* Effect.forkScoped(Effect.forever(pollOnWork))
     yield* Effect.raceFirst(registered.await, warnWhileWaiting)
     yield* exposeToHandlers
@@ -120,7 +121,7 @@ const assemble = Effect.fnUntraced(function* (options: Options) {
       Layer.effect(PersistedQueue.PersistedQueueStore, Queues.make(leaseMs, checkQuota))
     ]),
     Layer.provide([
-      Layer.succeed(RunnerStorage, { ...runners.storage, getRunners }),
+      Layer.succeed(RunnerStorage, { ...runnerStorage, getRunners }),
       // The lease is the health check: no other runner could take a shard before the lease has expired.
       RunnerHealth.layerNoop,
       Transport.layer,
@@ -145,7 +146,7 @@ const warnWhileWaiting = Effect.logWarning(
   "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
 ).pipe(Effect.delay("10 seconds"), Effect.forever)
 
-/** The running cluster of each node. A handler finds it through the `Database` that its node gives it. */
+/** Each node's running Effect Cluster. A handler finds it through the `Database` that its node gives it. */
 const clusters = new WeakMap<
   Database["Service"],
   { readonly services: Context.Context<Services>; readonly stopped: Latch.Latch }
@@ -168,7 +169,7 @@ const exposeToHandlers = Effect.gen(function* () {
 })
 
 /**
- * Provides the cluster to the handler of a Distri service. Handlers cannot depend on `layer`, because they
+ * Provides `Services` to the handler of a Distri service. Handlers cannot depend on `layer`, because they
  * are built before the node. If this runner is starting, stopping or cut off from the leader, the client
  * tries another node, as far as the service's `repeat` allows.
  *

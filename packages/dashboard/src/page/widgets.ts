@@ -1,7 +1,7 @@
 /** The small parts that all sections of the page use. */
 import type { Level, Series } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
-import { historyLength, max } from "./series.ts"
+import { historyLength, max as maxOfKnown } from "./series.ts"
 
 /** SVG paths. Health levels differ in shape, not only in colour: a tick, a triangle, an octagon, a ring. */
 export const shapes: Readonly<Record<Level, string>> = {
@@ -123,7 +123,7 @@ export const accordion = (createPanel: (name: string, closed: AbortSignal) => Pa
 
 /** The top of a chart's y axis: the highest sample, rounded up so that the scale seldom changes. */
 export const scaleOf = (seriesList: ReadonlyArray<Series>, minimum: number) => {
-  const highest = max([minimum, ...seriesList.flat()])!
+  const highest = maxOfKnown([minimum, ...seriesList.flat()])!
   const unit = 10 ** Math.floor(Math.log10(highest))
   return unit * [1, 1.5, 2, 3, 5, 7.5, 10].find((factor) => factor * unit >= highest)!
 }
@@ -144,7 +144,7 @@ export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
 
 /**
  * A table cell with a line chart of `values`, from 0 to `scale`. Missing samples are dotted, to tell them
- * from zero. A bar is drawn at each sample for which `marks` is above zero.
+ * from zero. A bar is drawn at each known sample for which `marks` is above zero.
  */
 export const sparkline = (label: string, values: Series, scale: number, marks: Series = []) => {
   const paths = { area: "", line: "", gap: "", marks: "" }

@@ -84,8 +84,9 @@ const scanIndex = (
 }
 
 /**
- * The range of keys that begin with `prefixValues` and whose next value is inside `bounds`. Keys that the
- * cursor has passed count as below the range, or above it in a reverse scan.
+ * Locates a key below (negative), inside (0) or above (positive) the range of keys that begin with
+ * `prefixValues` and whose next value is inside `bounds`. Keys that the cursor has passed count as below the
+ * range, or above it in a reverse scan.
  */
 const withinKeys = (
   prefixValues: ReadonlyArray<Value>,

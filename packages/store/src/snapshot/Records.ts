@@ -29,7 +29,7 @@ export const format = 1
 export interface Header {
   /** Identifies the cloud. */
   readonly cluster: string
-  /** The Raft term of the last applied entry. */
+  /** `term` and `members` are part of the format, but `core` always writes 0 and an empty list. */
   readonly term: number
   readonly members: ReadonlyArray<string>
 }

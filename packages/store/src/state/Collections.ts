@@ -319,6 +319,7 @@ function* rebuild(collection: Collection): Work.Steps<Put | OperationRefused> {
     )
   const records: Array<Stored> = []
   for (const [, { document, rev }] of Tree.entries(collection.documents)) {
+    // `toStored` cannot pause, so `Work.wait` pauses after it if a pause is due.
     const result = yield* Work.wait(toStored(collection, document, rev))
     if (result._tag !== "Stored") return result
     records.push(result.stored)

@@ -120,11 +120,11 @@ const acceptsUndefined = (ast: SchemaAST.AST): boolean =>
 const makeRecord = (ast: SchemaAST.Objects, options: Options): Layout | undefined => {
   const [signature, ...others] = ast.indexSignatures
   if (signature === undefined || others.length + ast.propertySignatures.length > 0) return undefined
-  // Keys must be strings. If checks are included, keys must also have none: a schema drops the keys that fail
-  // a check, and `Layouts.record` does not.
-  const isPlainKey = make(signature.parameter, options) === Layouts.text
+  // A key with included checks gets another layout than `Layouts.text`, and is not supported: a schema drops
+  // the keys that fail a check, and `Layouts.record` does not.
+  const isPlainStringKey = make(signature.parameter, options) === Layouts.text
   const value = make(signature.type, options)
-  return isPlainKey && value !== undefined ? Layouts.record(value) : undefined
+  return isPlainStringKey && value !== undefined ? Layouts.record(value) : undefined
 }
 
 const makeUnion = (ast: SchemaAST.Union, options: Options): Layout | undefined => {
@@ -140,9 +140,9 @@ const makeUnion = (ast: SchemaAST.Union, options: Options): Layout | undefined =
   if (nonClasses.length === 0 || nonClassLayouts === undefined || select === undefined)
     return undefined
   // A class gets `Layouts.fallback`, which leaves the conversion of such a value to Effect's Schema codec.
-  const remaining = nonClassLayouts.values()
+  const nonClassIterator = nonClassLayouts.values()
   return Layouts.union(
-    members.map((member) => (isClass(member) ? Layouts.fallback : remaining.next().value!)),
+    members.map((member) => (isClass(member) ? Layouts.fallback : nonClassIterator.next().value!)),
     select
   )
 }

@@ -3,8 +3,8 @@
  * or has an unknown outcome.
  *
  * A proposal is first queued, then proposed to Raft in a batch, then accepted: appended to the leader's log,
- * but not yet committed. An accepted proposal that is cancelled or expires still counts towards the limits,
- * because its entry still uses memory.
+ * but not yet committed. If a proposal is cancelled or expires, it counts towards the limits for as long as
+ * `Proposals` holds it, because its data still uses memory.
  */
 import { type Entry, entryBytes } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
@@ -58,12 +58,12 @@ export class Proposals {
     this.#limits = limits
   }
 
-  /** Even if true, proposals that were passed to Raft may still be pending. */
+  /** Whether no proposal waits to be passed to Raft. */
   get isQueueEmpty(): boolean {
     return this.#queued.length === 0
   }
 
-  /** The number and total size of the pending proposals. */
+  /** The number and total size of the proposals that count towards the limits. */
   get usage(): { readonly count: number; readonly bytes: number } {
     return { count: this.#count, bytes: this.#bytes }
   }
