@@ -3,7 +3,8 @@
  *
  * Output is the relaxed form of version 2. Input may also be canonical, version 1, or the `{"$date": ms}` and
  * `{"$bytes": base64}` of Distri's services. A BSON type that Distri lacks, such as `$oid`, becomes the
- * nearest plain value and loses its type. An integer or decimal that would lose digits is an error.
+ * nearest plain value and loses its type; `$minKey` and `$maxKey` have none, and are errors. An integer or a
+ * `$numberDecimal` that would lose digits is an error too.
  */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import * as Base64 from "@distri/store/value/Base64"
@@ -13,7 +14,7 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { parseDate } from "./dates.ts"
 
-/** Also escapes DEL, C1 controls, line separators and bidi overrides, on which a terminal would act. */
+/** Unlike `JSON.stringify`, escapes DEL, C1 controls, line separators and bidi overrides, for terminals. */
 export const stringify = (value: unknown, indent?: number): string =>
   JSON.stringify(toJson(value), undefined, indent).replaceAll(
     /[\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g,

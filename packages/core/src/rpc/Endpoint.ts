@@ -128,13 +128,13 @@ export const make = (
   ) => {
     const codec = codecFor(mode)
     const decoded = codec.decode(body, params ?? noParams)
-    const result = isSuccessExit(decoded)
+    const handlerEffect = isSuccessExit(decoded)
       ? runHandler(codec, decoded.value, request, stream)
       : Effect.flatMap(decoded, (payload) => runHandler(codec, payload, request, stream))
     // Fast path: a handler that returns an `Exit`, such as `Effect.succeed(...)`, needs no fiber if its
     // response is built synchronously too.
-    if (Exit.isExit(result)) {
-      const response = toResponse(codec, result)
+    if (Exit.isExit(handlerEffect)) {
+      const response = toResponse(codec, handlerEffect)
       if (isSuccessExit(response)) return void onEnd(response.value)
     }
     // Each request gets its own scope. The layer's scope would hold resources until the node stops.
@@ -146,7 +146,7 @@ export const make = (
       Context.add(CurrentRequest, request),
       Context.add(PeerIdentity, identity)
     )
-    const respond = result.pipe(
+    const respond = handlerEffect.pipe(
       Effect.onExit((exit) => Scope.closeUnsafe(scope, exit) ?? Effect.void),
       Effect.exit,
       Effect.flatMap((exit) => toResponse(codec, exit))
@@ -255,17 +255,16 @@ const makeEncoders = (
       : Effect.succeed(refusalResponse(redirect))
   }
 
-  const warnOfLoss = makeLossWarning(name, Parts.of(service).success)
-  const warnOfItemLoss = makeLossWarning(
-    name,
-    Schema.Array(Parts.of(service).output ?? Schema.Never)
-  )
+  const { output: itemSchema, success: successSchema } = Parts.of(service)
+  const warnOfLoss = makeLossWarning(name, successSchema)
+  const warnOfItemLoss = makeLossWarning(name, Schema.Array(itemSchema ?? Schema.Never))
+  /** Makes the encoder of a stream's items warn of lost data, and die on a schema violation. */
   const withItemChecks = ({ encode, itemsMax }: Encoder<unknown>): Encoder<never> => ({
     itemsMax,
     encode: (items) =>
       Effect.flatMapEager(warnOfItemLoss(items), () => encode(items)).pipe(
-        Effect.catchEager((cause) =>
-          Effect.die(toSchemaViolation(name, "success", items[0])(cause))
+        Effect.catchEager((issue) =>
+          Effect.die(toSchemaViolation(name, "success", items[0])(issue))
         )
       )
   })
@@ -304,14 +303,14 @@ const makeEncoders = (
 
 /** Explains that a handler ended with a `value` that its schema does not allow. */
 const toSchemaViolation =
-  (serviceName: string, schema: "success" | "error", value: unknown) => (cause: unknown) => {
+  (serviceName: string, schema: "success" | "error", value: unknown) => (issue: unknown) => {
     const detail =
       schema === "error"
         ? // The caller never receives this error, so include it in the log.
           `has to catch or declare "${String(value)}", which`
         : `ended with ${value === undefined ? "undefined, which" : "a value that"}`
     return new Error(
-      `the handler of ${serviceName} ${detail} its \`${schema}\` schema does not allow: ${cause instanceof Error ? cause.message : String(cause)}`
+      `the handler of ${serviceName} ${detail} its \`${schema}\` schema does not allow: ${issue instanceof Error ? issue.message : String(issue)}`
     )
   }
 

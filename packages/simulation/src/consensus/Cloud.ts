@@ -98,6 +98,7 @@ export class Cloud implements World {
     this.journal.add(this, event)
   }
 
+  /** Whether a quorum would survive the loss of the node's disk. */
   canLoseDisk(node: Process): boolean {
     return canLoseDisk(this, node)
   }

@@ -2,9 +2,9 @@
  * Applies an update: replaces a document, or changes the fields at dotted paths.
  *
  * - Missing parents of a path are created as objects.
- * - A numeric segment selects an array element. An index equal to the length appends an element.
+ * - In an array, a numeric segment selects an element. An index equal to the length appends an element.
  * - A path through a scalar, or through an array by field name, is refused.
- * - `unset` removes fields but not array elements, and ignores missing fields.
+ * - `unset` removes a field, and ignores a missing one. It refuses to remove an array element.
  * - `inc` treats a missing field as 0. From language 2 on, it refuses a sum that fails `isPreciseEnough`.
  * - `operators.ts` has the other operators.
  *

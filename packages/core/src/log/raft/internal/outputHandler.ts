@@ -23,7 +23,7 @@ import type { Proposals } from "./proposals.ts"
 import type { ReadIndex } from "./readIndex.ts"
 import type { Snapshots } from "./snapshots.ts"
 
-/** After this many commits since the last wake, readers are woken even while the disk is busy. */
+/** After this many committed entries since the last wake, readers are woken even while the disk is busy. */
 const addedSinceWakeMax = 256
 
 /** The tokens of membership changes count down from -1; those of appends and reads are positive. */
@@ -136,6 +136,7 @@ export class OutputHandler {
     if (last === undefined) return
     // Apply membership changes one at a time, to record the configuration after each.
     for (const { index, kind } of commits) if (kind === "confChange") this.#applyConfChange(index)
+    // For Raft, an entry is applied once it is published. The readers consume it later.
     this.#options.step({ _tag: "Applied", index: last.index })
     this.#node.committed.add(commits)
     this.#options.monitor.onCommitAdvanced()
