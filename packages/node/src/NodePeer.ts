@@ -138,8 +138,8 @@ export const layerClient = (
   )
 
 /**
- * Connects without a certificate. Dials the seeds first, to fail immediately if none is reachable: a call
- * would retry for 30 s.
+ * Returns a client that has no certificate and keeps one connection open (`warm`). Dials the seeds first, to
+ * fail immediately if none is reachable: a call would retry for 30 s.
  */
 const connectAnonymously = Effect.fnUntraced(function* (
   seeds: ReadonlyArray<Address.Address>,
@@ -232,7 +232,10 @@ const checkFolder = (folder: unknown) =>
 const keyMismatchMessage = "it has another cloud key; ask for a new invite, and enrol with it"
 
 const layerTransportToNodes = (credentials: () => Credentials.Credentials) =>
-  Layer.effect(Transport, TlsSockets.makeTransport(credentials, "node", keyMismatchMessage))
+  Layer.effect(
+    Transport,
+    TlsSockets.makeTransport(credentials, /* remoteKind */ "node", keyMismatchMessage)
+  )
 
 const keysOf = ({ cloud, exchange, name, signing }: PeerFile.PeerFile) => ({
   name,

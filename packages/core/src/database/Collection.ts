@@ -165,7 +165,8 @@ export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
  * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
  *
  * A document that does not fit the collection's schema passes through each upgrade that it fits, in order.
- * Its `_id` and the top-level fields that `from` does not declare are kept.
+ * Its `_id` is kept. If `from` has a fixed set of fields, as a struct does, the top-level fields outside
+ * that set are kept too.
  *
  * @category constructors
  */

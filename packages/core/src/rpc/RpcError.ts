@@ -2,15 +2,15 @@
  * The errors that a node can return for any service, and what a caller can conclude from each. Their tags
  * and fields are part of the wire format.
  *
- * Most of them mean that no handler code ran (CL9), so the request is safe to send to another node. The
- * exceptions are `ServiceFailed` and errors with `started: true`. Once a stream is open, its handler has
- * started, whichever error ends the stream.
+ * Most of them mean "not started": the handler did not run, or only waited or read the database (CL9), so the
+ * request is safe to send to another node. The exceptions are `ServiceFailed` and errors with
+ * `started: true`. Once a stream is open, its handler has started, whichever error ends the stream.
  */
 import * as Schema from "effect/Schema"
 import { InvalidPayload } from "./codec/JsonCodec.ts"
 
 /**
- * The node has no capacity for this request now. The handler did not start.
+ * The node has no capacity for this request now. The request did not start.
  *
  * `retryAfterMs` says when to try this node again, 50 ms to 5 s. `reason` names the limit:
  *

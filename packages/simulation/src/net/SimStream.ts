@@ -78,6 +78,7 @@ export class SimStream {
     })
   })
 
+  /** Supports one writer at a time: a second blocked write would leave the first one waiting forever. */
   write(bytes: Uint8Array): WriteResult {
     return Effect.callback((resume) => {
       // A process that has ended sends nothing, and its fiber is never resumed.
@@ -145,9 +146,9 @@ export class SimStream {
     const { random } = this.route.forward
     const isSplit = random.chance(this.route.forward.profile.splitRatio)
     const splitOffset = random.below(bytes.length)
-    const headBytes = isSplit && splitOffset < packetMaxBytes ? splitOffset : 0
-    if (headBytes > 0) yield bytes.subarray(0, headBytes)
-    for (let offset = headBytes; offset < bytes.length; offset += packetMaxBytes)
+    const firstBytes = isSplit && splitOffset < packetMaxBytes ? splitOffset : 0
+    if (firstBytes > 0) yield bytes.subarray(0, firstBytes)
+    for (let offset = firstBytes; offset < bytes.length; offset += packetMaxBytes)
       yield bytes.subarray(offset, offset + packetMaxBytes)
   }
 

@@ -190,7 +190,7 @@ const applyCommand = (draft: Draft.Draft, { language, operation }: Command): Wor
       return expireDocuments(draft)
     case "SetLanguage":
       draft.state.language = Math.max(draft.state.language, operation.language)
-      return Draft.writtenResult(draft, 0, 0)
+      return Draft.writtenResult(draft, /* matched */ 0, /* modified */ 0)
     default:
       return "previewed" in operation
         ? applyIfUnchanged(draft, operation, operation.previewed)
@@ -272,7 +272,7 @@ const applyBatchOperation = Work.fn(function* (
       if (result._tag !== "ReadResult" || result.hash !== read.hash) return conflict
     }
     if (position === operations.length) break
-    const work = applySingle(draft, operations[position]!, true)
+    const work = applySingle(draft, operations[position]!, /* isInBatch */ true)
     const outcome = Work.isReady(work) ? work : yield* Work.wait(work)
     if (outcome._tag !== "Written") return { _tag: "BatchRefused", position, reason: outcome }
     matched += outcome.matched

@@ -102,9 +102,9 @@ const checkRead = (query: Read) =>
   )
 
 /**
- * Begins one attempt. After `end`, any read or write of `tx` is a defect. `toBatch` returns the batch that
- * commits the attempt: the writes, and the reads to validate. Each read records how many writes preceded it
- * (`position`) and the `hash` of its result.
+ * Begins one attempt. If a read or write of `tx` fails, it never returns, and `aborted` fails with its error.
+ * After `end`, any read or write is a defect. `toBatch` returns the writes to commit and the reads to
+ * validate. Each read records how many writes preceded it (`position`) and the `hash` of its result.
  */
 const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   const operations: Array<TransactionWrite> = []
