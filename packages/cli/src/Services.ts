@@ -115,7 +115,7 @@ export const call = Command.make(
     // If the call and the service differ in their streams, the node rejects the call before it runs, with a
     // `VersionMismatch` about "the kind". `theirs` is the service's kind.
     yield* Effect.flatMap(callForOneReply, (reply) => printReply(reply, { isItem: false })).pipe(
-      // The call lacked only the output stream, so it is repeated with one.
+      // The call lacked only the output stream, so it is repeated with one. No input stream was read yet.
       Effect.catchIf(
         (error) => error._tag === "VersionMismatch" && error.theirs === kindWithOutputStream,
         () =>

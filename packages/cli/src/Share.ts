@@ -99,6 +99,7 @@ export const share = Command.make(
       { event: "serving" },
       `${quotaWarning}\nA first view needs ${peer.name} online. Serving until Ctrl-C.`
     )
+    // `eachItem` emits the current items of a list, and then each new or changed one.
     const answerRequests = Stream.runForEach(eachItem(peer.inboxQueueChanges), (request) =>
       promptAndAnswer(request, grantOptionsFromNow)
     )
@@ -195,6 +196,7 @@ const promptForViews = Effect.gen(function* () {
     ),
     (reader) => Effect.sync(() => reader.close())
   )
+  // Readline takes Ctrl-C and Ctrl-D as keys, and closes.
   const interruptOnClose = Effect.callback<never>(
     (resume) => void reader.once("close", () => resume(Effect.interrupt))
   )

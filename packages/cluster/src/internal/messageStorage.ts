@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
     withTransaction: (effect) => Transaction.run(documents, effect)
   })
 
-  // Saves `MessageTooLarge` in place of the reply, or Effect would rerun the handler forever (WF6).
+  // If `toJson` refuses a reply, saves its error instead, or Effect would rerun the handler forever (WF6).
   const failOversizedReply = Effect.fnUntraced(function* (
     reply: Reply.Reply<any>,
     defect: MessageTooLarge
@@ -125,14 +125,14 @@ const makeSaveRequest = Effect.fnUntraced(function* (
     ])
 
   /**
-   * Finds the request that this one duplicates, in the database or among the transaction's writes.
-   * `request.primaryKey` is the hash of `key`.
+   * Finds the request that this one duplicates. Without a primary `key`, that is the stored request with the
+   * same id. With one, it may also be a write of the transaction; a document holds the key's hash.
    */
   const findOriginal = Effect.fnUntraced(function* (request: Request, key: string | null) {
     if (key === null) return (yield* reads.getRequests([request._id]))[0]
-    for (const each of (yield* Transaction.bufferedWrites) ?? [])
-      if (each._tag === "AddDocument" && each.document["primaryKey"] === request.primaryKey)
-        return each.document as Request
+    for (const write of (yield* Transaction.bufferedWrites) ?? [])
+      if (write._tag === "AddDocument" && write.document["primaryKey"] === request.primaryKey)
+        return write.document as Request
     return Option.getOrUndefined(yield* reads.byPrimaryKey(key))
   })
 
@@ -153,7 +153,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (
       isPending: true
     }
     const quotaCheck = yield* Effect.result(checkQuota)
-    // The insert itself detects a duplicate, unless the quota forbids it or a transaction defers it.
+    // If the quota allows the insert and no transaction defers it, the insert itself detects a duplicate.
     if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
       const added = yield* Effect.result(insert(document))
       if (added._tag === "Success") return Success()

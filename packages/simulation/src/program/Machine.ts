@@ -26,6 +26,7 @@ interface Options {
   readonly host: Host
   /** Unique among the machines of a run. */
   readonly id: number
+  /** Devices that outlive the machine's processes, such as a disk. */
   readonly hardware: Hardware<never> | undefined
   /** The program to run at each start. */
   readonly program: (machine: Machine) => Effect.Effect<unknown, unknown, any>
@@ -52,7 +53,7 @@ export class Machine {
   private wallOffsetMs = 0
   /** The downtime before the next start. Set by `stop` and by a crash, and cleared by `boot`. */
   private restartAfterMs: number | undefined = undefined
-  /** The faults that currently pause the process. */
+  /** The pauses that have not ended. They do not pause a process that starts later. */
   private readonly pauseFaults = new Set<object>()
 
   constructor(options: Options) {
@@ -94,7 +95,10 @@ export class Machine {
     })
   }
 
-  /** Forks an additional program in the running process. Returns undefined if the process is down. */
+  /**
+   * Forks an additional program in the running process. It is given the same random sequences as the main
+   * program, from their start. Returns undefined if the process is down.
+   */
   fork<A, E>(effect: Effect.Effect<A, E, any>): Fiber.Fiber<A, E> | undefined {
     return this.process === undefined ? undefined : this.run(this.process, Effect.scoped(effect))
   }

@@ -75,7 +75,7 @@ export const compact = (schema: Schema.Top): Codec | undefined => compactWith(sc
  */
 export const compactWith = (
   schema: Schema.Top,
-  structLayout: StructLayoutFactory
+  makeStruct: StructLayoutFactory
 ): Codec | undefined => {
   const encodedAst = Schema.toEncoded(schema).ast
   // This layout generates no code, so it is a cheap test of whether the schema is supported.
@@ -89,11 +89,14 @@ export const compactWith = (
   let codec: Codec | undefined
   const build = () => {
     // Undefined if the schema transforms values.
-    const checkingLayout = CompactLayout.make(schema.ast, { structLayout, checks: "included" })
+    const checkingLayout = CompactLayout.make(schema.ast, {
+      structLayout: makeStruct,
+      checks: "included"
+    })
     if (checkingLayout !== undefined) return onePassCodec(schema, interpretedLayout, checkingLayout)
     return twoPassCodec(
       schema,
-      CompactLayout.make(encodedAst, { structLayout, checks: "ignored" })!
+      CompactLayout.make(encodedAst, { structLayout: makeStruct, checks: "ignored" })!
     )
   }
   return {

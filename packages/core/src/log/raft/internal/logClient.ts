@@ -25,7 +25,7 @@ import {
   type WrongCluster
 } from "../../ReplicatedLog.ts"
 
-/** The node to call, and the log that it is expected to have. */
+/** The name of the node to call, and the log that it is expected to have. */
 export interface Target {
   readonly node: string
   readonly log: LogId
