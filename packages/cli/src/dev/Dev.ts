@@ -63,6 +63,7 @@ export const dev = Command.make(
     )
     if (open ?? (yield* StandardStreams).stdout.isTTY)
       yield* Effect.forkScoped(openBrowserWhenStarted(url, cloud))
+    // The reloader also starts the nodes for the first time.
     yield* reloader.run
   }, Effect.scoped)
 ).pipe(

@@ -2,7 +2,7 @@
  * The load balancer: picks the node for each request, and records the outcome for later choices.
  *
  * The algorithm is in `pure/Placement.ts`. This service supplies the clock and the node table, probes two
- * nodes (asks for their load) if their reports are stale, and returns a `Ticket` for each request. To use
+ * nodes (asks for their load) if the known load is stale, and returns a `Ticket` for each request. To use
  * another algorithm, pass your own layer as `placement` to `Client.layer`.
  *
  * **Gotchas**

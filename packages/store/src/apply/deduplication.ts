@@ -11,7 +11,7 @@ import type { Sender } from "../command/Command.ts"
 import { unacknowledgedMax } from "../command/Limits.ts"
 import type { Result } from "../command/Result.ts"
 import * as Footprint from "../state/Footprint.ts"
-import { keyName, ofKey } from "../state/resultFingerprints.ts"
+import { keyName, ofKey as fingerprintOfKey } from "../state/resultFingerprints.ts"
 import type { StoredResult, Session, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
@@ -51,7 +51,7 @@ const findInSession = (
   seq < lowestUnacknowledged ? { _tag: "Stale", session, seq } : Tree.get(results, seq)?.result
 
 /**
- * Refusals that are not stored. They apply to one attempt only: another attempt of the same command may
+ * Refusals that apply to one attempt only, and so are not stored: another attempt of the same command may
  * have run already, or may still run.
  *
  * @category configuration
@@ -107,7 +107,7 @@ const storeUnderKey = (draft: Draft, sender: KeySender, result: Result) => {
   const storedResult: StoredResult = { index, time, fingerprint: sender.fingerprint, result }
   state.keys = Tree.set(state.keys, name, storedResult, edit)
   state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
-  state.keysSum = Fingerprint.add(state.keysSum, ofKey(name, storedResult))
+  state.keysSum = Fingerprint.add(state.keysSum, fingerprintOfKey(name, storedResult))
   state.keysFootprint += Footprint.ofReturned(result)
 }
 
@@ -133,10 +133,10 @@ const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, 
     results = Tree.remove(results, oldest[0], edit)
     oldest = Tree.first(results)
   }
-  const { lowest, owner } = before
+  const { lowest: lowestUnacknowledged, owner } = before
   const session: Session = {
     owner,
-    lowest: Math.max(lowest, ack + 1),
+    lowest: Math.max(lowestUnacknowledged, ack + 1),
     results,
     resultBytes: bytes,
     seen: state.time

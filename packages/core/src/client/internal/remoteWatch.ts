@@ -13,7 +13,7 @@ import type { OpenChanges } from "../../database/internal/liveQuery.ts"
 import { fromStart } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
-import { serviceFor } from "../../database/WatchService.ts"
+import { serviceFor as watchServiceFor } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
@@ -104,7 +104,7 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
       const node = addressOf(info.address)
       if (status === "down" || info.state !== "ready" || node === undefined) continue
       const options = { node, timeout: fallbackTimeout } as const
-      const result = yield* Effect.result(call(serviceFor(poll), poll, options))
+      const result = yield* Effect.result(call(watchServiceFor(poll), poll, options))
       if (result._tag === "Success") return result.success
       if (result.failure._tag === "ResumeExpired")
         failureToReport = withLongerHistory(failureToReport, result.failure)
@@ -133,9 +133,9 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
     for (;;) {
       const request: Effect.Effect<WatchReply, Failure> =
         pinnedNode === undefined
-          ? call(serviceFor(poll), poll)
+          ? call(watchServiceFor(poll), poll)
           : call(
-              serviceFor(poll),
+              watchServiceFor(poll),
               { ...poll, waitMs: waitMaxMs },
               { ...longPollOptions, node: pinnedNode }
             )

@@ -5,8 +5,8 @@
  * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `handleDatabaseErrors`
  * reruns the handler whose commit was refused.
  *
- * Field names are a stored format. `slot` is the hash of owner, viewer and resource name, and has at most one
- * grant. `until` is when the database deletes a document; `changes` counts the owner's changes to a grant.
+ * Field names are a stored format. `slot` is the hash of owner, viewer and resource name, and has a unique
+ * index. `until` is when the database deletes a document; `changes` counts the owner's changes to a grant.
  *
  * `appliedTimeMs` is the log time of the last applied entry, and `logTimeMs` is that of a new entry.
  */
@@ -231,4 +231,5 @@ const checkContentUnchanged = ({
 /** `null` means never, and stays `null`. */
 const toDateTime = (ms: number | null, offsetMs = 0) =>
   ms === null ? null : DateTime.makeUnsafe(ms + offsetMs)
+/** `update` takes a field in its encoded form, whereas `add` encodes the document itself. */
 const toDate = (time: DateTime.Utc | null) => time && DateTime.toDateUtc(time)

@@ -33,6 +33,7 @@ export interface Difference {
 
 /** @category combinators */
 export const compare = (caller: Shape, node: Shape): ReadonlyArray<Difference> => {
+  // `flow` says which of the input and output streams the service has.
   if (caller.flow !== node.flow)
     return [{ path: "the kind", caller: caller.flow, node: node.flow, severity: "all" }]
   const [toNode, toCaller] = [new Comparison(caller, node), new Comparison(node, caller)]

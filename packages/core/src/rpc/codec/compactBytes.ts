@@ -30,7 +30,8 @@ const loopWriteLengthMax = 32
 const loopReadBytesMax = 20
 /**
  * The maximum size of a shared block, in UTF-16 units. V8 represents decoded strings as slices of their
- * block, so retaining one string retains one block instead of the whole message.
+ * block, so retaining one string retains one block instead of the whole message. A string above this
+ * size gets a block of its own.
  */
 const sharedBlockLengthMax = 1024
 /** Longer blocks are encoded into a temporary array: reserving three bytes per character would waste memory. */
@@ -82,7 +83,7 @@ export class Writer {
   /** The offset of the current message in `#bytes`. */
   #start = 0
   #position = 0
-  /** The characters of the strings so far. `finish` writes them after the values. */
+  /** The block that is being filled. `finish` writes it and the earlier blocks after the values. */
   #block = ""
   #earlierBlocks: Array<string> = []
 

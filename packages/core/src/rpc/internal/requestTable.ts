@@ -399,8 +399,8 @@ export const makeAdmit = (options: {
 }
 
 /**
- * In the modes `typed` (JSON) and `compact`, both sides need the same schemas, and so the same fingerprint. In
- * the other modes, a call sends its `streamKind` in that field instead: undefined if it has no stream.
+ * In the modes `typed` (JSON) and `compact`, both sides need the same schemas, and so the same fingerprint.
+ * In the other modes, `Target.fingerprint` holds the call's `streamKind`: undefined if it has no stream.
  */
 const isCompatible = ({ fingerprint }: Target, endpoint: Endpoint): boolean =>
   fingerprint === endpoint.fingerprint || fingerprint === endpoint.streamKind
