@@ -1,5 +1,5 @@
 /**
- * Keeps connections to the nodes of a cloud: finds them, dials them, notices when they break.
+ * Finds the nodes of a cloud, keeps connections to them, and notices when a connection breaks.
  *
  * The pool starts with the seed addresses and discovers the others from the nodes' reports (UpdateInfo). It
  * identifies a node by name, not by address, and all calls to a node share one connection. After a failed
@@ -22,7 +22,7 @@ import {
   type OpenError
 } from "../rpc/ClientConnection.ts"
 import type { Hello } from "../rpc/Handshake.ts"
-import { CurrentDenyList, nodeEntry } from "../rpc/DenyList.ts"
+import { CurrentDenyList, nodeEntry as denyListEntry } from "../rpc/DenyList.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 import * as Address from "../transport/Address.ts"
 import { Transport, DialFailed } from "../transport/Transport.ts"
@@ -208,7 +208,7 @@ const makeDial = Effect.fnUntraced(function* (
   const isOwnNameRefused = (error: OpenError) =>
     error._tag === "HelloRefused" &&
     hello.node !== undefined &&
-    error.name === nodeEntry(hello.node)
+    error.name === denyListEntry(hello.node)
   const scope = yield* Effect.scope
 
   const runDial = (entry: Entry, pendingDial: Deferred.Deferred<ClientConnection, OpenError>) =>
@@ -248,7 +248,10 @@ const makeDial = Effect.fnUntraced(function* (
     })
 })
 
-/** The ways to end a connection: it is lost, its node drains or is rejected, or it is no longer needed. */
+/**
+ * The ways to end a connection: it is lost, it is no longer needed, its node drains, or `NameRegistry`
+ * rejects its node, as after a name conflict.
+ */
 const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: () => number) {
   const table = yield* NodeTable
   const scope = yield* Effect.scope
@@ -347,7 +350,7 @@ const makeOpen = Effect.fnUntraced(function* (
     )
     if (rejectionError !== undefined)
       return yield* Effect.andThen(Scope.close(connectionScope, Exit.void), rejectionError)
-    // A node sends its own report first, so that the other node can detect a name conflict.
+    // A node sends its own report before any request, so that the other node can detect a name conflict.
     if (nameRegistry !== undefined) yield* Effect.ignore(connection.sendReport(nameRegistry.self))
     book.recordConnect(entry, connection)
     yield* Effect.forkIn(

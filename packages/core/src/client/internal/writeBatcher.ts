@@ -22,7 +22,7 @@ import {
   BatchScheduler,
   cancel as cancellationOf,
   isAwaited,
-  type Operation
+  type Operation as BatchedOperation
 } from "./batchScheduler.ts"
 
 /**
@@ -54,7 +54,7 @@ export interface WriteBatcher {
   readonly enqueue: WriteQueue["enqueue"]
 }
 
-interface Write extends Operation<WriteExit> {
+interface Write extends BatchedOperation<WriteExit> {
   /** Only for errors: with this key, the caller can retry the write. */
   readonly idempotencyKey: string
   readonly command: Uint8Array
@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function* (
   callDetailed: CallDetailed,
   batchService: BatchService = ExecuteAll
 ) {
-  const call: CallService = (commands, timeout) =>
+  const call: SendBatch = (commands, timeout) =>
     callDetailed(batchService, { commands }, { timeout })
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new WriteQueue(
@@ -88,14 +88,14 @@ export const make = Effect.fnUntraced(function* (
   ) satisfies WriteBatcher
 })
 
-type CallService = (
+type SendBatch = (
   commands: ReadonlyArray<Uint8Array>,
   timeoutMs: number
 ) => Effect.Effect<DetailedReply<BatchService>, Failure>
 type Fork = <A, E>(request: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 
 class WriteQueue {
-  readonly #call: CallService
+  readonly #call: SendBatch
   readonly #batchMax: number
   readonly #fork: Fork
   readonly #defer: (task: () => void) => void
@@ -106,7 +106,7 @@ class WriteQueue {
   )
   #isClosed = false
 
-  constructor(call: CallService, batchMax: number, fork: Fork, defer: (task: () => void) => void) {
+  constructor(call: SendBatch, batchMax: number, fork: Fork, defer: (task: () => void) => void) {
     this.#call = call
     this.#batchMax = batchMax
     this.#fork = fork

@@ -216,7 +216,10 @@ const parseCommand = (data: Uint8Array, state: State, owner: string): Work.Work<
     })
   })
 
-/** Whether `owner` opened the session. A session unknown here passes, and is checked when applied. */
+/**
+ * Whether `owner` opened the session. A session that this node does not know passes. When the command is
+ * applied, the store checks that the session exists, but not its owner.
+ */
 const owns = ({ sessions }: State, owner: string, session: string): boolean => {
   const known = Tree.get(sessions, session)
   return known === undefined || known.owner === owner

@@ -40,6 +40,7 @@ export interface Forwarder {
   readonly forward: (
     payload: never,
     user: User,
+    /** Its `idempotencyKey`, if any, is already scoped to `user`. */
     options: CallOptions,
     /** Differs from `user` if the connection has authenticated again since the request arrived. */
     latestUser: () => User
