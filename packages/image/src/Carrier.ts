@@ -93,7 +93,7 @@ const inputBytesOf = ({ body }: Envelope.SealedBody, { cover }: HideOptions) =>
 
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
   if (options.hardenSharp === true) yield* Vips.harden
-  yield* Vips.resizeThreadPermits
+  yield* Vips.limitThreadPoolUse
   const resolveCover = yield* makeCoverResolver(options.cover)
   const fileMaxBytes = Math.min(bytesOf(options.fileMax, Find.fileMaxBytes), Find.fileMaxBytes)
   const admission = Admission.make({

@@ -99,7 +99,7 @@ test.effect.each([
 ] as const)("[LI3] with %o pictures take %i threads", ([env, threads]) =>
   Effect.gen(function* () {
     yield* Effect.provide(
-      Vips.resizeThreadPermits,
+      Vips.limitThreadPoolUse,
       ConfigProvider.layer(ConfigProvider.fromEnv({ env }))
     )
     let end!: () => void

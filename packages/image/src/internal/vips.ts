@@ -22,7 +22,7 @@ const threadPermits = Semaphore.makeUnsafe(defaultPoolSize - threadsForDisk)
  * Sizes the semaphore to leave two threads of the pool free. Otherwise an fsync of the database's log could
  * wait behind image work (LI3).
  */
-export const resizeThreadPermits = Config.Int("UV_THREADPOOL_SIZE").pipe(
+export const limitThreadPoolUse = Config.Int("UV_THREADPOOL_SIZE").pipe(
   Effect.orElseSucceed(() => defaultPoolSize),
   Effect.flatMap((size) => threadPermits.resize(Math.max(1, size - threadsForDisk)))
 )

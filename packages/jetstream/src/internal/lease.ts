@@ -15,7 +15,7 @@ import * as Semaphore from "effect/Semaphore"
 import { codes } from "./connection.ts"
 import type { LogState } from "./logState.ts"
 import * as Monitor from "./monitor.ts"
-import { register, type Streams } from "./streams.ts"
+import { makeRegister, type Streams } from "./streams.ts"
 
 const renewEvery = "1 second"
 const leaseMs = 4000
@@ -41,7 +41,7 @@ export const start = Effect.fnUntraced(function* (
     commit: 0,
     faultTolerance: Monitor.outageFaultTolerance
   }
-  const { get, swap } = register(streams, "lease", Lease, lease)
+  const { get, compareAndSet } = makeRegister(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
   const lock = yield* Semaphore.make(1)
   /** The latest revision of the lease that this node has read, and when it first read that revision. */
@@ -66,7 +66,7 @@ export const start = Effect.fnUntraced(function* (
     const term = lease.term + (isHolder() ? 0 : 1)
     const next = { holder: { node, address }, term, commit: state.commitIndex, faultTolerance }
     const beforeSwapMs = yield* nowMs
-    yield* swap(seen.revision, next)
+    yield* compareAndSet(seen.revision, next)
     lease = next
     renewedAtMs = beforeSwapMs
   }).pipe(
@@ -88,7 +88,7 @@ export const start = Effect.fnUntraced(function* (
     if (isHolder()) yield* read
     if (!isHolder()) return
     lease = { ...lease, holder: undefined }
-    yield* swap(seen.revision, lease)
+    yield* compareAndSet(seen.revision, lease)
   }).pipe(Effect.ignore, lock.withPermits(1))
 
   yield* Effect.addFinalizer(() => resign)

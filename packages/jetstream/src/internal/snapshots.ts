@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { attempt, retry } from "./connection.ts"
-import { register as makeRegister, type Streams } from "./streams.ts"
+import { makeRegister, type Streams } from "./streams.ts"
 
 /** The index and time of an entry. A reader can start after it. */
 const Position = Schema.Struct({ index: LogIndex, time: LogTime })
@@ -31,7 +31,7 @@ export type Snapshots = ReturnType<typeof make>
 
 export const make = (streams: Streams) => {
   const { download, purgeExcept, upload } = makeChunks(streams)
-  const { get, swap: compareAndSet } = makeRegister(streams, "manifest", Manifest, {
+  const { get, compareAndSet } = makeRegister(streams, "manifest", Manifest, {
     snapshots: [],
     compacted: { index: LogIndex.make(0), time: LogTime.make(0) }
   })

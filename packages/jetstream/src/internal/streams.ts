@@ -135,9 +135,9 @@ const create = ({ api }: Connection, config: Config) =>
 
 /**
  * A compare-and-set register for JSON in the state stream. Its `revision` is the sequence number of the last
- * message, or 0. `get` may be stale; `swap` then fails.
+ * message, or 0. `get` may be stale; `compareAndSet` then fails.
  */
-export const register = <A>(
+export const makeRegister = <A>(
   { api, client, prefix, state }: Streams,
   key: string,
   schema: Schema.Codec<A, unknown>,
@@ -151,7 +151,7 @@ export const register = <A>(
       const message = await api.getMessage(state.name, { last_by_subj: subject })
       return { revision: message?.seq ?? 0, value: message ? decode(message.string()) : initial }
     }),
-    swap: (revision: number, value: A) =>
+    compareAndSet: (revision: number, value: A) =>
       attempt(() =>
         client.publish(subject, encode(value), { expect: { lastSubjectSequence: revision } })
       )
