@@ -83,7 +83,7 @@ export const make = Effect.fnUntraced(function* (
   })
 
   const append: ReplicatedLog["Service"]["append"] = (data, options) => {
-    const { deadline: timeout = requestTimeoutMs, id } = options
+    const { deadline: timeout = "10 seconds", id } = options
     const publishTimeoutMs = Math.max(1, Math.min(Duration.toMillis(timeout), requestTimeoutMs))
     return Effect.suspend(() => {
       let mayBePublished = false
