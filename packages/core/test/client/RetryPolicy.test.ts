@@ -125,6 +125,16 @@ describe("RetryPolicy", () => {
     assert.strictEqual(decision._tag, "GiveUp")
   })
 
+  it("waits for a node that was skipped as overloaded, even if all others are incompatible", () => {
+    const refused: RetryPolicy.Outcome = { _tag: "Refused", permanent: true }
+    const [state] = RetryPolicy.step(RetryPolicy.initial("once"), node("a"), refused, context())
+    const skipped: RetryPolicy.Outcome = { ...noNodes, retryAfterMs: 200 }
+    const [next, decision] = RetryPolicy.step(state, undefined, skipped, context())
+    assert.deepStrictEqual(decision, { _tag: "Wait", ms: 250 })
+    const [last] = RetryPolicy.step(next, node("b"), refused, context())
+    assert.strictEqual(RetryPolicy.step(last, undefined, noNodes, context())[1]._tag, "GiveUp")
+  })
+
   it("a node that can never serve the call is not asked again after a wait", () => {
     let state = RetryPolicy.initial("once")
     state = RetryPolicy.step(state, node("a"), { _tag: "Refused", permanent: true }, context())[0]

@@ -135,9 +135,11 @@ export const step = (
       return [next, isFirstResend || context.tryWithdraw() ? tryAnother : { _tag: "Ambiguous" }]
     }
     case "NoNodeAvailable": {
-      // If every rejection was permanent, waiting cannot help.
+      // If every rejection was permanent, waiting cannot help, unless a node was skipped as overloaded.
       const allIncompatible =
-        state.incompatible.size > 0 && state.incompatible.size === state.exclude.size
+        state.incompatible.size > 0 &&
+        state.incompatible.size === state.exclude.size &&
+        outcome.retryAfterMs === undefined
       const isPermanent = allIncompatible || outcome.permanent
       const retryAfterMs = shorterDelay(state.retryAfterMs, outcome.retryAfterMs ?? 0)
       const ms = waitMs(retryAfterMs, state.backoffs, context.random)
