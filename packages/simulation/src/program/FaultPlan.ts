@@ -204,11 +204,19 @@ const clockJump: FaultGenerator = (random, at, { all }) => ({
   byMs: (random.chance(0.5) ? 1 : -1) * random.integer(1, random.pick([100, 10_000, 4_000_000]))
 })
 
-/** A generator that is listed several times is drawn more often. A ring of up to 3 nodes cuts no link. */
-const allowedGenerators = (plan: FaultPlan, nodeCount: number): ReadonlyArray<FaultGenerator> => [
-  ...(plan.partitions === true ? [bipartition, isolation, ...(nodeCount > 3 ? [ring] : [])] : []),
-  ...(plan.slowness === true ? [slowLink, storm] : []),
-  ...(plan.resets === true ? [reset, reset] : []),
+/**
+ * A generator that is listed several times is drawn more often. A ring of up to 3 nodes cuts no link, and a
+ * single machine has no link to slow down or reset.
+ */
+const allowedGenerators = (
+  plan: FaultPlan,
+  { all, nodes }: MachineNames
+): ReadonlyArray<FaultGenerator> => [
+  ...(plan.partitions === true
+    ? [bipartition, isolation, ...(nodes.length > 3 ? [ring] : [])]
+    : []),
+  ...(plan.slowness === true ? [...(all.length > 1 ? [slowLink] : []), storm] : []),
+  ...(plan.resets === true && all.length > 1 ? [reset, reset] : []),
   ...(plan.crashes === true ? [crashKeepingDisk, crashKeepingDisk] : []),
   ...(plan.blackouts === true ? [blackout, blackout, blackout] : []),
   ...(plan.lostDisks === true ? [crash({ losesDisk: true })] : []),
@@ -226,7 +234,7 @@ export const drawFaults = (
   durationMs: number
 ): ReadonlyArray<Fault> => {
   const random = new Random(seed, "faults")
-  const generators = allowedGenerators(plan, names.nodes.length)
+  const generators = allowedGenerators(plan, names)
   if (generators.length === 0) return []
   let weights: ReadonlyArray<number>
   let totalWeight: number

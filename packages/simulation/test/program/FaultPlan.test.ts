@@ -40,6 +40,12 @@ describe("drawFaults", () => {
     ])
   })
 
+  it("draws valid faults for a single machine, which has no links", () => {
+    const alone = { nodes: ["n1"], all: ["n1"] }
+    const faults = seeds.flatMap((seed) => drawFaults(seed, all, alone, 60_000))
+    assert.isUndefined(validateFaults(faults, alone.all))
+  })
+
   it("draws different kinds of faults for different seeds", () => {
     const kinds = seeds.map((seed) =>
       [...new Set(draw(seed).map(({ kind }) => kind))].toSorted().join()
