@@ -142,7 +142,11 @@ export const rate = (
  * @since 0.1.0
  */
 export const render = (stats: Stats): string => {
-  const averageMs = stats.completed === 0 ? 0 : stats.taskTimeMs / stats.completed
+  // Long polls and streams add nothing to `taskTimeMs`. Only their percentiles stay 0 once they complete.
+  const timedCount = stats.services
+    .filter(({ p50Ms }) => p50Ms > 0)
+    .reduce((sum, { completed }) => sum + completed, 0)
+  const averageMs = timedCount === 0 ? 0 : stats.taskTimeMs / timedCount
   const refusals = Object.entries(stats.refused)
     .map(([reason, count]) => `${count} ${reason}`)
     .join(", ")

@@ -8,11 +8,13 @@ import {
   DetailedStats,
   Load,
   MemoryTransport,
-  Service
+  Service,
+  Stats
 } from "../../src/index.ts"
 import { simulated } from "../simulated.ts"
 
 class Wait extends Service.make("Wait", { payload: Schema.Number, concurrency: 1 }) {}
+class Poll extends Service.make("Poll", { waits: true }) {}
 
 simulated(
   "[DA1] a node reports its cloud, recent latencies, and the limit behind an overload",
@@ -51,4 +53,24 @@ simulated(
       assert.closeTo(slowed.latencies[0]!.p50Ms, 500, 50)
       assert.closeTo(slowed.stats.services.find(({ name }) => name === "Wait")!.p50Ms, 50, 10)
     }).pipe(Effect.provide([MemoryTransport.layer, Load.layerNoop, SecureRandom.layerWebCrypto]))
+)
+
+simulated("the average completion time leaves out long polls", () =>
+  Effect.gen(function* () {
+    const Node = CloudNode.layer(RpcGroup.make(Wait, Poll), { listen: "127.0.0.1:0" })
+    const { address } = Context.get(
+      yield* Layer.build(
+        Layer.provide(Node, [
+          Wait.toLayer((ms) => Effect.sleep(ms)),
+          Poll.toLayer(() => Effect.sleep(500))
+        ])
+      ),
+      CloudNode
+    )
+    const { call } = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+    yield* call(Wait, 100)
+    yield* Effect.replicateEffect(call(Poll, undefined), 9)
+    const { stats } = yield* call(DetailedStats, undefined)
+    assert.match(Stats.render(stats), /Avg Completion Time: +100\.00 ms/)
+  }).pipe(Effect.provide([MemoryTransport.layer, Load.layerNoop, SecureRandom.layerWebCrypto]))
 )
