@@ -236,20 +236,20 @@ const readFrames = Effect.fnUntraced(function* (
 
 /** The maximum number of connected clients without a key, whose proof is `Nothing`. */
 const anonymousMax = 256
-/** Of `connectionsMax`, the slots that clients may not take. */
-const reservedForNodes = 64
+/** Of `connectionsMax`, the slots that clients may not take: at most half, so that some remain. */
+const reservedForNodes = (connectionsMax: number) => Math.min(64, Math.floor(connectionsMax / 2))
 
 /**
  * Limits connections by kind of caller, so that anonymous clients cannot crowd out authenticated clients, and
  * clients cannot crowd out nodes. No quota applies on a transport without authentication (`Local`).
  */
 export class ConnectionQuota {
-  readonly #connectionsMax: number
+  readonly #clientsMax: number
   #anonymousClients = 0
   #allClients = 0
 
   constructor(connectionsMax: number) {
-    this.#connectionsMax = connectionsMax
+    this.#clientsMax = connectionsMax - reservedForNodes(connectionsMax)
   }
 
   /** Takes a slot until `release` is called. If no slot is free, returns the reason. */
@@ -257,7 +257,7 @@ export class ConnectionQuota {
     if (_tag === "Local" || _tag === "Node") return undefined
     if (_tag === "Nothing" && this.#anonymousClients >= anonymousMax)
       return `${anonymousMax} clients without a key are connected, which is the limit; use a client key`
-    if (this.#allClients >= this.#connectionsMax - reservedForNodes)
+    if (this.#allClients >= this.#clientsMax)
       return "this node has reached its limit of clients; the remaining connections are reserved for nodes"
     this.#allClients++
     if (_tag === "Nothing") this.#anonymousClients++

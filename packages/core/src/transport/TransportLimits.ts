@@ -38,7 +38,7 @@ export const OutgoingMaxBytes = Context.Reference<number>(
 /**
  * The maximum number of open connections per listener. Default 4,096. At the limit, a new connection
  * evicts one that has neither authenticated nor sent a frame. If there is none, the new connection is
- * closed.
+ * closed. A node with a cloud key reserves 64 of the connections for other nodes, or half if that is fewer.
  *
  * @category configuration
  * @since 0.1.0

@@ -60,9 +60,15 @@ describe("unauthenticated callers", () => {
     assert.strictEqual(enter(nothing, 2), 1)
   })
 
+  it("[CL10] reserves at most half of a small limit for nodes", () => {
+    const room = new ConnectionQuota(50)
+    const reasons = Array.from({ length: 50 }, () => room.acquire(keyOf("shop")))
+    assert.strictEqual(reasons.filter((why) => why === undefined).length, 25)
+  })
+
   simulated("[CL10] [SE6] rejects an excess client with a reason, and still accepts nodes", () =>
     Effect.gen(function* () {
-      yield* startNode(7401).pipe(Effect.provide(Layer.succeed(ConnectionsMax, 66)))
+      yield* startNode(7401).pipe(Effect.provide(Layer.succeed(ConnectionsMax, 4)))
       const shop = { proof: keyOf("shop") }
       const scope = yield* Scope.make()
       yield* Scope.provide(connect(shop), scope)
