@@ -50,6 +50,10 @@ it.live("[CM2] shows nodes and services, calls each kind of service, and suggest
     assert.deepStrictEqual((yield* succeed("call Echo -", { stdin })).bytes, stdin)
     assert.strictEqual(yield* text("call Count 3"), "1\n2\n3")
     assert.strictEqual(yield* text("call Sum - --stream lines", { stdin: "1\r\n2\r\n" }), "3")
+    assert.match(
+      yield* error("call Sum - --stream lines", { stdin }),
+      /not valid UTF-8; save it as UTF-8\s*$/
+    )
     assert.include(yield* error("call Sum 1"), "add --stream")
     assert.include(yield* error("call eho"), 'did you mean "Echo"?')
     assert.include(yield* error("stats alpah"), 'did you mean "alpha"?')

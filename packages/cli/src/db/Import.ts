@@ -68,7 +68,8 @@ export const importCommand = Command.make(
     const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
     const { start: firstChunk, text } = yield* openText(
       isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file)),
-      encoding
+      encoding,
+      "import it with its encoding, such as --encoding windows-1252"
     )
     // A failed command earlier in a pipe must not look like a successful import.
     if (firstChunk.trim() === "") return yield* failCommand(`${Files.inputNameOf(file)} is empty`)

@@ -11,9 +11,13 @@ export type Text = Stream.Stream<string, UserError>
 
 /**
  * Returns the text, and its first chunk (`start`), from which the caller detects the format. Reads `bytes`
- * more than once.
+ * more than once. `encodingAdvice`: see `decode`.
  */
-export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: string) {
+export const openText = Effect.fnUntraced(function* (
+  bytes: Bytes,
+  encoding?: string,
+  encodingAdvice?: string
+) {
   const isGzip = (yield* firstBytes(bytes)).startsWith("\x1f\x8b")
   const uncompressed = isGzip ? gunzip(bytes) : bytes
   const prefix = yield* firstBytes(uncompressed)
@@ -29,7 +33,7 @@ export const openText = Effect.fnUntraced(function* (bytes: Bytes, encoding?: st
     return yield* failCommand(
       "the input is binary or UTF-32; save it as UTF-8. Convert BSON with bsondump first"
     )
-  const text = decode(uncompressed, encoding ?? detectEncoding(prefix))
+  const text = decode(uncompressed, encoding ?? detectEncoding(prefix), encodingAdvice)
   return { text, start: yield* Stream.mkString(Stream.take(text, 1)) }
 })
 
@@ -55,8 +59,11 @@ const detectEncoding = (prefix: string): string => {
   return firstZeroAt % 2 === 0 ? "utf-16be" : "utf-16le"
 }
 
-/** Unlike `Stream.decodeText`, fails on invalid bytes instead of replacing them. */
-export const decode = (bytes: Bytes, encoding: string): Text =>
+/**
+ * Unlike `Stream.decodeText`, fails on invalid bytes instead of replacing them. `encodingAdvice` tells the
+ * user how to name another encoding, if the command has a way.
+ */
+export const decode = (bytes: Bytes, encoding: string, encodingAdvice?: string): Text =>
   Effect.try({
     try: () => new TextDecoder(encoding, { fatal: true }),
     catch: () =>
@@ -71,7 +78,7 @@ export const decode = (bytes: Bytes, encoding: string): Text =>
           try: () => decoder.decode(chunk, { stream: chunk !== undefined }),
           catch: () =>
             new UserError({
-              issue: `the input is not valid ${encoding.toUpperCase()}; save it as UTF-8, or import it with its encoding, such as --encoding windows-1252`
+              issue: `the input is not valid ${encoding.toUpperCase()}; save it as UTF-8${encodingAdvice === undefined ? "" : `, or ${encodingAdvice}`}`
             })
         })
       )
