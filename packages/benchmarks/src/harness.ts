@@ -226,11 +226,14 @@ const sendRequest = <K extends ReplyKind>(
   child: ChildProcess,
   request: HarnessRequest,
   replyKind: K
-) => {
-  const reply = awaitReply(child, replyKind)
-  child.send(request)
-  return reply
-}
+) =>
+  new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
+    awaitReply(child, replyKind).then(resolve, reject)
+    // Without a callback, a closed channel emits an "error" event, which would end the harness.
+    child.send(request, (error) => {
+      if (error !== null) reject(new Error("its process has exited", { cause: error }))
+    })
+  })
 
 const awaitReply = <K extends ReplyKind>(child: ChildProcess, kind: K) =>
   new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
