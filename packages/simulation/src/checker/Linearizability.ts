@@ -14,10 +14,10 @@
 import { validateHistory } from "./validateHistory.ts"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
-import type { Placed, Report } from "./Report.ts"
-import { isOptional, Search } from "./Search.ts"
+import type { LinearizationStep, Report } from "./Report.ts"
+import { isIndeterminate, Search } from "./Search.ts"
 
-export { describe, type Placed, type Report } from "./Report.ts"
+export { describe, type LinearizationStep, type Placed, type Report } from "./Report.ts"
 
 /**
  * @category configuration
@@ -136,7 +136,7 @@ const replay = <State, Input, Output>(
   partition: string,
   operations: ReadonlyArray<Operation<Input, Output>>,
   order: ReadonlyArray<number>
-): Array<Placed<State, Input, Output>> => {
+): Array<LinearizationStep<State, Input, Output>> => {
   let state = model.initial(partition, operations)
   return order.map((index) => {
     const operation = operations[index]!
@@ -158,7 +158,7 @@ const nextCandidates = <Input, Output>(
   linearized: ReadonlySet<number>
 ): Array<Operation<Input, Output>> => {
   const remaining = operations.filter(
-    (operation, index) => !linearized.has(index) && !isOptional(operation)
+    (operation, index) => !linearized.has(index) && !isIndeterminate(operation)
   )
   const firstReturn = remaining.reduce(
     (earliest, { returned }) => Math.min(earliest, returned),

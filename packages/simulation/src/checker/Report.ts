@@ -8,7 +8,7 @@ import type { Operation } from "./Operation.ts"
  * @category models
  * @since 0.1.0
  */
-export interface Placed<State, Input, Output> {
+export interface LinearizationStep<State, Input, Output> {
   readonly operation: Operation<Input, Output>
   readonly state: State
 }
@@ -34,7 +34,7 @@ export type Report<State, Input, Output> =
       readonly steps: number
       readonly partition: string
       readonly operations: ReadonlyArray<Operation<Input, Output>>
-      readonly prefix: ReadonlyArray<Placed<State, Input, Output>>
+      readonly prefix: ReadonlyArray<LinearizationStep<State, Input, Output>>
       readonly state: State
       readonly stuck: ReadonlyArray<Operation<Input, Output>>
     }
@@ -126,3 +126,6 @@ const formatValue = (value: unknown): string => {
     return String(value)
   }
 }
+
+/** @deprecated Use `LinearizationStep`. */
+export type Placed<State, Input, Output> = LinearizationStep<State, Input, Output>

@@ -8,7 +8,7 @@
  * state with the same operations (Lowe, "Testing for linearizability").
  *
  * Two optimizations lose no solutions. A read that can come next is placed at once, because any valid order
- * stays valid with the read moved there. An optional operation (`isOptional`) is placed as late as possible:
+ * stays valid with the read moved there. An indeterminate operation is placed as late as possible:
  * only where omitting or postponing it would change the result of the next operation. All other operations
  * are required.
  */
@@ -20,7 +20,7 @@ import { Visited } from "./Visited.ts"
 export type Verdict = "linearizable" | "not linearizable" | "unknown"
 
 /** An operation with neither a return nor an outcome may never have taken effect, so an order may omit it. */
-export const isOptional = (operation: Operation<unknown, unknown>): boolean =>
+export const isIndeterminate = (operation: Operation<unknown, unknown>): boolean =>
   operation.returned === Infinity && operation.outcome === undefined
 
 // In `Timeline`, event 2i is the call of operation i, and event 2i + 1 is its return.
@@ -45,7 +45,7 @@ export class Search<State, Input, Output> {
   private readonly visited: Visited
   /** For each operation: its bit in `Visited`. */
   private readonly visitedBits: Int32Array
-  private readonly optionalFlags: Uint8Array
+  private readonly indeterminateFlags: Uint8Array
   private readonly readOnlyFlags: Uint8Array
   private stateId: number
   /** The number of required operations that are not placed yet. */
@@ -69,18 +69,20 @@ export class Search<State, Input, Output> {
   ) {
     this.model = model
     this.operations = operations
-    this.timeline = new Timeline(operations, isOptional)
-    this.optionalFlags = Uint8Array.from(operations, (operation) => Number(isOptional(operation)))
+    this.timeline = new Timeline(operations, isIndeterminate)
+    this.indeterminateFlags = Uint8Array.from(operations, (operation) =>
+      Number(isIndeterminate(operation))
+    )
     this.readOnlyFlags = Uint8Array.from(operations, ({ input, outcome }) =>
       Number(model.onlyReads?.(input, outcome) ?? false)
     )
-    const optionalCount = this.optionalFlags.reduce((sum, flag) => sum + flag, 0)
+    const optionalCount = this.indeterminateFlags.reduce((sum, flag) => sum + flag, 0)
     this.remainingCount = operations.length - optionalCount
     this.remainingOfLongest = this.remainingCount
     this.visited = new Visited(this.remainingCount, optionalCount, cacheLimit)
     let nextRequired = 0
     let nextOptional = 0
-    this.visitedBits = Int32Array.from(this.optionalFlags, (flag) =>
+    this.visitedBits = Int32Array.from(this.indeterminateFlags, (flag) =>
       flag === 0 ? nextRequired++ : this.visited.optionalBit(nextOptional++)
     )
     this.state = model.initial(partition, operations)
@@ -126,8 +128,8 @@ export class Search<State, Input, Output> {
     const nextState = this.stepModel(this.state, index)
     if (nextState === impossible) return false
     const nextStateId = this.idOf(nextState)
-    // An optional operation that does not change the state can be omitted.
-    if (this.optionalFlags[index] === 1 && nextStateId === this.stateId) return false
+    // An indeterminate operation that does not change the state can be omitted.
+    if (this.indeterminateFlags[index] === 1 && nextStateId === this.stateId) return false
     if (this.isLastRedundant(index, nextStateId)) return false
     this.place(index, nextState, nextStateId)
     this.placeReads()
@@ -137,17 +139,17 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Whether the last placed operation is optional, and the same state results if it is omitted or placed
-   * after operation `index`. If both operations are optional, only the one that was called later may be
+   * Whether the last placed operation is indeterminate, and the same state results if it is omitted or placed
+   * after operation `index`. If both operations are indeterminate, only the one that was called later may be
    * postponed, or else the search would prune both orders.
    */
   private isLastRedundant(index: number, nextStateId: number): boolean {
     const last = this.order.at(-1)
-    if (last === undefined || this.optionalFlags[last] === 0) return false
+    if (last === undefined || this.indeterminateFlags[last] === 0) return false
     const stateWithoutLast = this.stepModel(this.statesBefore.at(-1)!, index)
     if (stateWithoutLast === impossible) return false
     if (this.idOf(stateWithoutLast) === nextStateId) return true
-    if (this.optionalFlags[index] === 1 && index > last) return false
+    if (this.indeterminateFlags[index] === 1 && index > last) return false
     const stateIfSwapped = this.stepModel(stateWithoutLast, last)
     return stateIfSwapped !== impossible && this.idOf(stateIfSwapped) === nextStateId
   }
@@ -163,7 +165,7 @@ export class Search<State, Input, Output> {
   }
 
   private tryPlaceRead(index: number): boolean {
-    if (this.readOnlyFlags[index] === 0 || this.optionalFlags[index] === 1) return false
+    if (this.readOnlyFlags[index] === 0 || this.indeterminateFlags[index] === 1) return false
     const nextState = this.stepModel(this.state, index)
     if (nextState === impossible) return false
     const nextStateId = this.idOf(nextState)
@@ -181,7 +183,7 @@ export class Search<State, Input, Output> {
     this.state = nextState
     this.stateId = nextStateId
     this.timeline.unlink(callOf(index))
-    if (this.optionalFlags[index] === 1) return
+    if (this.indeterminateFlags[index] === 1) return
     this.timeline.unlink(returnOf(index))
     this.remainingCount--
   }
@@ -194,7 +196,7 @@ export class Search<State, Input, Output> {
       this.state = this.statesBefore.pop()!
       this.stateId = this.stateIdsBefore.pop()!
       this.visited.undo(this.visitedBits[index]!)
-      if (this.optionalFlags[index] === 0) {
+      if (this.indeterminateFlags[index] === 0) {
         this.timeline.relink(returnOf(index))
         this.remainingCount++
       }
@@ -205,7 +207,7 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * If the current order is the best so far, saves it without its trailing optional operations. Copies only
+   * If the current order is the best so far, saves it without its trailing indeterminate operations. Copies only
    * the part that changed, to avoid copying long histories repeatedly.
    */
   private saveIfLongest(): void {
@@ -213,10 +215,13 @@ export class Search<State, Input, Output> {
     this.remainingOfLongest = this.remainingCount
     const { longestOrder, order } = this
     let end = order.length
-    while (end > 0 && this.optionalFlags[order[end - 1]!] === 1) end--
+    while (end > 0 && this.indeterminateFlags[order[end - 1]!] === 1) end--
     longestOrder.length = Math.min(this.commonPrefixLength, end)
     for (let position = longestOrder.length; position < end; position++)
       longestOrder.push(order[position]!)
     this.commonPrefixLength = end
   }
 }
+
+/** @deprecated Use `isIndeterminate`. */
+export const isOptional = isIndeterminate

@@ -16,10 +16,10 @@ export class Timeline {
   private readonly next: Int32Array
   private readonly previous: Int32Array
 
-  /** An optional operation, which an order may omit, has not returned and gets no return event. */
+  /** An indeterminate operation, which an order may omit, has not returned and gets no return event. */
   constructor(
     operations: ReadonlyArray<Operation<unknown, unknown>>,
-    isOptional: (operation: Operation<unknown, unknown>) => boolean
+    isIndeterminate: (operation: Operation<unknown, unknown>) => boolean
   ) {
     this.sentinel = 2 * operations.length
     this.next = new Int32Array(this.sentinel + 1)
@@ -28,7 +28,7 @@ export class Timeline {
     const timeOf = (event: number): number =>
       isCall(event) ? operationOf(event).called : operationOf(event).returned
     const events = Array.from({ length: this.sentinel }, (_, event) => event)
-      .filter((event) => isCall(event) || !isOptional(operationOf(event)))
+      .filter((event) => isCall(event) || !isIndeterminate(operationOf(event)))
       // At equal times, which may be Infinity, calls sort before returns, so that the operations overlap.
       .toSorted((left, right) =>
         timeOf(left) === timeOf(right)

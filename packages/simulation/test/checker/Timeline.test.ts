@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
-import { isOptional } from "../../src/checker/Search.ts"
+import { isIndeterminate } from "../../src/checker/Search.ts"
 import { Timeline } from "../../src/checker/Timeline.ts"
 import { runs, small } from "./histories.ts"
 
@@ -23,13 +23,13 @@ const operation = (called: number, returned: number) => ({
 describe("calls and returns", () => {
   it("are sorted by time, calls first, and optional operations have no return", () => {
     const operations = [operation(0, 2), operation(2, 2), operation(1, Infinity), operation(2, 3)]
-    assert.deepStrictEqual(listed(new Timeline(operations, isOptional)), [0, 4, 2, 6, 1, 3, 7])
+    assert.deepStrictEqual(listed(new Timeline(operations, isIndeterminate)), [0, 4, 2, 6, 1, 3, 7])
   })
 
   it("regain their positions when relinked in reverse order", () => {
     fc.assert(
       fc.property(small, fc.array(fc.nat({ max: 20 })), (operations, picks) => {
-        const timeline = new Timeline(operations, isOptional)
+        const timeline = new Timeline(operations, isIndeterminate)
         const before = listed(timeline)
         const lifted = [...new Set(picks)].filter((event) => before.includes(event))
         let left = before

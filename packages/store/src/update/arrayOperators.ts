@@ -72,6 +72,7 @@ export const pull: Operator = (condition) => {
   const filter = Filter.parse({ array: { $elemMatch: condition } })
   if (filter._tag !== "Filter")
     return Issue.make(filter.issue, filter.path.slice("array.$elemMatch.".length))
+  // The cost of compiling the filter is estimated from its length, at one tree entry for each character.
   Work.spend(Work.entryCost * filter.text.length)
   const matcher = Matcher.make(filter.node)
   return onExistingArray((elements) => withoutMatches(matcher, elements))
@@ -155,6 +156,7 @@ const parseSort = (sort: Value): ReadonlyArray<SortKey> | Issue.Issue => {
 const sortBy = (keys: ReadonlyArray<SortKey>, elements: Elements): Work.Work<Elements> =>
   Work.reduce(keys.toReversed(), elements, (sortedSoFar, { segments, sign }) => {
     const keyed = sortedSoFar.map((element) => {
+      // `KeyText` is an order-preserving encoding, so the texts compare as the values do.
       const sortableText = KeyText.of(segments.reduce(resolveSegment, element) ?? null)
       Work.spend(Work.entryCost + sortableText.length)
       return { element, key: sortableText }
