@@ -342,7 +342,7 @@ const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: R
 /** Campaigns without waiting for the election timeout. Repeats for a second, while other voters start. */
 const campaignNow = (raftNode: RaftNode) =>
   Effect.suspend(() => {
-    if (!raftNode.hasLeader) raftNode.enqueue({ _tag: "CampaignRequested" })
+    if (!raftNode.isMemberWithLeader) raftNode.enqueue({ _tag: "CampaignRequested" })
     return Effect.sleep("200 millis")
   }).pipe(Effect.repeat({ times: 5 }))
 

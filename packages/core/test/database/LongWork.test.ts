@@ -57,7 +57,7 @@ it.effect("[LI13] an entry is applied completely even if the leader is lost mean
       changed: Effect.never,
       read: (index: number) => [{ index }]
     }
-    const raftNode = { hasLeader: true, committed }
+    const raftNode = { isMemberWithLeader: true, committed }
     const log = ReplicatedLog.make({
       local: { snapshots: { latest: Effect.never } },
       raftNode: () => raftNode,
@@ -74,7 +74,7 @@ it.effect("[LI13] an entry is applied completely even if the leader is lost mean
       )
     )
     yield* TestClock.adjust("2500 millis")
-    raftNode.hasLeader = false
+    raftNode.isMemberWithLeader = false
     yield* TestClock.adjust("2 seconds")
     assert.deepStrictEqual(applied, [1, 2])
   })
@@ -123,8 +123,8 @@ it.effect("[LI14] a change wakes matching watches without evaluating filters on 
       const parsed = (Filter.parse(filter) as Filter.Filter).node
       const matcher = Matcher.make(parsed)
       const matches = (document: Document) => ++asked > 0 && matcher.matches(document)
-      const watcher = { ...matcher, matches, uid: LogIndex.make(1) }
-      const watch = { watcher, keys: keysOf(parsed), position: changes.ring.end }
+      const watchFilter = { ...matcher, matches, uid: LogIndex.make(1) }
+      const watch = { watchFilter, keys: keysOf(parsed), position: changes.ring.end }
       yield* start(Effect.map(changes.awaitChange(watch), () => woken.push(at)))
     }
     const wokenBy = (index: number) => {

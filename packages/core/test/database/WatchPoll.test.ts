@@ -72,7 +72,7 @@ describe("a long poll of a watch", () => {
       const wait = (uid: number) =>
         Effect.forkScoped(
           awaitChange({
-            watcher: { ...always, uid: LogIndex.make(uid) },
+            watchFilter: { ...always, uid: LogIndex.make(uid) },
             keys: [],
             position: ring.end
           }),

@@ -18,6 +18,7 @@ import { type Configuration, isVoter } from "./Configuration.ts"
 
 export const onApplied = (state: State, index: LogIndex): void => {
   const { log } = state
+  // `handedOut` is the last index that the caller was given to apply: `applying` in etcd.
   invariant(index <= log.handedOut, "RA7: applied <= handedOut")
   // Skips entries, membership changes included, that a received snapshot has replaced in the meantime.
   const startIndex = Math.max(log.applied + 1, log.firstIndex)

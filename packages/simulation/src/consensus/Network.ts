@@ -37,7 +37,7 @@ export class Network<Message> {
   private duplicateRatio: number
   /** How much active `storm` faults add to the maximum delay of every link. */
   private stormExtraMs = 0
-  /** The fraction of messages that are delayed by up to `Profile.stragglerMs`. */
+  /** The fraction of messages whose jitter is up to `Profile.stragglerMs`. */
   private stragglerRatio: number
 
   constructor(

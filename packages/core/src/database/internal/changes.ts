@@ -24,7 +24,7 @@ type Limits = { readonly [K in keyof RingLimits]?: RingLimits[K] | undefined }
 /** The part of a watch that this file needs. */
 export interface Subscription {
   /** The filter, and the `uid` of the watched collection: the log index at which it was created. */
-  readonly watcher: Matcher.Matcher & { readonly uid: LogIndex }
+  readonly watchFilter: Matcher.Matcher & { readonly uid: LogIndex }
   /** Field values that a document must have to match the filter. Waiting watches are indexed by them. */
   readonly keys: ReadonlyArray<Key>
   /** The next change to read: change number `op` of the log entry at `index`. */
@@ -118,7 +118,7 @@ export const make = Effect.fnUntraced(function* ({
       Effect.callback((resume) => {
         if (stopped !== undefined) return resume(Effect.fail(stopped))
         if (WatchPosition.isBefore(watch.position, ring.end)) return resume(Effect.void)
-        const { uid } = watch.watcher
+        const { uid } = watch.watchFilter
         const group = groups.get(uid) ?? { uid, waiting: new WatcherIndex(), unchecked: undefined }
         const waiter: Waiter = {
           watch,
@@ -194,8 +194,8 @@ function* wakeWatchesBehind(
  * watch evaluates its expensive filter itself and delays no others. `walks` is the number of times that the
  * filter traverses a document.
  */
-const mayMatch = ({ watcher }: Subscription, stored: Stored) =>
-  watcher.walks * stored.bytes > Work.stepCost || Matcher.test(watcher, stored) === true
+const mayMatch = ({ watchFilter }: Subscription, stored: Stored) =>
+  watchFilter.walks * stored.bytes > Work.stepCost || Matcher.test(watchFilter, stored) === true
 
 /** A woken watch runs synchronously until its reply is encoded, so waking counts as work. */
 const wakeCost = Work.stepCost / 32

@@ -54,7 +54,7 @@ export interface Options {
 }
 
 interface Watch extends Subscription {
-  readonly watcher: WatchFilter.Watcher & Matcher.Matcher
+  readonly watchFilter: WatchFilter.Watcher & Matcher.Matcher
   readonly log: string
   /** Bounds one scan of the buffer. `seenMax` is the most events that a scan returns. */
   readonly limits: WatchFilter.ReadLimits
@@ -188,7 +188,13 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     const session = yield* sessionPosition
     const { place: position, uid } = yield* startPosition(collection, after, session)
     const limits = { ...WatchFilter.defaultLimits, seenMax: eventsMax }
-    return { watcher: { collection, uid, ...matcher }, keys, log: session.log, limits, position }
+    return {
+      watchFilter: { collection, uid, ...matcher },
+      keys,
+      log: session.log,
+      limits,
+      position
+    }
   })
 }
 
@@ -205,13 +211,13 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
     })
 
   return Effect.fnUntraced(function* (watch: Watch, wait: boolean) {
-    const { limits, watcher } = watch
+    const { limits, watchFilter } = watch
     for (;;) {
       // The pacer may delay the scan to a later time slice, so the scan reads the state only when it starts.
       let state!: State
       const scan = yield* pacer.run(() => {
         state = replica.current()
-        return WatchFilter.readInSteps(ring, state, watcher, watch.position, limits)
+        return WatchFilter.readInSteps(ring, state, watchFilter, watch.position, limits)
       })
       // The buffer has evicted changes that the watch has not read.
       if (scan._tag === "Forgotten")
@@ -222,7 +228,7 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
         // The collection was dropped. The watch returns the events before the drop, then fails.
         const last = events.at(-1)
         if (last === undefined)
-          return yield* new CollectionDropped({ collection: watcher.collection })
+          return yield* new CollectionDropped({ collection: watchFilter.collection })
         watch.position = last.next
       }
       if (events.length > 0) return events.map((event) => toEvent(watch, event))
@@ -266,7 +272,7 @@ const parseFilter = (
 }
 
 const tokenOf = (
-  { log, watcher: { collection, uid } }: Watch,
+  { log, watchFilter: { collection, uid } }: Watch,
   position: WatchPosition.WatchPosition
 ) => ResumeToken.make(Token.encode({ log, collection, uid, place: position }))
 

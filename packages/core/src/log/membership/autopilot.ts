@@ -141,7 +141,7 @@ export class Autopilot {
   #awaitNextCheck(): Effect.Effect<void> {
     const raftNode = this.#raftNode()
     const shortSleep = Effect.sleep(reconcileEveryMs)
-    if (raftNode === undefined || !raftNode.hasLeader) return shortSleep
+    if (raftNode === undefined || !raftNode.isMemberWithLeader) return shortSleep
     if (!raftNode.isLeader)
       return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
     if (!this.#isStable) return shortSleep

@@ -138,7 +138,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         return yield* warn(
           isCloudRecreated ? cloudRecreatedWarning(other) : foreignLogWarning(other)
         )
-      const hasLeader = raft.hasLeader || discovery.leader !== undefined
+      const hasLeader = raft.isMemberWithLeader || discovery.leader !== undefined
       return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
     }
     if (isLeaving()) return undefined
@@ -180,7 +180,7 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
     : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
 
 const isMemberWithLeader = (raftNode: RaftNode | undefined, id: string) =>
-  raftNode?.hasLeader === true &&
+  raftNode?.isMemberWithLeader === true &&
   raftNode.view.leader !== undefined &&
   membersOf(raftNode).includes(id)
 

@@ -45,8 +45,8 @@ export const make = (options: Options): LogMember["Service"] => {
     const raft = raftNode()
     if (raft === undefined) return false
     const isVoter = raft.view.configuration.voters.includes(id)
-    // `hasLeader` is true only on a member, so a learner that follows a leader has no final role yet.
-    return isVoter || (!raft.hasLeader && discovery().isNeeded === false)
+    // A learner that follows a leader has no final role yet.
+    return isVoter || (!raft.isMemberWithLeader && discovery().isNeeded === false)
   }
   const optionsWithLeader = { ...options, leader: () => leaderOf(raftNode(), discovery()) }
   return {
@@ -69,7 +69,7 @@ export const make = (options: Options): LogMember["Service"] => {
 
 /** The leader's node name: from Raft if this node is a member and knows it, otherwise from discovery. */
 const leaderOf = (raftNode: RaftNode | undefined, discovery: Discovery): string | undefined => {
-  const raftLeader = raftNode?.hasLeader === true ? raftNode.view.leader : undefined
+  const raftLeader = raftNode?.isMemberWithLeader === true ? raftNode.view.leader : undefined
   return raftLeader === undefined ? discovery.leader : nodeOf(raftLeader)
 }
 
@@ -115,7 +115,7 @@ const answerPoll = (options: Options, request: JoinRequest): JoinResponse => {
     durability,
     log: LogId.make(raft.log),
     holds: !raft.isEmpty,
-    members: raft.hasLeader ? [...voters, ...learners] : discovery().members,
+    members: raft.isMemberWithLeader ? [...voters, ...learners] : discovery().members,
     ...(leader !== undefined && { leader }),
     ...(wanted !== undefined && { wanted })
   }
@@ -144,7 +144,7 @@ const statusOf = (
   const { configuration, log, role, term } = raftNode.view
   // A replica has no configuration of its own, so it reports all discovered members as voters.
   const { learners, voters } =
-    raftNode.hasLeader || configuration.voters.length > 0
+    raftNode.isMemberWithLeader || configuration.voters.length > 0
       ? configuration
       : { voters: discovery.members, learners: [] as ReadonlyArray<string> }
   const isResponsive = (voter: IncarnationId) =>
@@ -163,7 +163,7 @@ const statusOf = (
     commit: Math.max(log.commit, raftNode.committed.lastIndex),
     retainedBytes: raftNode.committed.retainedBytes,
     faultTolerance:
-      raftNode.hasLeader || discovery.leader !== undefined
+      raftNode.isMemberWithLeader || discovery.leader !== undefined
         ? responsiveCount - quorumSize
         : leaderlessTolerance
   }

@@ -171,9 +171,14 @@ export class RaftNode {
   }
 
   /** Whether this node is a member and knows the leader, which may be itself. */
-  get hasLeader(): boolean {
+  get isMemberWithLeader(): boolean {
     // A removed member still remembers its leader, but no longer receives anything from it.
     return this.view.leader !== undefined && this.isMember(this.id)
+  }
+
+  /** @deprecated Use `isMemberWithLeader`. */
+  get hasLeader(): boolean {
+    return this.isMemberWithLeader
   }
 
   /** Whether appends are rejected until the log is compacted. */
@@ -384,9 +389,9 @@ export class RaftNode {
     this.#monitor.pingIfSilent(nowMs)
     // If the leader was declared dead and no new one is known, campaign before Raft's election timeout.
     const isCampaignDue = this.#monitor.failureDetector.tick(this.view.role)
-    if (isCampaignDue && !this.hasLeader) this.#step({ _tag: "CampaignRequested" })
+    if (isCampaignDue && !this.isMemberWithLeader) this.#step({ _tag: "CampaignRequested" })
     this.#proposals.expire(nowMs)
-    this.#readIndex.expire(nowMs, this.hasLeader ? "NoQuorum" : "NoLeader")
+    this.#readIndex.expire(nowMs, this.isMemberWithLeader ? "NoQuorum" : "NoLeader")
     // An election timeout after stepping down, the proposals that are still undecided fail as `Ambiguous`.
     if (!this.isLeader && nowMs - this.#steppedDownAtMs > this.#electionTimeoutMs)
       this.#proposals.abandon()

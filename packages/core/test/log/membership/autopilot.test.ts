@@ -116,7 +116,7 @@ it.effect("an idle leader checks twice a second, and sooner when a node arrives"
 
 interface FakeRaftNode extends Pick<
   RaftNode,
-  "id" | "stepDownReason" | "hasLeader" | "leaderChanged"
+  "id" | "stepDownReason" | "isMemberWithLeader" | "leaderChanged"
 > {
   isLeader: boolean
   readonly lastContactMs: Map<string, number>
@@ -146,7 +146,7 @@ const make = Effect.fnUntraced(function* (voters: ReadonlyArray<string>) {
       leads = now
       leaderChange.update(now ? "a/1" : undefined)
     },
-    hasLeader: true,
+    isMemberWithLeader: true,
     leaderChanged: leaderChange.next,
     stepDownReason: undefined,
     lastContactMs,

@@ -159,6 +159,6 @@ const joining = Effect.fnUntraced(function* () {
 
 const empty = {
   isEmpty: true,
-  hasLeader: false,
+  isMemberWithLeader: false,
   view: { configuration: { voters: [], learners: [] }, leader: undefined }
 }

@@ -67,7 +67,7 @@ const id = "a/1"
 
 const member = (leader: string | undefined) =>
   ({
-    hasLeader: true,
+    isMemberWithLeader: true,
     log: "the-log",
     view: { configuration: { voters: [], learners: [id] }, leader }
   }) as unknown as RaftNode

@@ -39,7 +39,7 @@ const make = () => {
   const raftNode = {
     log: "own",
     isEmpty: false,
-    hasLeader: false,
+    isMemberWithLeader: false,
     lastContactMs: new Map(),
     committed: { lastIndex: 0, retainedBytes: 0 },
     view: { configuration: withVoters(["n/1", "o/1"]), leader: "o/1", log: { commit: 0 } }

@@ -49,18 +49,17 @@ export const readBatch = (
     const raftNode = options.raftNode()
     const retry = readBatch(options, from)
     if (raftNode === undefined) return Effect.andThen(started, retry)
-    const { hasLeader, committed } = raftNode
+    const { isMemberWithLeader, committed } = raftNode
     if (from <= committed.lastIndex)
       return from >= committed.firstIndex
         ? Effect.succeed(committed.read(from))
         : failCompacted(raftNode)
-    // `hasLeader` is always false on a replica.
-    const target = hasLeader ? undefined : randomMember(options)
+    const target = isMemberWithLeader ? undefined : randomMember(options)
     if (target === undefined) {
       // Waits for the leader's next commit, or until a member may be known.
       const changed = Effect.timeoutOption(
         committed.changed,
-        hasLeader ? leaderCheckInterval : retryDelay
+        isMemberWithLeader ? leaderCheckInterval : retryDelay
       )
       return Effect.andThen(changed, retry)
     }
@@ -105,7 +104,7 @@ export const consume = (
     /** The fast path. Completes when `readBatch` or `pendingEffect` has to run. */
     const listen = Effect.callback<void>((resume) => {
       const raftNode = options.raftNode()
-      if (raftNode?.hasLeader !== true) return resume(Effect.void)
+      if (raftNode?.isMemberWithLeader !== true) return resume(Effect.void)
       const { committed } = raftNode
       const onCommitted = () => {
         if (next > committed.lastIndex && !isClosed()) return
@@ -113,7 +112,12 @@ export const consume = (
         const isReadable = next >= committed.firstIndex && !isClosed()
         pendingEffect = isReadable ? deliver(committed.read(next)) : Effect.void
         // Keep listening only if caught up and still a member: a removed node receives no more entries.
-        if (pendingEffect === undefined && next > committed.lastIndex && raftNode.hasLeader) return
+        if (
+          pendingEffect === undefined &&
+          next > committed.lastIndex &&
+          raftNode.isMemberWithLeader
+        )
+          return
         committed.listeners.delete(onCommitted)
         // Yields between the batches of a backlog, so that other fibers run.
         resume(pendingEffect === undefined ? Effect.yieldNow : Effect.void)
@@ -123,7 +127,7 @@ export const consume = (
       return Effect.sync(() => committed.listeners.delete(onCommitted))
     })
     /** Completes when this node has no leader, in which case other nodes may have newer entries. */
-    const leaderLost = Effect.sync(() => options.raftNode()?.hasLeader !== true).pipe(
+    const leaderLost = Effect.sync(() => options.raftNode()?.isMemberWithLeader !== true).pipe(
       Effect.delay(leaderCheckInterval),
       Effect.repeat({ until: (isLost) => isLost }),
       Effect.asVoid

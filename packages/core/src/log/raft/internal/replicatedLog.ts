@@ -4,7 +4,7 @@
  * `makeLocal` serves requests from this node alone; `LogServices` exposes it to other nodes. `make` wraps
  * the local log for this node's database, and forwards the requests that cannot be served locally.
  *
- * A member is a voter or learner. `RaftNode.hasLeader` is true only on a member, never on a replica.
+ * A member is a voter or learner.
  */
 import type { LogIndex as RaftIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
@@ -89,7 +89,7 @@ const remoteLeader = (options: Options): Target | undefined => {
   const { discovery, id } = options
   const raftNode = options.raftNode()
   if (raftNode === undefined) return undefined
-  const raftLeader = raftNode.hasLeader ? raftNode.view.leader : undefined
+  const raftLeader = raftNode.isMemberWithLeader ? raftNode.view.leader : undefined
   const node = raftLeader === undefined ? discovery().leader : nodeOf(raftLeader)
   return node === undefined || node === nodeOf(id)
     ? undefined
@@ -121,7 +121,7 @@ const barrier = (options: Options): Log["barrier"] =>
   Effect.suspend(() => {
     const { isClosed, local, remote } = options
     const raftNode = options.raftNode()
-    if (raftNode === undefined || raftNode.hasLeader || isClosed()) return local.barrier
+    if (raftNode === undefined || raftNode.isMemberWithLeader || isClosed()) return local.barrier
     const target = remoteLeader(options) ?? randomMember(options)
     const noLeader = Effect.fail(new Unavailable({ reason: "NoLeader" }))
     return target === undefined
@@ -134,7 +134,7 @@ const findLatestSnapshot = (options: Options): Log["snapshots"]["latest"] =>
   Effect.flatMap(options.local.snapshots.latest, (localRef) => {
     const raftNode = options.raftNode()
     const target = randomMember(options)
-    if (raftNode === undefined || raftNode.hasLeader || target === undefined)
+    if (raftNode === undefined || raftNode.isMemberWithLeader || target === undefined)
       return Effect.succeed(localRef)
     return Effect.flatMap(options.remote.latestSnapshot(target), (remoteRef) => {
       // If this node has meanwhile left that log, the reply no longer applies.

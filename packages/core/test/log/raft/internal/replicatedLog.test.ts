@@ -86,7 +86,7 @@ const make = Effect.gen(function* () {
   const latest = yield* Deferred.make<Option.Option<unknown>>()
   const old = {
     log: "old",
-    hasLeader: false,
+    isMemberWithLeader: false,
     isCopied: false,
     markHasReplicaData: () => void (old.isCopied = true),
     latestSnapshot: undefined,
@@ -129,10 +129,10 @@ const make = Effect.gen(function* () {
       changed: Effect.never,
       listeners: new Set<() => void>()
     }
-    const found = { ...old, hasLeader: true, committed }
+    const found = { ...old, isMemberWithLeader: true, committed }
     raftNode = found
     return (word: string) => {
-      found.hasLeader = false
+      found.isMemberWithLeader = false
       entries.push(entry(word))
       committed.lastIndex++
       for (const listener of committed.listeners) listener()
