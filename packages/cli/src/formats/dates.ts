@@ -22,8 +22,8 @@ const isoUtc = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{3})?Z$/
 
 /**
  * Returns undefined for an invalid date. A date such as 01/02/2026, or even 25/12/2026, needs `order`, or the
- * result is undefined too. The exception is 01.02.26, a form that is written day first: to apply `order` to it,
- * pass it through `withSlashes`. A time without an offset is in `timeZone` (default UTC).
+ * result is undefined too. The exception is 01.02.26, a form that is written day first: to apply `order` to
+ * it, pass it through `withSlashes`. A time without an offset is in `timeZone` (default UTC).
  */
 export const parseDate = (
   text: string,

@@ -76,14 +76,14 @@ export class Search<State, Input, Output> {
     this.readOnlyFlags = Uint8Array.from(operations, ({ input, outcome }) =>
       Number(model.onlyReads?.(input, outcome) ?? false)
     )
-    const optionalCount = this.indeterminateFlags.reduce((sum, flag) => sum + flag, 0)
-    this.remainingCount = operations.length - optionalCount
+    const indeterminateCount = this.indeterminateFlags.reduce((sum, flag) => sum + flag, 0)
+    this.remainingCount = operations.length - indeterminateCount
     this.remainingOfLongest = this.remainingCount
-    this.visited = new Visited(this.remainingCount, optionalCount, cacheLimit)
+    this.visited = new Visited(this.remainingCount, indeterminateCount, cacheLimit)
     let nextRequired = 0
-    let nextOptional = 0
+    let nextIndeterminate = 0
     this.visitedBits = Int32Array.from(this.indeterminateFlags, (flag) =>
-      flag === 0 ? nextRequired++ : this.visited.optionalBit(nextOptional++)
+      flag === 0 ? nextRequired++ : this.visited.optionalBit(nextIndeterminate++)
     )
     this.state = model.initial(partition, operations)
     this.stateId = this.idOf(this.state)
@@ -207,8 +207,8 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * If the current order is the best so far, saves it without its trailing indeterminate operations. Copies only
-   * the part that changed, to avoid copying long histories repeatedly.
+   * If the current order is the best so far, saves it without its trailing indeterminate operations. Copies
+   * only the part that changed, to avoid copying long histories repeatedly.
    */
   private saveIfLongest(): void {
     if (this.remainingCount >= this.remainingOfLongest) return

@@ -146,7 +146,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   })
 
   const run = Effect.gen(function* () {
-    if (isMemberWithLeader(raftNode(), id) && !isLeaving()) {
+    if (needsNoPoll(raftNode(), id) && !isLeaving()) {
       outage = undefined
       resetWait()
       return yield* coarseSleep(pollMs)
@@ -179,10 +179,8 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
     ? []
     : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
 
-const isMemberWithLeader = (raftNode: RaftNode | undefined, id: string) =>
-  raftNode?.isMemberWithLeader === true &&
-  raftNode.view.leader !== undefined &&
-  membersOf(raftNode).includes(id)
+const needsNoPoll = (raftNode: RaftNode | undefined, id: string) =>
+  raftNode?.isMemberWithLeader === true && membersOf(raftNode).includes(id)
 
 /** For a node without a log: joins `joinableLog`, creates the cloud, or warns why it can do neither yet. */
 const joinOrCreateCloud = Effect.fnUntraced(function* (

@@ -3,8 +3,9 @@
  * are a stored format.
  *
  * Handlers use optimistic concurrency: a handler reads linearizably, and commits one batch whose `ifRev`
- * conditions (expected document revisions) and unique keys fail if the data has changed. `handleDatabaseErrors`
- * then runs it again. Clients cannot access these collections through the database services.
+ * conditions (expected document revisions) and unique keys fail if the data has changed.
+ * `handleDatabaseErrors` then runs it again. Clients cannot access these collections through the database
+ * services.
  *
  * A handler that rejects a request commits nothing, so no condition checks that its reads are still
  * current. The rejection must be correct even if other writes came between those reads.

@@ -2,8 +2,8 @@
  * Stores grants, and counts their views (accesses to the resource). The rules are in `../pure/Quota.ts`.
  *
  * Every update of a grant carries `ifRev`, the expected revision, which the database checks in the order of
- * the log. So two nodes that both read "one view left" cannot both allow that view (PE1). `handleDatabaseErrors`
- * reruns the handler whose commit was refused.
+ * the log. So two nodes that both read "one view left" cannot both allow that view (PE1).
+ * `handleDatabaseErrors` reruns the handler whose commit was refused.
  *
  * Field names are a stored format. `slot` is the hash of owner, viewer and resource name, and has a unique
  * index. `until` is when the database deletes a document; `changes` counts the owner's changes to a grant.

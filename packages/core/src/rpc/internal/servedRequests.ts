@@ -230,9 +230,10 @@ export class ServedRequests {
     load: Wire.LoadHead,
     id = noId
   ): Effect.Effect<void, ConnectionLost> {
-    return this.#sendReply(wireId, response, load, id).pipe(
-      Effect.timeout(timeoutMaxMs),
-      Effect.catchTag("TimeoutError", () => this.#connection.close)
+    return Effect.catchTag(
+      this.#sendReply(wireId, response, load, id),
+      "TimeoutError",
+      () => this.#connection.close
     )
   }
 
@@ -259,7 +260,7 @@ export class ServedRequests {
     return Effect.andThen(
       send(head, body.subarray(0, firstChunkBytes)),
       Effect.forEach(Wire.chunks(body, firstChunkBytes), sendChunk, { discard: true })
-    )
+    ).pipe(Effect.timeout(timeoutMaxMs))
   }
 }
 

@@ -67,7 +67,7 @@ const id = "a/1"
 
 const member = (leader: string | undefined) =>
   ({
-    isMemberWithLeader: true,
+    isMemberWithLeader: leader !== undefined,
     log: "the-log",
     view: { configuration: { voters: [], learners: [id] }, leader }
   }) as unknown as RaftNode
