@@ -1,7 +1,7 @@
 // Throw-away code: `node scratchpad/try.ts` needs no build. Linted and type-checked, never tested.
-import { Client, CloudNode, Stats } from "@distri/core"
-import { Encrypt, ImageServices, samplePicture } from "@distri/image"
-import { DistriNode } from "@distri/node"
+import { Client, CloudNode, Stats } from "distri"
+import { Encrypt, ImageServices, samplePicture } from "distri/image"
+import { DistriNode } from "distri/node"
 import { Effect, Layer, Result } from "effect"
 
 const Node = CloudNode.layer(ImageServices, { listen: "127.0.0.1:0" }).pipe(

@@ -1,5 +1,5 @@
 /**
- * A minimal shell around `@distri/raft`: the package decides, and this class does the I/O. An array stands
+ * A minimal shell around `distri/raft`: the package decides, and this class does the I/O. An array stands
  * in for the disk and a queue for the network. A batch is written before its `afterPersist` messages are
  * sent.
  */
@@ -16,7 +16,7 @@ import {
   take,
   view,
   withVoters
-} from "@distri/raft"
+} from "distri/raft"
 
 export class Machine {
   /** The state machine of this example: the words applied so far. */

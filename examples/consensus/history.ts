@@ -1,5 +1,5 @@
 /** Checks whether a history of three operations on one register is linearizable. */
-import { History, Linearizability, Register } from "@distri/simulation"
+import { History, Linearizability, Register } from "distri/simulation"
 
 const history = new History<Register.Input<string>, Register.Output<string>>()
 const write = history.call("ann", { kind: "write", value: "new" })

@@ -1,5 +1,5 @@
 /** Three nodes of a Raft cluster in one process: they elect a leader, agree on words, and lose a node. */
-import type { Message } from "@distri/raft"
+import type { Message } from "distri/raft"
 import { Machine } from "./Machine.ts"
 
 // A seeded random generator makes every run the same.

@@ -1,6 +1,6 @@
 /** A node of this example, as a Layer: `node.ts` runs one, `guide.ts` two in its own process. */
-import { CloudNode } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode } from "distri"
+import { DistriNode } from "distri/node"
 import { Layer } from "effect"
 import { Orders, Progress, Totals, Users } from "./collections.ts"
 import { Services, signUp } from "./services.ts"

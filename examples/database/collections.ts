@@ -1,6 +1,5 @@
 /** The collections of this example. Nodes and clients share these definitions. */
-import { Collection } from "@distri/core"
-import { ResumeToken } from "@distri/core/database/Documents"
+import { Collection, ResumeToken } from "distri"
 import { Effect, Schema } from "effect"
 
 export class Users extends Collection.make("users", {

@@ -1,6 +1,6 @@
 /** Runs the examples of docs/database.md and docs/queries.md, in order, on two nodes in this process: `node guide.ts` */
-import { Client, type Database } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { Client, type Database } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer } from "effect"
 import * as FreePorts from "./FreePorts.ts"
 import * as Changing from "./guide/Changing.ts"

@@ -1,6 +1,6 @@
 /** One node. Run it from this folder: `npx -y pnpm@12 run node 127.0.0.1:7400 127.0.0.1:7401` */
-import { CloudNode } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect } from "effect"
 import * as ShopNode from "./ShopNode.ts"
 

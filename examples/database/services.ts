@@ -1,5 +1,5 @@
 /** A service whose handler writes to the database of the node that it runs on. */
-import { Collection, CurrentRequest, Database, Service, WriteError } from "@distri/core"
+import { Collection, CurrentRequest, Database, Service, WriteError } from "distri"
 import { DateTime, Effect, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Users } from "./collections.ts"

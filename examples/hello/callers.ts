@@ -1,5 +1,5 @@
 /** Services that restrict their callers. */
-import { Service } from "@distri/core"
+import { Service } from "distri"
 import { Schema } from "effect"
 
 export class Price extends Service.make("Price", {

@@ -1,6 +1,6 @@
 /** A client. Run it from this folder: `npx -y pnpm@12 run client 127.0.0.1:7400` */
-import { Client, Stats } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { Client, Stats } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer, Result } from "effect"
 import { Shout } from "./services.ts"
 

@@ -1,7 +1,7 @@
 /** A node whose log is on NATS JetStream: `node jetstream.ts nats://HOST:4222 [LISTEN]` */
-import { CloudNode } from "@distri/core"
-import { JetStreamLog } from "@distri/jetstream"
-import { DistriNode } from "@distri/node"
+import { CloudNode } from "distri"
+import { JetStreamLog } from "distri/jetstream"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer } from "effect"
 import { Services, Shout } from "./services.ts"
 

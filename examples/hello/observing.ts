@@ -2,9 +2,8 @@
  * One trace through two nodes into a database write. Prints the metrics, and exports both to the collector
  * that the `OTEL_*` variables name: see docs/observing.md.
  */
-import { Client, CloudNode, Collection, Service } from "@distri/core"
-import * as Prometheus from "@distri/core/Prometheus"
-import { DistriNode } from "@distri/node"
+import { Client, CloudNode, Collection, Prometheus, Service } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer, Logger, Schema } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { Otlp, OtlpExporter, OtlpSerialization } from "effect/observability"

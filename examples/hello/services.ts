@@ -1,5 +1,5 @@
 /** The service and its group, shared by the node and the client. */
-import { Service } from "@distri/core"
+import { Service } from "distri"
 import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 

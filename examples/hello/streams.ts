@@ -1,6 +1,6 @@
 /** Streams out of a node and into it, in one process. Run it from this folder: `npx -y pnpm@12 run streams` */
-import { type CallError, Client, CloudNode, Service } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { type CallError, Client, CloudNode, Service } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 

@@ -2,7 +2,7 @@
  * The load of `test-client-db`: each client adds a document, reads it, updates it, and reads it
  * again. Afterwards every node must hold the same documents, each of them updated.
  */
-import { Address, type CallError, type Client } from "@distri/core"
+import { Address, type CallError, type Client } from "distri"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"

@@ -1,7 +1,7 @@
 /**
  * Calls the database services by name with JSON bytes, as a program without their types would.
  */
-import { type Address, type CallOptions, Client } from "@distri/core"
+import { type Address, type CallOptions, Client } from "distri"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"

@@ -3,8 +3,8 @@
  *
  * Opening a reply needs an image decoder, so a semaphore limits how many replies are opened at once.
  */
-import { Client } from "@distri/core"
-import { Carrier, Encrypt, openImage } from "@distri/image"
+import { Client } from "distri"
+import { Carrier, Encrypt, openImage } from "distri/image"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"

@@ -1,8 +1,8 @@
 /**
  * Defines and validates the flags that the commands share.
  */
-import { type UserError, failCommand } from "@distri/cli/Program"
-import { Address } from "@distri/core"
+import { type UserError, failCommand } from "distri/cli/Program"
+import { Address } from "distri"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

@@ -6,7 +6,7 @@
  * cannot take the port of a restarting node. **Gotcha**: another process may take a port before its node
  * does.
  */
-import { Address } from "@distri/core"
+import { Address } from "distri"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as net from "node:net"

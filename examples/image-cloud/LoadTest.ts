@@ -4,7 +4,7 @@
  * Only a few clients connect at a time. With thousands of simultaneous handshakes, the test would measure
  * this process instead of the cloud.
  */
-import { type Address, Client } from "@distri/core"
+import { type Address, Client } from "distri"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

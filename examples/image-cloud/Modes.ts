@@ -1,6 +1,6 @@
 /** The command of `main.ts`: its flags, and what each mode runs. */
-import * as Program from "@distri/cli/Program"
-import { DistriNode } from "@distri/node"
+import * as Program from "distri/cli/Program"
+import { DistriNode } from "distri/node"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"

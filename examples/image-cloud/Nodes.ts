@@ -1,7 +1,7 @@
 /**
  * Collects the statistics of a cloud's nodes.
  */
-import { type Address, Client, Stats } from "@distri/core"
+import { type Address, Client, Stats } from "distri"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 

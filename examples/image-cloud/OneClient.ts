@@ -1,8 +1,8 @@
 /**
  * One client of a running cloud: encrypts a picture, opens it again, writes and reads a document.
  */
-import { failCommand } from "@distri/cli/Program"
-import { Client } from "@distri/core"
+import { failCommand } from "distri/cli/Program"
+import { Client } from "distri"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"

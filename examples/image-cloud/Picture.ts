@@ -1,8 +1,8 @@
 /**
  * Provides the pictures to encrypt: the user's file, or a generated sample.
  */
-import { failCommand } from "@distri/cli/Program"
-import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "@distri/image"
+import { failCommand } from "distri/cli/Program"
+import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "distri/image"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"

@@ -3,8 +3,8 @@
  *
  * It prints `ready ADDRESS (pid PID)` when it serves, and `stopped ADDRESS` when it has drained.
  */
-import { type Address, CloudNode } from "@distri/core"
-import { ImageServices } from "@distri/image"
+import { type Address, CloudNode } from "distri"
+import { ImageServices } from "distri/image"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
@@ -72,7 +72,7 @@ export const serve = Effect.fnUntraced(function* (
 
 /** Loads the NATS client only if it is needed. */
 const jetStream = (servers: string) =>
-  Effect.promise(async () => (await import("@distri/jetstream")).JetStreamLog.layer({ servers }))
+  Effect.promise(async () => (await import("distri/jetstream")).JetStreamLog.layer({ servers }))
 
 const stdinEnds = Effect.callback<void>((resume) => {
   const end = () => resume(Effect.void)

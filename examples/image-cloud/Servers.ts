@@ -3,7 +3,7 @@
  *
  * If a server dies, a line is printed and the run continues. The run fails only when all servers have died.
  */
-import type { Address } from "@distri/core"
+import type { Address } from "distri"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

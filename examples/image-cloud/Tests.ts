@@ -1,7 +1,7 @@
 /**
  * The three load tests: each brings up a cloud or takes a running one, loads it, and reports.
  */
-import { type Address, Client } from "@distri/core"
+import { type Address, Client } from "distri"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

@@ -4,9 +4,9 @@
  *
  *   node demo.ts --image photo.jpg --nodes 3
  */
-import * as Program from "@distri/cli/Program"
-import { type Address, Client, Stats } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import * as Program from "distri/cli/Program"
+import { type Address, Client, Stats } from "distri"
+import { DistriNode } from "distri/node"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"

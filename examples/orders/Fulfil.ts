@@ -1,6 +1,6 @@
 /** The workflow of an order: reserve, pay, ship. If a step fails, the earlier ones are undone. */
-import { ClusterDistri } from "@distri/cluster"
-import { Collection, Database } from "@distri/core"
+import { ClusterDistri } from "distri/cluster"
+import { Collection, Database } from "distri"
 import { Effect } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import { Activity, DurableClock, Workflow } from "effect/workflow"

@@ -1,5 +1,5 @@
 /** A queue of mails with its workers, and a daily report that is sent through it. */
-import { Collection, Database } from "@distri/core"
+import { Collection, Database } from "distri"
 import { Cron, DateTime, Effect, Layer, Schedule, Schema } from "effect"
 import { ClusterCron } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"

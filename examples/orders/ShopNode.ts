@@ -1,6 +1,6 @@
 /** A node of the shop. Real processes and the simulator run the same layer. */
-import { ClusterDistri } from "@distri/cluster"
-import { CloudNode, type CloudNodeOptions } from "@distri/core"
+import { ClusterDistri } from "distri/cluster"
+import { CloudNode, type CloudNodeOptions } from "distri"
 import { Effect, Layer } from "effect"
 import * as Orders from "./Fulfil.ts"
 import * as Mails from "./Mails.ts"

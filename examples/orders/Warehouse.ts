@@ -1,6 +1,6 @@
 /** An entity for each product, which reserves and returns one item at a time. */
-import { ClusterDistri } from "@distri/cluster"
-import { Collection, Database } from "@distri/core"
+import { ClusterDistri } from "distri/cluster"
+import { Collection, Database } from "distri"
 import { Effect, Option, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"

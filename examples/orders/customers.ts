@@ -1,5 +1,5 @@
 /** Stocks the shop, places orders, and checks the books. */
-import { Client } from "@distri/core"
+import { Client } from "distri"
 import { Array, Effect, Schedule, Stream } from "effect"
 import { untilDone } from "./Mails.ts"
 import { Ledger, type Order, type Outcome, PlaceOrder, Products, SentMails } from "./shop.ts"

@@ -1,6 +1,6 @@
 /** Places orders on three processes, and kills one after the other with SIGKILL. */
-import { Client } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { Client } from "distri"
+import { DistriNode } from "distri/node"
 import { Array, Console, Duration, Effect, Layer } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"

@@ -1,5 +1,5 @@
-import { Client } from "@distri/core"
-import { Sim } from "@distri/simulation"
+import { Client } from "distri"
+import { Sim } from "distri/simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Stream } from "effect"
 import { orderOf, place, stockUp } from "./customers.ts"

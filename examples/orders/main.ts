@@ -1,6 +1,6 @@
 /** The command line of the example. See `--help`. */
-import { run } from "@distri/cli/Program"
-import { Sim } from "@distri/simulation"
+import { run } from "distri/cli/Program"
+import { Sim } from "distri/simulation"
 import { Array, Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Killing from "./killing.ts"

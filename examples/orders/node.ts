@@ -1,6 +1,6 @@
 /** One node of the shop, configured by `DISTRI_NODES`, `DISTRI_SELF` and `DISTRI_DATA`. */
-import { CloudNode } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer } from "effect"
 import { flushCompileCache } from "node:module"
 import * as ShopNode from "./ShopNode.ts"

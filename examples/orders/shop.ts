@@ -1,5 +1,5 @@
 /** The collections and the service of the shop. Nodes and clients share them. */
-import { Collection, Service } from "@distri/core"
+import { Collection, Service } from "distri"
 import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 

@@ -1,6 +1,6 @@
 /** The shop in the simulator: three nodes with disks, and customers that order while things fail. */
-import { Client } from "@distri/core"
-import { Sim } from "@distri/simulation"
+import { Client } from "distri"
+import { Sim } from "distri/simulation"
 import { Effect, Layer, Random, References } from "effect"
 import { audit, orderOf, place, stockUp, within } from "./customers.ts"
 import type { Order, Outcome } from "./shop.ts"

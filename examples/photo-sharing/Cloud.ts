@@ -1,7 +1,7 @@
 /** Starts the processes of the example: three nodes with a new key, in a temporary folder. */
-import { failCommand } from "@distri/cli/Program"
-import { samplePicture } from "@distri/image"
-import { Invite, KeyFile } from "@distri/node"
+import { failCommand } from "distri/cli/Program"
+import { samplePicture } from "distri/image"
+import { Invite, KeyFile } from "distri/node"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Latch from "effect/Latch"

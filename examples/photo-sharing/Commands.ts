@@ -1,6 +1,6 @@
 /** The commands of a peer's prompt. Each returns the text to show. */
-import { errorLine, failCommand } from "@distri/cli/Program"
-import { type GrantStatus, Peer, type ResourceRequest, Service } from "@distri/core"
+import { errorLine, failCommand } from "distri/cli/Program"
+import { type GrantStatus, Peer, type ResourceRequest, Service } from "distri"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Schema from "effect/Schema"

@@ -1,6 +1,6 @@
 /** One peer in a terminal: runs what is typed, and shows what other peers do as it happens. */
-import { type CloudError, eachItem, type ListChange, Peer, PeerIdentity } from "@distri/core"
-import { NodePeer } from "@distri/node"
+import { type CloudError, eachItem, type ListChange, Peer, PeerIdentity } from "distri"
+import { NodePeer } from "distri/node"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"

@@ -1,5 +1,5 @@
 /** Runs a scripted demo: types commands into the terminals of two peers, and checks each response. */
-import { failCommand } from "@distri/cli/Program"
+import { failCommand } from "distri/cli/Program"
 import * as Effect from "effect/Effect"
 import { type Cloud, type Machine, start } from "./Cloud.ts"
 import { fingerprint } from "./Commands.ts"

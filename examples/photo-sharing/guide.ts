@@ -1,6 +1,6 @@
 /** The program of docs/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
-import { eachItem, Peer, PeerIdentity, Service } from "@distri/core"
-import { DistriNode, NodePeer } from "@distri/node"
+import { eachItem, Peer, PeerIdentity, Service } from "distri"
+import { DistriNode, NodePeer } from "distri/node"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -1,6 +1,6 @@
 /** Two people share a photograph through a cloud of three nodes. See `--help`. */
-import { print, run } from "@distri/cli/Program"
-import { NodePeer } from "@distri/node"
+import { print, run } from "distri/cli/Program"
+import { NodePeer } from "distri/node"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Argument from "effect/cli/Argument"

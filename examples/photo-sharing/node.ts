@@ -1,6 +1,6 @@
 /** A node that serves peers. It takes DISTRI_KEY, DISTRI_NODES and DISTRI_DATA from the environment. */
-import { CloudNode, PeerServices } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode, PeerServices } from "distri"
+import { DistriNode } from "distri/node"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

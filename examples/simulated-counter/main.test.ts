@@ -1,4 +1,4 @@
-import { Sim } from "@distri/simulation"
+import { Sim } from "distri/simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { options } from "./simulation.ts"

@@ -1,5 +1,5 @@
 /** Finds the seed at which visits are lost, shows the smallest run that loses one, and runs the repaired program. */
-import { Sim } from "@distri/simulation"
+import { Sim } from "distri/simulation"
 import { Console, Effect } from "effect"
 import { options } from "./simulation.ts"
 import { exact, forgetful } from "./visits.ts"

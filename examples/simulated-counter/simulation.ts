@@ -1,6 +1,6 @@
 /** Defines the simulation: three nodes, clients that visit a page, and the check at the end. */
-import { Client, CloudNode } from "@distri/core"
-import { Sim } from "@distri/simulation"
+import { Client, CloudNode } from "distri"
+import { Sim } from "distri/simulation"
 import { Effect, Layer, Random } from "effect"
 import { Pages, Services, Visit, type forgetful } from "./visits.ts"
 

@@ -1,5 +1,5 @@
 /** The program under test: a service that counts the visits of a page. One of its handlers is wrong. */
-import { Collection, Database, Service } from "@distri/core"
+import { Collection, Database, Service } from "distri"
 import { Effect, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 

@@ -1,5 +1,5 @@
 /** What nodes and clients share: a service and a collection. */
-import { Collection, Service } from "@distri/core"
+import { Collection, Service } from "distri"
 import { Schema } from "effect"
 
 export class Greet extends Service.make("Greet", {

@@ -1,6 +1,6 @@
 /** Runs the application on three simulated nodes, while the network fails. A seed reproduces a run exactly. */
-import { Client } from "@distri/core"
-import { Sim } from "@distri/simulation"
+import { Client } from "distri"
+import { Sim } from "distri/simulation"
 import { Effect, Option } from "effect"
 import { assert, test } from "vitest"
 import { Greet, Visitors } from "./api.ts"

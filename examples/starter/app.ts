@@ -6,7 +6,7 @@ import {
   CurrentRequest,
   Database,
   redirect
-} from "@distri/core"
+} from "distri"
 import { Effect, Layer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Greet, Visitors } from "./api.ts"

@@ -1,6 +1,6 @@
 /** Calls the cloud until Ctrl-C, and prints every second how many calls have succeeded and failed. */
-import { Client } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { Client } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Result } from "effect"
 import { Greet } from "./api.ts"
 

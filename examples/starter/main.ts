@@ -1,7 +1,7 @@
 /** Runs one node. Its address, the other nodes and its data folder come from the environment. */
-import { Client, CloudNode } from "@distri/core"
-import { Dashboard } from "@distri/dashboard"
-import { DistriNode } from "@distri/node"
+import { Client, CloudNode } from "distri"
+import { Dashboard } from "distri/dashboard"
+import { DistriNode } from "distri/node"
 import { Effect, Layer } from "effect"
 import { app } from "./app.ts"
 

@@ -1,5 +1,5 @@
 /** What the nodes, the gateway and the page share. */
-import { Collection, Service } from "@distri/core"
+import { Collection, Service } from "distri"
 import { Schema } from "effect"
 
 export class Shout extends Service.make("Shout", {

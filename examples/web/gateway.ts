@@ -1,7 +1,7 @@
 /** The gateway. With the variable TOKEN, it requires that token for writes. */
-import { Client } from "@distri/core"
-import { Gateway, type GatewayOptions } from "@distri/gateway"
-import { DistriNode } from "@distri/node"
+import { Client } from "distri"
+import { Gateway, type GatewayOptions } from "distri/gateway"
+import { DistriNode } from "distri/node"
 import { Effect, Layer } from "effect"
 import { HttpStaticServer } from "effect/http"
 import { hash } from "node:crypto"

@@ -1,7 +1,7 @@
 /** Bundles the page, and starts three nodes and a gateway. */
-import { Client } from "@distri/core"
-import { Gateway } from "@distri/gateway"
-import { DistriNode } from "@distri/node"
+import { Client } from "distri"
+import { Gateway } from "distri/gateway"
+import { DistriNode } from "distri/node"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Console, Context, Effect, FileSystem, Layer, Schedule } from "effect"
 import { build } from "vite"

@@ -1,6 +1,6 @@
 /** One node: `node node.ts ADDRESS [SEED...]`. */
-import { CloudNode } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { CloudNode } from "distri"
+import { DistriNode } from "distri/node"
 import { Console, Effect, Layer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Notes, Shout } from "./api.ts"

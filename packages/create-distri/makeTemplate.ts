@@ -1,4 +1,4 @@
-/** Writes the template: `examples/starter` with the imports of the package `distri`, and the folder `files`. */
+/** Writes the template: `examples/starter` and the folder `files`. */
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parse } from "yaml"
@@ -36,10 +36,7 @@ export const makeTemplate = (folder: string) => {
   rmSync(folder, { recursive: true, force: true })
   cpSync(join(import.meta.dirname, "files"), folder, { recursive: true })
   for (const file of globSync("*.{ts,md}", { cwd: starter }))
-    writeFileSync(
-      join(folder, file),
-      read(starter, file).replaceAll(/"@distri(\/core)?/g, '"distri')
-    )
+    cpSync(join(starter, file), join(folder, file))
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`)
 }
 

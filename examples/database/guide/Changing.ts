@@ -1,5 +1,5 @@
 /** Updating documents: by field, as a whole, with guards and by filter. */
-import { Client } from "@distri/core"
+import { Client } from "distri"
 import { Effect, Option } from "effect"
 import * as assert from "node:assert/strict"
 import { Orders, Totals, Users } from "../collections.ts"

@@ -1,5 +1,5 @@
 /** Changing the definition of a collection that has documents. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Console, Effect, Option, Schema, Stream } from "effect"
 import * as assert from "node:assert/strict"
 

@@ -1,5 +1,5 @@
 /** Using the database through the untyped JSON API, from a handler, and directly on a node. */
-import { Backup, Client, Database, TakeBackup } from "@distri/core"
+import { Backup, Client, Database, TakeBackup } from "distri"
 import { Console, Effect, Stream } from "effect"
 import * as assert from "node:assert/strict"
 import { SignUp } from "../services.ts"

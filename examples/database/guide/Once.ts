@@ -1,5 +1,5 @@
 /** Retrying writes safely with idempotency keys. */
-import { Client } from "@distri/core"
+import { Client } from "distri"
 import { Console, Effect } from "effect"
 import * as assert from "node:assert/strict"
 import { Orders, Totals } from "../collections.ts"

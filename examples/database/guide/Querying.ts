@@ -1,5 +1,5 @@
 /** Page numbers, text search, aggregation and live queries. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Console, Effect, Schema, Stream } from "effect"
 import * as assert from "node:assert/strict"
 import { Users } from "../collections.ts"

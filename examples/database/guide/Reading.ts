@@ -1,5 +1,5 @@
 /** Getting, filtering, sorting, paging, counting. */
-import { Client } from "@distri/core"
+import { Client } from "distri"
 import { Console, DateTime, Effect, Option, Stream } from "effect"
 import * as assert from "node:assert/strict"
 import { Users } from "../collections.ts"

@@ -1,5 +1,5 @@
 /** Watching changes, and building derived data from them. */
-import { type ChangeEvent, Client, type Collection } from "@distri/core"
+import { type ChangeEvent, Client, type Collection } from "distri"
 import { Console, DateTime, Effect, Fiber, Option, Stream } from "effect"
 import * as assert from "node:assert/strict"
 import { Orders, Progress, Totals, Users } from "../collections.ts"

@@ -1,5 +1,5 @@
 /** Adding and deleting documents, and the writes that a collection rejects. */
-import { Client } from "@distri/core"
+import { Client } from "distri"
 import { Console, DateTime, Effect, Option } from "effect"
 import * as assert from "node:assert/strict"
 import { Orders, Totals, Users } from "../collections.ts"

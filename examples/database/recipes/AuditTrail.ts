@@ -1,5 +1,5 @@
 /** Records each change in the same step that makes it. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Option, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

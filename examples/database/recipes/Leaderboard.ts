@@ -1,5 +1,5 @@
 /** Keeps each player's best score and last games. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

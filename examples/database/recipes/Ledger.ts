@@ -1,5 +1,5 @@
 /** Moves money between accounts, once for each transfer. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Option, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

@@ -1,5 +1,5 @@
 /** A lock that ends by itself if its owner disappears. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Option, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

@@ -1,5 +1,5 @@
 /** Gives each job to one worker, and to another if the first does not finish in time. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Option, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

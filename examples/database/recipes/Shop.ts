@@ -1,5 +1,5 @@
 /** Sells no more than is in stock. */
-import { Client, Collection } from "@distri/core"
+import { Client, Collection } from "distri"
 import { Effect, Schema } from "effect"
 import * as assert from "node:assert/strict"
 

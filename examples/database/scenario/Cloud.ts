@@ -1,6 +1,6 @@
 /** The nodes of the scenario, and a client for each way to reach them. */
-import { Client, type Stats } from "@distri/core"
-import { DistriNode } from "@distri/node"
+import { Client, type Stats } from "distri"
+import { DistriNode } from "distri/node"
 import { Context, Effect, Layer, Result } from "effect"
 import * as FreePorts from "../FreePorts.ts"
 import * as Processes from "../Processes.ts"

@@ -1,5 +1,5 @@
 /** Pages through a collection during concurrent writes, and counts how often each document is returned. */
-import type { Client } from "@distri/core"
+import type { Client } from "distri"
 import { Effect } from "effect"
 import { Parcels } from "../collections.ts"
 import type { Parcel } from "./Parcel.ts"

@@ -1,5 +1,5 @@
 /** The documents of the scenario, and how two collections of them are compared. */
-import type { Client, Collection } from "@distri/core"
+import type { Client, Collection } from "distri"
 import { DateTime, Stream } from "effect"
 import { Parcels } from "../collections.ts"
 

@@ -4,8 +4,7 @@
  * The copy and the resume token are updated in one synchronous step, so the watcher can be stopped at any
  * time and resumed from its token.
  */
-import type { ChangeEvent, Client } from "@distri/core"
-import type { ResumeToken } from "@distri/core/database/Documents"
+import type { ChangeEvent, Client, ResumeToken } from "distri"
 import { Deferred, Effect, Fiber, Stream } from "effect"
 import { Parcels } from "../collections.ts"
 import type { Change } from "./Writer.ts"

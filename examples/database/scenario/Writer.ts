@@ -4,7 +4,7 @@
  * No two fibers write the same parcel, so the expected contents do not depend on the order in which
  * concurrent writes are applied.
  */
-import type { Client } from "@distri/core"
+import type { Client } from "distri"
 import { Effect, Fiber, Random } from "effect"
 import { Parcels } from "../collections.ts"
 import * as Parcel from "./Parcel.ts"

@@ -1,6 +1,6 @@
 /** The page: the same `Client` as on a server, over the gateway's WebSocket. */
-import { Client, type Collection } from "@distri/core"
-import * as GatewayClient from "@distri/gateway/GatewayClient"
+import { Client, type Collection } from "distri"
+import * as GatewayClient from "distri/gateway/GatewayClient"
 import { Effect, ManagedRuntime, Schedule, Stream } from "effect"
 import { Notes, Shout } from "../api.ts"
 
