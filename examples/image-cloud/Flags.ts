@@ -33,7 +33,7 @@ export const path = (name: string) =>
 export const image = path("image").pipe(
   Flag.optional,
   Flag.withMetavar("FILE"),
-  Flag.withDescription("The picture to encrypt, of any format. Default: a painted sample")
+  Flag.withDescription("The picture to encrypt, of any format. Default: rocket.jpg, a photograph")
 )
 
 export const json = Flag.Boolean("json").pipe(

@@ -1,8 +1,8 @@
 /**
- * Provides the pictures to encrypt: the user's file, or a generated sample.
+ * Provides the pictures to encrypt: the user's file, the photograph beside this one, or generated ones.
  */
 import { failCommand } from "distri/cli/Program"
-import { contentMaxBytes, distinctPicture, type HideOptions, samplePicture } from "distri/image"
+import { contentMaxBytes, distinctPicture, type HideOptions } from "distri/image"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
@@ -32,26 +32,26 @@ const readable = <A>(file: string, reading: Effect.Effect<A, PlatformError>) =>
     )
   )
 
-/** The file, or the sample when none is named. */
-export const load = Effect.fnUntraced(function* (file: Option.Option<string>) {
-  if (Option.isNone(file)) {
-    return { name: "sample.jpg", bytes: yield* samplePicture } satisfies Picture as Picture
-  }
+const photograph = path.join(import.meta.dirname, "rocket.jpg")
+
+/** The named file, or else the photograph. */
+export const load = Effect.fnUntraced(function* (named: Option.Option<string>) {
+  const file = Option.getOrElse(named, () => photograph)
   const fs = yield* FileSystem.FileSystem
-  const { size, type } = yield* readable(file.value, fs.stat(file.value))
+  const { size, type } = yield* readable(file, fs.stat(file))
   if (type !== "File") {
-    return yield* failCommand(`${file.value} is not a file; name a picture with --image`)
+    return yield* failCommand(`${file} is not a file; name a picture with --image`)
   }
   const bytes = Number(size)
-  if (bytes === 0) return yield* failCommand(`${file.value} is empty; name a picture with --image`)
+  if (bytes === 0) return yield* failCommand(`${file} is empty; name a picture with --image`)
   if (bytes > sealedMaxBytes) {
     return yield* failCommand(
-      `${file.value} has ${inMebibytes(bytes)}, and the service takes at most ${inMebibytes(sealedMaxBytes)}; save it smaller or with more compression (JPEG quality 85 is often enough)`
+      `${file} has ${inMebibytes(bytes)}, and the service takes at most ${inMebibytes(sealedMaxBytes)}; save it smaller or with more compression (JPEG quality 85 is often enough)`
     )
   }
   return {
-    name: path.basename(file.value),
-    bytes: yield* readable(file.value, fs.readFile(file.value))
+    name: path.basename(file),
+    bytes: yield* readable(file, fs.readFile(file))
   } satisfies Picture as Picture
 })
 
