@@ -1,4 +1,4 @@
-/** What nodes and clients share: a service and a collection. */
+/** What nodes and clients share: two services and a collection. */
 import { Collection, Service } from "distri"
 import { Schema } from "effect"
 
@@ -6,6 +6,12 @@ export class Greet extends Service.make("Greet", {
   payload: Schema.Struct({ name: Schema.NonEmptyString }),
   success: Schema.String,
   repeat: "keyed" // safe to retry on another node, because its write uses the request's key
+}) {}
+
+export class Visits extends Service.make("Visits", {
+  payload: Schema.Struct({ name: Schema.NonEmptyString }),
+  success: Schema.Int,
+  repeat: "read"
 }) {}
 
 export class Visitors extends Collection.make("visitors", {

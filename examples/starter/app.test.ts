@@ -1,9 +1,9 @@
 /** Runs the application on three simulated nodes, while the network fails. A seed reproduces a run exactly. */
 import { Client } from "distri"
 import { Sim } from "distri/simulation"
-import { Effect, Option } from "effect"
+import { Effect } from "effect"
 import { assert, test } from "vitest"
-import { Greet, Visitors } from "./api.ts"
+import { Greet, Visits } from "./api.ts"
 import { app } from "./app.ts"
 
 type Visitor = Sim.Client<"greet", string>
@@ -18,7 +18,7 @@ const visit = ({ call, nodes, untilEnd }: Visitor) =>
 const verify = ({ history, nodes }: Visitor) =>
   Effect.gen(function* () {
     const client = yield* Client
-    const { visits } = Option.getOrThrow(yield* client.collection(Visitors).get("Earth")).document
+    const visits = yield* client.call(Visits, { name: "Earth" })
     const answered = history().filter(({ outcome }) => outcome !== undefined)
     assert.isAtLeast(visits, answered.length, "a visit was lost")
     assert.isAtMost(visits, history().length, "a visit was counted twice")

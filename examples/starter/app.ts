@@ -7,9 +7,9 @@ import {
   Database,
   redirect
 } from "distri"
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Option } from "effect"
 import { RpcGroup } from "effect/rpc"
-import { Greet, Visitors } from "./api.ts"
+import { Greet, Visitors, Visits } from "./api.ts"
 
 const greet = Greet.toLayer(
   Effect.fn(function* ({ name }) {
@@ -27,9 +27,24 @@ const greet = Greet.toLayer(
   })
 )
 
+const visits = Visits.toLayer(
+  Effect.fn(function* ({ name }) {
+    const { documents } = yield* Database
+    const visitor = yield* Collection.over(documents, Visitors)
+      .get(name)
+      .pipe(
+        Effect.catchTag("Unavailable", ({ message }) => redirect(message)),
+        Effect.orDie
+      )
+    return Option.isSome(visitor) ? visitor.value.document.visits : 0
+  })
+)
+
 export const app = (options: CloudNodeOptions) =>
-  CloudNode.layer(RpcGroup.make(Greet), {
+  CloudNode.layer(RpcGroup.make(Greet, Visits), {
     ...options,
     cluster: "my-app",
-    collections: [Visitors]
-  }).pipe(Layer.provide(greet))
+    collections: [Visitors],
+    // Only handlers reach the documents. Without this, every client key and `distri db` read and write them all.
+    database: "nodes"
+  }).pipe(Layer.provide([greet, visits]))

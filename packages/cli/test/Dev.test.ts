@@ -2,14 +2,14 @@
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Option } from "effect"
+import { Context, Effect, Fiber, Layer } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { Greet, Visitors } from "../../../examples/starter/api.ts"
+import { Greet, Visitors, Visits } from "../../../examples/starter/api.ts"
 import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
 import * as FreePorts from "../../node/test/torture/FreePorts.ts"
 
@@ -28,7 +28,6 @@ it.live(
       )
       // On a busy machine, the default timeout of 10 s is too short.
       const options = { timeout: "2 minutes" } as const
-      yield* Effect.retry(collection(Visitors).create, { times: 10 })
       const replies: Array<string> = []
       let isDone = false
       const greet = Effect.map(call(Greet, { name: "Earth" }, options), (reply) =>
@@ -51,8 +50,9 @@ it.live(
       isDone = true
       yield* Fiber.join(load)
       assert.isEmpty(problems)
-      const { document } = Option.getOrThrow(yield* collection(Visitors).get("Earth", options))
-      assert.strictEqual(document.visits, replies.length)
+      assert.strictEqual(yield* call(Visits, { name: "Earth" }, options), replies.length)
+      const direct = yield* Effect.flip(collection(Visitors).get("Earth", options))
+      assert.strictEqual(direct._tag, "NotAuthorized")
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
   },
   240_000
