@@ -43,7 +43,8 @@ try {
   writeFileSync(file, text)
   const pnpm = (...args: ReadonlyArray<string>) =>
     spawnSync("npx", ["-y", "pnpm@12", ...args], { cwd: folder, stdio: "inherit" }).status ?? 1
-  process.exitCode = pnpm("install", "--no-frozen-lockfile") || pnpm("test")
+  // `fix` renews the API reports, which quote Effect's types.
+  process.exitCode = pnpm("install", "--no-frozen-lockfile") || pnpm("fix") || pnpm("test")
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

@@ -2,17 +2,32 @@
  * Checks that the code snippets in the documentation match the examples.
  *
  * If a TypeScript block begins with `// examples/…`, its other lines must appear in that file, in the same
- * order. Run by `pnpm test`.
+ * order. What a page imports from Distri must be exported by that entry point of `distri`. Run by `pnpm test`,
+ * after `tsc -b`.
  */
 import { existsSync, globSync, readFileSync } from "node:fs"
+import { exportsOf } from "./declarations.ts"
+import { entryPoints } from "./entryPoints.ts"
 import { answerHelp } from "./help.ts"
 
 answerHelp()
 
 const problems: Array<string> = []
+const exported = new Map(
+  entryPoints.map((entry) => [entry.specifier, exportsOf(entry.declarations)])
+)
 
 for (const document of globSync(["*.md", "docs/**/*.md", "examples/*/*.md"])) {
   const text = readFileSync(document, "utf8")
+  for (const [, list = "", from] of text.matchAll(/(?:\{([^{}]*)\} )?from "(@?distri\b[^"]*)"/g)) {
+    const names = exported.get(from!)
+    if (names === undefined)
+      problems.push(`${document} imports ${from}, which is no entry point of distri`)
+    else
+      for (const [, name] of list.matchAll(/(?:type )?(\w+)(?: as \w+)?/g))
+        if (!names.has(name!))
+          problems.push(`${document} imports ${name}, which ${from} does not export`)
+  }
   for (const [, file, code] of text.matchAll(/```ts\n\/\/ (examples\/\S+)\n([^]*?)```/g)) {
     if (!existsSync(file!)) {
       problems.push(`${document} quotes ${file}, which does not exist`)

@@ -1,0 +1,11 @@
+import manifest from "../package.json" with { type: "json" }
+
+/** The entry points of `distri`: what users import, and the module of the workspace that is behind it. */
+export const entryPoints = Object.entries(manifest.exports).map(([subpath, target]) => {
+  const [, workspace, module] = /^\.\/dist\/(\w+)\/src\/(.*)\.js$/.exec(target)!
+  return {
+    specifier: `distri${subpath.slice(1)}`,
+    source: `packages/${workspace}/src/${module}.ts`,
+    declarations: `packages/${workspace}/dist/${module}.d.ts`
+  }
+})
