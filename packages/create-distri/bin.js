@@ -2,18 +2,21 @@
 /** Copies the template into a new folder, and installs its dependencies. JavaScript, so that Node.js 20 runs it. */
 import { spawnSync } from "node:child_process"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { basename, join, resolve } from "node:path"
+import { basename, delimiter, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 
 const help = `Creates a Distri application: a service, a collection, a client, a test and deployment files.
 
   create-distri [FOLDER] [--no-install]
+  npx -y pnpm@12 new [FOLDER] [--no-install]    in a clone of Distri
 
   FOLDER         a new or empty folder. Default: my-app
   --no-install   does not run "npm install"`
 
 const template = fileURLToPath(new URL("dist", import.meta.url))
+/** Exists only in a clone of Distri. The package has the finished template instead. */
+const templateMaker = fileURLToPath(new URL("makeTemplate.ts", import.meta.url))
 const print = (text) => process.stdout.write(`${text}\n`)
 
 /** A name that is valid for an npm package, a container image and a cloud. */
@@ -25,6 +28,21 @@ const nameOf = (folder) =>
     .slice(0, 50)
     .match(/[a-z\d]+/g)
     ?.join("-") ?? "my-app"
+
+/** The environment of the user's terminal: npx and pnpm have put their own programs, even a Node.js, on the PATH. */
+const env = {
+  ...process.env,
+  PATH: (process.env.PATH ?? "")
+    .split(delimiter)
+    .filter((folder) => !/node_modules[\\/]\.bin/.test(folder))
+    .join(delimiter)
+}
+
+const makeTemplate = () => {
+  print("Building Distri ...")
+  const { status } = spawnSync(process.execPath, [templateMaker], { stdio: "inherit" })
+  if (status !== 0) throw new Error("Distri could not be built; nothing was created")
+}
 
 const copyTemplate = (folder) => {
   mkdirSync(folder, { recursive: true })
@@ -38,14 +56,17 @@ const copyTemplate = (folder) => {
 
 /** npm scripts prefer the project's own `node` to the one on the PATH. */
 const addNodeIfTooOld = (folder) => {
-  const [major, minor] = process.versions.node.split(".").map(Number)
+  const { stdout } = spawnSync("node --version", { encoding: "utf8", env, shell: true })
+  const [major, minor] = stdout.slice(1).split(".").map(Number)
   if (major >= 24 || (major === 22 && minor >= 19)) return
   print(
-    `Node.js ${process.versions.node} is too old for Distri, so the project gets its own Node.js 24.`
+    `This machine has Node.js ${stdout.trim() || "nowhere on the PATH"}, so the project gets its own Node.js 24.`
   )
   const file = join(folder, "package.json")
   const manifest = JSON.parse(readFileSync(file, "utf8"))
   manifest.devDependencies.node = "24.x"
+  // Its install script fetches the program.
+  manifest.allowScripts = { node: true }
   writeFileSync(file, `${JSON.stringify(manifest, undefined, 2)}\n`)
 }
 
@@ -53,6 +74,7 @@ const install = (folder) => {
   print("Installing the dependencies ...")
   const { status } = spawnSync("npm install --no-audit --no-fund --loglevel error", {
     cwd: folder,
+    env,
     shell: true,
     stdio: "inherit"
   })
@@ -74,6 +96,7 @@ const main = () => {
   const path = resolve(folder)
   if (existsSync(path) && readdirSync(path).some((name) => name !== ".git" && name !== ".DS_Store"))
     throw new Error(`${folder} is not empty; name a new or empty folder`)
+  if (existsSync(templateMaker)) makeTemplate()
   copyTemplate(path)
   addNodeIfTooOld(path)
   if (!values["no-install"]) install(path)

@@ -1,4 +1,5 @@
 /** Writes the template: `examples/starter` and the folder `files`. */
+import { execSync } from "node:child_process"
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parse } from "yaml"
@@ -40,4 +41,7 @@ export const makeTemplate = (folder: string) => {
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`)
 }
 
-if (import.meta.main) makeTemplate(join(import.meta.dirname, "dist"))
+if (import.meta.main) {
+  makeTemplate(join(import.meta.dirname, "dist"))
+  execSync("pnpm pack --pack-destination packages/create-distri/dist/vendor", { cwd: root })
+}

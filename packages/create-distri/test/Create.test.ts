@@ -1,24 +1,17 @@
-/** `pnpm check-packages` also installs and tests the created project, which needs the npm registry. */
-import { assert, it } from "@effect/vitest"
+/** `pnpm test-release` also installs and tests the created project, which needs the npm registry. */
+import { assert, it, type TestContext } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { delimiter, join } from "node:path"
 import { makeTemplate } from "../makeTemplate.ts"
 
-it("[DA8] writes a project that declares all its imports, and never overwrites one", ({
-  onTestFinished
-}) => {
-  const cwd = fs.mkdtempSync(join(tmpdir(), "distri-create-"))
-  onTestFinished(() => fs.rmSync(cwd, { recursive: true }))
-  makeTemplate(join(cwd, "dist"))
-  fs.copyFileSync(join(import.meta.dirname, "../bin.js"), join(cwd, "bin.mjs"))
-  const create = (folder = "My Café") =>
-    spawnSync(process.execPath, ["bin.mjs", folder, "--no-install"], { cwd, encoding: "utf8" })
+it("[DA8] writes a project that declares all its imports, and never overwrites one", (context) => {
+  const { create, cwd } = packed(context)
   const project = join(cwd, "My Café")
   const read = (file: string) => fs.readFileSync(join(project, file), "utf8")
 
-  assert.include(create().stdout, "cd 'My Café'\n  npm install\n")
+  assert.include(create("My Café").stdout, "cd 'My Café'\n  npm install\n")
   assert.includeMembers(fs.readdirSync(project), [
     ".gitignore",
     "Dockerfile",
@@ -39,3 +32,33 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
     assert.include(stderr, "is not empty")
   }
 })
+
+it.for([
+  ["v20.20.2", "24.x"],
+  ["v22.18.0", "24.x"],
+  ["v22.19.0", undefined],
+  ["v24.1.0", undefined]
+])("on a machine with Node.js %s, the project's own is %s", ([version, own], context) => {
+  const { create, cwd } = packed(context)
+  const folderWithNode = (folder: string, itsVersion: string) => {
+    fs.mkdirSync(join(cwd, folder), { recursive: true })
+    fs.writeFileSync(join(cwd, folder, "node"), `#!/bin/sh\necho ${itsVersion}`, { mode: 0o755 })
+    return join(cwd, folder)
+  }
+  // The first is what pnpm adds for a script, and the user's terminal does not have.
+  const path = [folderWithNode("node_modules/.bin", "v24.9.0"), folderWithNode("bin", version!)]
+  create("app", { PATH: path.join(delimiter) })
+  const manifest = JSON.parse(fs.readFileSync(join(cwd, "app/package.json"), "utf8"))
+  assert.strictEqual(manifest.devDependencies.node, own)
+})
+
+/** A folder with what the package `create-distri` holds, apart from Distri itself. */
+function packed({ onTestFinished }: TestContext) {
+  const cwd = fs.mkdtempSync(join(tmpdir(), "distri-create-"))
+  onTestFinished(() => fs.rmSync(cwd, { recursive: true }))
+  makeTemplate(join(cwd, "dist"))
+  fs.copyFileSync(join(import.meta.dirname, "../bin.js"), join(cwd, "bin.mjs"))
+  const create = (folder: string, env = process.env) =>
+    spawnSync(process.execPath, ["bin.mjs", folder, "--no-install"], { cwd, encoding: "utf8", env })
+  return { create, cwd }
+}

@@ -1,0 +1,103 @@
+/**
+ * Types the commands of README.md and docs/installing.md as a newcomer does, on Node.js 20.
+ *
+ *   node scripts/release/checkCommands.ts [PAGE...]
+ *
+ * Each `sh` block starts in an empty folder. Each pnpm command of the repository gets a fresh clone beside
+ * it, with the changes that are not committed yet. The folder has the page's program as `shop.mjs`.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { delimiter, join, resolve } from "node:path"
+import { answerHelp } from "../help.ts"
+import { run, start, type Terminal, usersEnvironment } from "./shell.ts"
+
+answerHelp()
+
+/** What commands must print. One that `serves` runs until its block ends; all others must exit with 0. */
+const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: true }> = [
+  {
+    command: / demo$/,
+    prints: /Starting 3 servers[^]*rocket\.jpg.*\n.*identical[^]*All was right/
+  },
+  { command: / new /, prints: /its own Node\.js 24[^]*Created/ },
+  { command: /^npm run dev$/, prints: /all nodes run/, serves: true },
+  { command: /^npm run client$/, prints: /\d\d+ succeeded, 0 failed: Hello/, serves: true },
+  { command: /^npm test$/, prints: /Tests.*\d passed/ },
+  { command: / run node /, prints: /ready on/, serves: true },
+  { command: / run client /, prints: /HELLO/ },
+  { command: /shop\.mjs$/, prints: /THREE NODES\n[^]*1 note/ }
+]
+
+const root = mkdtempSync(join(tmpdir(), "distri-commands-"))
+process.on("exit", () => rmSync(root, { recursive: true, force: true }))
+process.on("SIGINT", () => process.exit(130))
+
+const withNode20 = async (env: NodeJS.ProcessEnv) => {
+  const terminal = { cwd: mkdtempSync(join(root, "node-")), env }
+  if ((await run("node --version", terminal)).startsWith("v20.")) return env
+  writeFileSync(join(terminal.cwd, "package.json"), '{ "allowScripts": { "node": true } }')
+  await run("npm install node@20", terminal)
+  return { ...env, PATH: join(terminal.cwd, "node_modules/node/bin") + delimiter + env.PATH }
+}
+const env = await withNode20(usersEnvironment)
+
+/** A repository whose one commit is this working tree. */
+const origin = join(root, "origin")
+mkdirSync(origin)
+await run(
+  `git ls-files -zco --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C '${origin}'`,
+  { cwd: process.cwd(), env }
+)
+await run(
+  "git init -q && git add -A && git -c user.name=CI -c user.email=ci@localhost commit -qm tree",
+  {
+    cwd: origin,
+    env
+  }
+)
+
+const freshClone = async (): Promise<Terminal> => {
+  const cwd = mkdtempSync(join(root, "clone-"))
+  await run("git clone -q ../origin .", { cwd, env })
+  return { cwd, env }
+}
+
+const commandsOf = (block: string) =>
+  block
+    .split("\n")
+    .map((line) => line.replace(/\s+#.*/, "").replaceAll("URL", `file://${origin}`))
+    .filter((line) => line !== "")
+
+/** `.ci/run` begins with the tests, in its own fresh clone. A second run would only repeat them. */
+const isRunByCi = (command: string) => readFileSync(".ci/run", "utf8").split("\n").includes(command)
+
+const typeBlock = async (commands: ReadonlyArray<string>, program: string | undefined) => {
+  let cwd = mkdtempSync(join(root, "project-"))
+  if (program !== undefined) writeFileSync(join(cwd, "shop.mjs"), program)
+  const servers = []
+  for (const command of commands) {
+    if (command.startsWith("cd ")) {
+      cwd = resolve(cwd, command.slice(3))
+      if (!existsSync(cwd)) throw new Error(`"${command}": no such folder`)
+      continue
+    }
+    if (isRunByCi(command)) continue
+    const isForClone = /^npx -y pnpm@12 (?!add )/.test(command)
+    const running = start(command, isForClone ? await freshClone() : { cwd, env })
+    const expected = expectations.find((one) => one.command.test(command))
+    if (expected !== undefined) await running.printed(expected.prints)
+    if (expected?.serves) servers.push(running)
+    else await running.succeeded()
+  }
+  for (const server of servers.toReversed()) await server.stop()
+}
+
+const pages = process.argv.length > 2 ? process.argv.slice(2) : ["README.md", "docs/installing.md"]
+for (const page of pages) {
+  const text = readFileSync(page, "utf8")
+  const blocks = [...text.matchAll(/^```sh\n([^]*?)^```/gm)]
+  if (blocks.length === 0) throw new Error(`${page} has no commands`)
+  const [, program] = /^```js\n([^]*?)^```/m.exec(text) ?? []
+  for (const [, block] of blocks) await typeBlock(commandsOf(block!), program)
+}
