@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Stats } from "@distri/core"
+import { release, Stats } from "@distri/core"
 import type * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
@@ -42,6 +42,9 @@ it.live("[CM2] shows nodes and services, calls each kind of service, and suggest
   Effect.gen(function* () {
     const { error, json, stats, succeed, text } = yield* startNode()
     assert.match(yield* text("nodes"), /alpha +ready +leader[^]*Writes work, but stop/)
+    assert.match(yield* text("nodes"), new RegExp(`RELEASE\\n.* ${release}\\n`))
+    assert.include(yield* text("stats"), `, release ${release})`)
+    assert.include(yield* offline.text("--version"), release)
     assert.deepStrictEqual(
       (yield* json("services")).map(({ name }) => name),
       ["Count", "Echo", "Sum"]

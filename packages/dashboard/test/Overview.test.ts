@@ -9,6 +9,7 @@ const voters = ["a", "b", "c"]
 const load = { inFlight: 0, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.1 }
 const healthy = {
   incarnation: 1,
+  release: "0.1.0",
   state: "ready",
   leader: "a",
   term: 1,
@@ -88,6 +89,14 @@ it("rates use the node's clock, and a silence or a restart leaves a gap", () => 
     { a: { incarnation: 2 } }
   )
   assert.deepStrictEqual(nodes[0]!.history.requests, [null, 30, null, null])
+})
+
+it("has the release of each node, and keeps that of a silent one", () => {
+  const { nodes } = after({ a: { release: "0.0.0" }, b: null })
+  assert.deepStrictEqual(
+    nodes.map(({ release }) => release),
+    ["0.0.0", "0.1.0", "0.1.0"]
+  )
 })
 
 it("lists causes before effects, and what happened to several nodes once", () => {

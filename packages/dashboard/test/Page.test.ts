@@ -1,3 +1,4 @@
+import { release } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
@@ -33,6 +34,7 @@ it.live(
         await shows("[role=alert]", "This token is wrong")
         await submit("token", token, "Log in")
         await shows("dd", markup)
+        await shows("dd", release)
 
         await press("notes")
         await press("Next")

@@ -29,6 +29,8 @@ export interface NodeRow {
   readonly level: Level
   /** Such as "leader", "draining" or "no answer, 14 s". */
   readonly state: string
+  /** The version of Distri in the node's latest reply. Undefined if it has never replied. */
+  readonly release: string | undefined
   /** Whether the row stays visible in a collapsed table. False for a replica with no recent problem. */
   readonly isNotable: boolean
   readonly metrics: { readonly [Name in Metric]?: number | undefined }

@@ -4,7 +4,7 @@ import { h, type View } from "./dom.ts"
 import { duration, number, time } from "./format.ts"
 import { frozen } from "./freeze.ts"
 import { sleep, token } from "./http.ts"
-import { columns } from "./nodes.ts"
+import { columns, releasesOf } from "./nodes.ts"
 import { historyLength, sum } from "./series.ts"
 import { button, chart, icon, shapes } from "./widgets.ts"
 
@@ -79,6 +79,7 @@ export const keyFigures = (status: Status) => {
     "Writes/s": number(status.writesPerSecond),
     "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),
     Durability: status.durability ?? "–",
+    Release: releasesOf(status.nodes).join(", ") || "–",
     [`Verdict, last ${duration(historyLength * intervalMs)}`]: chart(
       `healthy in ${levels.filter((level) => level === "ok").length} of ${levels.length} samples`,
       bars

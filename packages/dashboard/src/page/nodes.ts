@@ -30,6 +30,10 @@ const priority = ({ level, state }: NodeRow) =>
   state === "leader" || state === "voter" ? severity.critical + 1 : severity[level]
 const sortKeyOf = ({ name }: NodeRow) => order.sortKeys.get(name) ?? 0
 
+/** The different versions of Distri that the nodes run. There are several during an upgrade. */
+export const releasesOf = (nodes: ReadonlyArray<NodeRow>) =>
+  Array.from(new Set(nodes.flatMap(({ release }) => release ?? []))).toSorted()
+
 export const nodesSection = ({ intervalMs, nodes }: Status) => {
   const isCollapsible = nodes.length > collapsedRowsMax
   const notable = nodes
@@ -40,6 +44,7 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
     .filter((node) => shown.has(node))
     .toSorted((a, b) => sortKeyOf(b) - sortKeyOf(a))
   if (shown.size < nodes.length) rows.push(summaryOf(nodes.filter((node) => !shown.has(node))))
+  const showsReleases = releasesOf(nodes).length > 1
   const scales = {
     requests: scaleOf(
       nodes.map(({ history }) => history.requests),
@@ -63,7 +68,7 @@ export const nodesSection = ({ intervalMs, nodes }: Status) => {
       "table",
       {},
       h("thead", {}, headings(nodes)),
-      h("tbody", {}, ...rows.map((node) => row(node, scales)))
+      h("tbody", {}, ...rows.map((node) => row(node, scales, showsReleases)))
     )
   )
 }
@@ -92,14 +97,23 @@ const headings = (nodes: ReadonlyArray<NodeRow>) => {
   )
 }
 
-const row = (node: NodeRow, scales: Record<"requests" | "loopMs", number>) => {
-  const { address, history, level, metrics, name, overLimit, state } = node
+const row = (
+  node: NodeRow,
+  scales: Record<"requests" | "loopMs", number>,
+  showsRelease: boolean
+) => {
+  const { address, history, level, metrics, name, overLimit, release, state } = node
   const reasons = node.refusalReasons.join(", ")
   const refusalMarks = (metric: Metric) => (metric === "requests" ? history.refused : [])
   return h(
     "tr",
     { key: name, "data-level": level },
-    h("td", { class: "name", title: address }, name),
+    h(
+      "td",
+      { class: "name", title: address },
+      name,
+      showsRelease && release !== undefined && h("small", {}, release)
+    ),
     h("td", { class: "state" }, icon(level), h(state === "leader" ? "b" : "span", {}, state)),
     ...columns.flatMap(({ format, metric, title }) => [
       h(
@@ -129,6 +143,7 @@ const summaryOf = (nodes: ReadonlyArray<NodeRow>): NodeRow => {
     address: "",
     level: unhealthyCount > 0 ? "warning" : "ok",
     state: unhealthyCount > 0 ? `${unhealthyCount} with problems` : "all ready",
+    release: undefined,
     isNotable: false,
     metrics: Object.fromEntries(
       columns.map(({ combine, metric }) => [

@@ -92,6 +92,7 @@ export const track = (
       address: info.address,
       level,
       state: stats ? stateOf(stats) : noAnswerText(lastReply, atMs - repliedAtMs),
+      release: lastReply?.stats.release,
       isNotable: stats?.role !== "replica" || atMs - unhealthyAtMs < notableForMs,
       metrics,
       overLimit,
