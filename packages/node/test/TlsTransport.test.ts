@@ -10,7 +10,7 @@ import {
   bulk,
   echo,
   receiveCount
-} from "../../core/test/transport/contract/harness.ts"
+} from "../../simulation/src/contract/transport/harness.ts"
 import { transportContract } from "../../core/test/transport/TransportContract.ts"
 import * as Credentials from "../src/internal/credentials.ts"
 import * as KeyFile from "../src/KeyFile.ts"

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as net from "node:net"
-import { RawNetwork } from "../../core/test/transport/contract/harness.ts"
+import { RawNetwork } from "../../simulation/src/contract/transport/harness.ts"
 
 /** Raw Node.js sockets, for sending invalid bytes. `cut` drops a socket without a clean close. */
 export const rawNetworkBy = <S extends net.Socket>(

@@ -1,9 +1,11 @@
 /**
- * The public API: the simulator, the linearizability checker, simulated disks and the log's contract tests.
+ * The public API: the simulator, the linearizability checker, simulated disks, and the contract tests of log
+ * and transport.
  */
 
 export * from "./checker/index.ts"
 export * as ReplicatedLogContract from "./contract/ReplicatedLogContract.ts"
+export * as TransportContract from "./contract/TransportContract.ts"
 export type { DiskHooks, DiskOperation } from "./disk/DiskHooks.ts"
 export { DiskImage } from "./disk/DiskImage.ts"
 export * as SimDisk from "./disk/SimDisk.ts"

@@ -10,7 +10,12 @@ import * as ByteSocket from "../../src/transport/ByteSocket.ts"
 import * as FramedSocket from "../../src/transport/FramedSocket.ts"
 import * as MemorySocket from "../../src/transport/MemorySocket.ts"
 import * as TransportLimits from "../../src/transport/TransportLimits.ts"
-import { pattern, receiveCount, start, turns } from "./contract/harness.ts"
+import {
+  pattern,
+  receiveCount,
+  start,
+  turns
+} from "../../../simulation/src/contract/transport/harness.ts"
 
 it.effect("[TR13] the frames of one tick are sent in at most two writes", () =>
   Effect.gen(function* () {

@@ -4,7 +4,7 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Socket from "effect/socket/Socket"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { RawNetwork } from "./contract/harness.ts"
+import { RawNetwork } from "../../../simulation/src/contract/transport/harness.ts"
 import { transportContract } from "./TransportContract.ts"
 
 const rawNetwork = Layer.effect(

@@ -9,10 +9,15 @@ import * as Scope from "effect/Scope"
 import * as tls from "node:tls"
 import { forward } from "../../../core/src/peer/cloud/relay.ts"
 import { readTextFrame } from "../../../core/src/peer/device/rendezvous.ts"
-import { pair, pattern, start, type Test } from "../../../core/test/transport/contract/harness.ts"
-import { ends } from "../../../core/test/transport/contract/ends.ts"
-import { frames } from "../../../core/test/transport/contract/frames.ts"
-import { limits } from "../../../core/test/transport/contract/limits.ts"
+import {
+  pair,
+  pattern,
+  start,
+  type Test
+} from "../../../simulation/src/contract/transport/harness.ts"
+import { ends } from "../../../simulation/src/contract/transport/ends.ts"
+import { frames } from "../../../simulation/src/contract/transport/frames.ts"
+import { limits } from "../../../simulation/src/contract/transport/limits.ts"
 import * as Credentials from "../../src/internal/credentials.ts"
 import * as PeerTransport from "../../src/internal/peerTransport.ts"
 import { KeyFile, TcpTransport } from "../../src/index.ts"

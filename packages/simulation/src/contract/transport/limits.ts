@@ -1,9 +1,9 @@
-import { assert } from "@effect/vitest"
+import * as TransportLimits from "@distri/core/transport/TransportLimits"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
-import * as TransportLimits from "../../../src/transport/TransportLimits.ts"
+import * as assert from "./assert.ts"
 import {
   type Test,
   RawNetwork,
@@ -59,7 +59,7 @@ export const limits = (test: Test) => {
       yield* Fiber.interrupt(waiting)
       const lengths = (yield* receiveCount(server, 2)).map((frame) => frame.length)
       yield* Fiber.join(next)
-      assert.deepStrictEqual(lengths, [900, 902])
+      assert.sameItems(lengths, [900, 902])
     }),
     Layer.succeed(TransportLimits.OutgoingMaxBytes, 1000)
   )
@@ -83,7 +83,7 @@ export const limits = (test: Test) => {
       yield* start(client.send(pattern(900)))
       yield* start(client.send(pattern(100)))
       const lengths = (yield* receiveCount(server, 3)).map((frame) => frame.length)
-      assert.deepStrictEqual(lengths, [600, 900, 100])
+      assert.sameItems(lengths, [600, 900, 100])
     }),
     Layer.succeed(TransportLimits.OutgoingMaxBytes, 1000)
   )

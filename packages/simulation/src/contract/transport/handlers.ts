@@ -1,11 +1,11 @@
-import { assert } from "@effect/vitest"
+import { Transport } from "@distri/core/transport/Transport"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
-import { Transport } from "../../../src/transport/Transport.ts"
+import * as assert from "./assert.ts"
 import {
   type Test,
   RawNetwork,

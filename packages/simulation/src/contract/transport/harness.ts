@@ -1,12 +1,12 @@
 /** Fixtures shared by the transport contract tests. */
-import { assert } from "@effect/vitest"
+import * as Address from "@distri/core/transport/Address"
+import { type Connection, Transport } from "@distri/core/transport/Transport"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
-import * as Address from "../../../src/transport/Address.ts"
-import { type Connection, Transport } from "../../../src/transport/Transport.ts"
+import * as assert from "./assert.ts"
 
 export interface RawPeer {
   readonly write: (bytes: Uint8Array) => Effect.Effect<void>
@@ -17,10 +17,11 @@ export interface RawPeer {
   readonly rest: Effect.Effect<Uint8Array>
 }
 
+/** Opens sockets without framing to the listeners of the transport under test, to send invalid bytes. */
 export class RawNetwork extends Context.Service<
   RawNetwork,
   { readonly connect: (address: Address.Address) => Effect.Effect<RawPeer, never, Scope.Scope> }
->()("@distri/core/test/transport/RawNetwork") {}
+>()("@distri/simulation/contract/RawNetwork") {}
 
 export const anyPort = Address.Address.make("127.0.0.1:0")
 
@@ -43,12 +44,16 @@ export const assertSameFrames = (
   actual: ReadonlyArray<Uint8Array>,
   expected: ReadonlyArray<Uint8Array>
 ) => {
-  assert.deepStrictEqual(
+  assert.sameItems(
     actual.map((frame) => frame.length),
     expected.map((frame) => frame.length)
   )
   for (const [index, frame] of actual.entries()) {
-    assert.isTrue(Buffer.compare(frame, expected[index]!) === 0, `frame ${index} differs`)
+    const other = expected[index]!
+    assert.ok(
+      frame.every((byte, at) => byte === other[at]),
+      `frame ${index} differs`
+    )
   }
 }
 

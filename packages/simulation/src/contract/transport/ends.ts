@@ -1,10 +1,10 @@
-import { assert } from "@effect/vitest"
+import * as TransportLimits from "@distri/core/transport/TransportLimits"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import { TestClock } from "effect/testing"
-import * as TransportLimits from "../../../src/transport/TransportLimits.ts"
+import * as TestClock from "effect/testing/TestClock"
+import * as assert from "./assert.ts"
 import {
   type Test,
   bulk,

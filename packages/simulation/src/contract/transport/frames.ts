@@ -1,4 +1,3 @@
-import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import {
   type Test,
@@ -80,7 +79,7 @@ export const frames = (test: Test) => {
         yield* client.send(sent)
         const [received] = yield* receiveCount(server, 1)
         sent.fill(0)
-        assert.deepStrictEqual(received, pattern(length))
+        assertSameFrames([received!], [pattern(length)])
       }
     })
   )

@@ -1,11 +1,11 @@
-import { assert } from "@effect/vitest"
+import { type Connection, Transport, consume } from "@distri/core/transport/Transport"
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import { type Connection, Transport, consume } from "../../../src/transport/Transport.ts"
+import * as assert from "./assert.ts"
 import {
   type Test,
   assertSameFrames,
@@ -97,7 +97,7 @@ export const consuming = (test: Test) => {
         const exit = yield* Effect.exit(consume<string>(server, way))
         reasons.push(Exit.isFailure(exit) && Cause.squash(exit.cause))
       }
-      assert.deepStrictEqual(reasons, ["no", broken, broken])
+      assert.sameItems(reasons, ["no", broken, broken])
       yield* client.send(pattern(6))
       assertSameFrames(yield* receiveCount(server, 1), [pattern(6)])
     })

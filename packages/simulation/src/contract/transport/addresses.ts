@@ -1,7 +1,7 @@
-import { assert } from "@effect/vitest"
+import * as Address from "@distri/core/transport/Address"
+import { Transport } from "@distri/core/transport/Transport"
 import * as Effect from "effect/Effect"
-import * as Address from "../../../src/transport/Address.ts"
-import { Transport } from "../../../src/transport/Transport.ts"
+import * as assert from "./assert.ts"
 import { type Test, anyPort } from "./harness.ts"
 
 export const addresses = (test: Test) => {
