@@ -35,10 +35,11 @@ it.live("the program of docs/peers.md prints what the page shows", () =>
   }).pipe(Effect.provide(NodeServices.layer))
 )
 
-it.live.skipIf(Hosts.noRouters !== undefined)(
-  `the photograph is relayed where routers let neither peer dial the other @long ${Hosts.noRouters ?? ""}`,
-  () =>
-    Effect.gen(function* () {
+it.live(
+  "the photograph is relayed where routers let neither peer dial the other @long",
+  (context) => {
+    Hosts.skipIfUnavailable(context, { routers: true })
+    return Effect.gen(function* () {
       const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))
       const cloud = yield* startCloud(
         hosts.slice(0, 3).map((host, at) => [`10.0.0.${at + 1}:7400`, on(host)])
@@ -54,6 +55,7 @@ it.live.skipIf(Hosts.noRouters !== undefined)(
         const cast = { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] } as const
         assert.strictEqual(yield* story(cloud, cast, quiet), path)
       }
-    }).pipe(Effect.provide(NodeServices.layer)),
+    }).pipe(Effect.provide(NodeServices.layer))
+  },
   120_000
 )

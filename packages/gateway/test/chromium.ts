@@ -3,6 +3,7 @@ import type { TestContext } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
+import { skipOrFail } from "../../node/test/missingProgram.ts"
 
 export type { Page } from "playwright-core"
 
@@ -14,8 +15,13 @@ const executablePath =
     .find((file) => existsSync(file))
 
 /** Call it first in a test, outside its effect. */
-export const skipIfMissing = ({ skip }: TestContext) =>
-  skip(executablePath === undefined, "needs Chromium: apt-get install chromium, or set CHROMIUM")
+export const skipIfMissing = (context: TestContext) =>
+  skipOrFail(
+    context,
+    executablePath === undefined
+      ? "needs Chromium: apt-get install chromium, or set CHROMIUM"
+      : undefined
+  )
 
 /** The browser reaches only this machine. */
 const args = [

@@ -11,12 +11,13 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import { skipOrFail } from "../../node/test/missingProgram.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 import * as NatsCluster from "./NatsCluster.ts"
 
 type Single = JetStreamOptions & { readonly servers: string }
 
-/** A test with a server of its own. It is skipped if none is installed. */
+/** A test with a server of its own. Outside CI, it is skipped if none is installed. */
 export const withServer = (
   name: string,
   test: (
@@ -26,7 +27,7 @@ export const withServer = (
 ) => {
   // Inside an Effect, the exception that `skip` throws would be logged as an error.
   if (NatsCluster.installed === undefined)
-    return it(name, ({ skip }) => skip(NatsCluster.notInstalled))
+    return it(name, (context) => skipOrFail(context, NatsCluster.notInstalled))
   it.live(name, () =>
     NatsCluster.startSingle(settings).pipe(
       Effect.flatMap((servers) => Effect.gen(() => test({ servers, replicas: 1 }))),

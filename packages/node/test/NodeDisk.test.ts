@@ -185,9 +185,8 @@ it.live("[WA10] disk errors give a reason and a fix", () =>
   })
 )
 
-it.live("[WA13] reports a full device", () =>
+it.live.runIf(fs.existsSync("/dev/full"))("[WA13] reports a full device", () =>
   Effect.gen(function* () {
-    if (!fs.existsSync("/dev/full")) return
     const { disk } = yield* machine
     const refused = yield* Effect.flip(
       Effect.scoped(

@@ -1,5 +1,5 @@
 /** Runs the steps of docs/deploying.md, with one network namespace per machine. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, beforeEach, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
@@ -102,58 +102,57 @@ const prepare = (folder: string, { DISTRI_KEY = "" }: Variables) => {
   fs.writeFileSync(key, secret, { mode: 0o600 })
 }
 
-describe.skipIf(Hosts.unavailable !== undefined)(
-  `docs/deploying.md ${Hosts.unavailable ?? ""}`,
-  () => {
-    it.live.each([
-      ["three machines", threeMachines],
-      ["systemd @long", systemd],
-      ["Docker Compose @long", compose],
-      ["Kubernetes @long", kubernetes]
-    ] as const)("its settings make a cloud: %s", ([, settings]) =>
-      Effect.gen(function* () {
-        const { names, nodes } = settings()
-        const root = fs.mkdtempSync(path.join(tmpdir(), "distri-deploying-"))
-        yield* Effect.addFinalizer(() =>
-          Effect.sync(() => fs.rmSync(root, { recursive: true, force: true }))
-        )
-        const network = yield* Hosts.make(["10.0.0.4", ...nodes.map(([address]) => address)])
-        const [client, ...machines] = network.hosts
-        if (names !== undefined) network.name(names)
-        const started = nodes.map(([address, variables], at) => {
-          const cwd = path.join(root, address)
-          const env = placed(variables, cwd)
-          prepare(cwd, env)
-          return machines[at]!.node(["node.mjs"], { cwd, env })
-        })
+describe("docs/deploying.md", () => {
+  beforeEach((context) => Hosts.skipIfUnavailable(context))
 
-        const cwd = path.join(root, "client")
-        prepare(cwd, { DISTRI_KEY: "cloud.key" })
-        const { DISTRI_NODES = "" } = nodes[0]![1]
-        const run = (args: ReadonlyArray<string>, DISTRI_KEY: string) =>
-          Effect.promise(() => client!.node(args, { cwd, env: { DISTRI_KEY, DISTRI_NODES } }).ended)
-        const cloudKey = (yield* KeyFile.read(secret, "the test")) as KeyFile.CloudKey
-        const key = yield* KeyFile.makeClient("web", cloudKey)
-        fs.writeFileSync(path.join(cwd, "web.key"), key, { mode: 0o600 })
-        const called = yield* Effect.raceFirst(
-          run(["client.mjs"], "web.key"),
-          Effect.promise(() => Promise.race(started.map(({ ended }) => ended)))
-        )
-        assert.deepStrictEqual(called, { status: 0, stdout: '"HELLO"\n', stderr: "" })
-
-        // A write needs a majority of them, and a place for it on each disk.
-        const refused = yield* run([distri, "refuse", "client/other"], "cloud.key")
-        assert.strictEqual(refused.stderr, "")
-        for (const [address, variables] of nodes) {
-          const folder = placed(variables, path.join(root, address))["DISTRI_DATA"]!
-          assert.isNotEmpty(fs.readdirSync(path.resolve(root, address, folder)))
-        }
-        for (const { process } of started) process.kill()
-        for (const { ended } of started) {
-          const { status, stderr } = yield* Effect.promise(() => ended)
-          assert.deepStrictEqual({ status, stderr }, { status: 0, stderr: "" })
-        }
+  it.live.each([
+    ["three machines", threeMachines],
+    ["systemd @long", systemd],
+    ["Docker Compose @long", compose],
+    ["Kubernetes @long", kubernetes]
+  ] as const)("its settings make a cloud: %s", ([, settings]) =>
+    Effect.gen(function* () {
+      const { names, nodes } = settings()
+      const root = fs.mkdtempSync(path.join(tmpdir(), "distri-deploying-"))
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => fs.rmSync(root, { recursive: true, force: true }))
+      )
+      const network = yield* Hosts.make(["10.0.0.4", ...nodes.map(([address]) => address)])
+      const [client, ...machines] = network.hosts
+      if (names !== undefined) network.name(names)
+      const started = nodes.map(([address, variables], at) => {
+        const cwd = path.join(root, address)
+        const env = placed(variables, cwd)
+        prepare(cwd, env)
+        return machines[at]!.node(["node.mjs"], { cwd, env })
       })
-    )
-  }
-)
+
+      const cwd = path.join(root, "client")
+      prepare(cwd, { DISTRI_KEY: "cloud.key" })
+      const { DISTRI_NODES = "" } = nodes[0]![1]
+      const run = (args: ReadonlyArray<string>, DISTRI_KEY: string) =>
+        Effect.promise(() => client!.node(args, { cwd, env: { DISTRI_KEY, DISTRI_NODES } }).ended)
+      const cloudKey = (yield* KeyFile.read(secret, "the test")) as KeyFile.CloudKey
+      const key = yield* KeyFile.makeClient("web", cloudKey)
+      fs.writeFileSync(path.join(cwd, "web.key"), key, { mode: 0o600 })
+      const called = yield* Effect.raceFirst(
+        run(["client.mjs"], "web.key"),
+        Effect.promise(() => Promise.race(started.map(({ ended }) => ended)))
+      )
+      assert.deepStrictEqual(called, { status: 0, stdout: '"HELLO"\n', stderr: "" })
+
+      // A write needs a majority of them, and a place for it on each disk.
+      const refused = yield* run([distri, "refuse", "client/other"], "cloud.key")
+      assert.strictEqual(refused.stderr, "")
+      for (const [address, variables] of nodes) {
+        const folder = placed(variables, path.join(root, address))["DISTRI_DATA"]!
+        assert.isNotEmpty(fs.readdirSync(path.resolve(root, address, folder)))
+      }
+      for (const { process } of started) process.kill()
+      for (const { ended } of started) {
+        const { status, stderr } = yield* Effect.promise(() => ended)
+        assert.deepStrictEqual({ status, stderr }, { status: 0, stderr: "" })
+      }
+    })
+  )
+})

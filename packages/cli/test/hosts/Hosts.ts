@@ -3,12 +3,14 @@
  *
  * They need root and `ip` of iproute2. Nothing of them touches the network of this machine.
  */
+import type { TestContext } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import * as fs from "node:fs"
 import { text } from "node:stream/consumers"
+import { skipOrFail } from "../../../node/test/missingProgram.ts"
 
 const ip = (...args: ReadonlyArray<string>) => execFileSync("ip", args, { stdio: "pipe" })
 
@@ -45,6 +47,22 @@ export const unavailable = whyNot(
 
 /** The same for routers, which also need `nft` of nftables. */
 export const noRouters = unavailable ?? whyNot("routers", "nft", masquerade)
+
+const missing = (program: string, debianPackage: string) =>
+  spawnSync(program, ["-V"]).error && `needs ${program}: apt-get install ${debianPackage}`
+
+/**
+ * Call it first in a test, outside its effect. If the machine forbids network namespaces, the test is skipped
+ * in CI too, because installing a program would not help.
+ */
+export const skipIfUnavailable = (context: TestContext, { routers = false } = {}) => {
+  if (process.platform === "linux") {
+    skipOrFail(context, missing("ip", "iproute2"))
+    if (routers) skipOrFail(context, missing("nft", "nftables"))
+  }
+  const refusal = routers ? noRouters : unavailable
+  context.skip(refusal !== undefined, refusal)
+}
 
 export interface Ended {
   readonly status: number | null

@@ -2,15 +2,16 @@ import { it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
+import { skipOrFail } from "../../../node/test/missingProgram.ts"
 import * as NatsCluster from "../NatsCluster.ts"
 
-/** A test with three servers of its own. It is skipped if none is installed. */
+/** A test with three servers of its own. Outside CI, it is skipped if none is installed. */
 export const withCluster = (
   name: string,
   test: (nats: NatsCluster.NatsCluster) => Effect.fn.Return<void, unknown, Scope.Scope>
 ) =>
-  it.live(name, ({ skip }) => {
-    skip(NatsCluster.installed === undefined, NatsCluster.notInstalled)
+  it.live(name, (context) => {
+    if (NatsCluster.installed === undefined) skipOrFail(context, NatsCluster.notInstalled)
     return Effect.flatMap(NatsCluster.tempFolder, NatsCluster.start).pipe(
       Effect.flatMap(Effect.fnUntraced(test)),
       Effect.scoped,
