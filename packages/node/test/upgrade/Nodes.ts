@@ -78,7 +78,15 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       return
     }
     const to = life()
-    if (to !== undefined) to.stats = heard.stats
+    if (to !== undefined) {
+      to.stats = heard.stats
+      if (heard.stats.release !== to.release.version)
+        tally.failed(
+          reporter,
+          "release",
+          `reports ${heard.stats.release}, not ${to.release.version}`
+        )
+    }
     compare(reporter, heard.stats)
   }
 
@@ -175,6 +183,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     names,
     start,
     stop,
+    /** The version of Distri that each node reports. */
+    versions: () => names.map((name) => lives.get(name)?.stats?.release).join(", "),
     whole: until("all nodes are ready, and as many vote as should", isWhole),
     /** Waits until all nodes have the same documents. Writes must be paused. */
     same: Effect.delay(

@@ -17,10 +17,19 @@ describe("the packages of an earlier release", () => {
     Effect.gen(function* () {
       const made = yield* folder
       assert.include(yield* refusal(path.join(made, "none")), "there is no folder")
-      const file = path.join(made, "distri-core-0.1.0.tgz")
+      const file = path.join(made, "README.md")
       fs.writeFileSync(file, "")
-      assert.include(yield* refusal(file), "is a file, not a folder")
+      assert.include(yield* refusal(file), "is neither a folder nor a .tgz file")
+      fs.writeFileSync(path.join(made, "distri-core-0.1.0.tgz"), "")
       assert.include(yield* refusal(made), "holds no distri-node-*.tgz")
+    })
+  )
+
+  it.effect("can be one tarball", () =>
+    Effect.gen(function* () {
+      const tarball = path.join(yield* folder, "distri-0.1.0.tgz")
+      fs.writeFileSync(tarball, "")
+      assert.deepStrictEqual(yield* Release.packagesIn(tarball), [tarball])
     })
   )
 

@@ -1,4 +1,5 @@
 /** A release whose nodes and clients can be run: this checkout, or one that is installed from its packages. */
+import * as Handshake from "@distri/core/rpc/Handshake"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as childProcess from "node:child_process"
@@ -12,8 +13,9 @@ export interface Release {
   readonly side: "old" | "new"
   /** The folder of `node.ts` and `client.ts`, where their imports find the packages of this release. */
   readonly programs: string
-  /** As in `0.1.0 with Effect 4.1.0`. */
+  /** The version of Distri, which its nodes must report. */
   readonly version: string
+  readonly effectVersion: string
 }
 
 /** The release cannot be run. The message says what to do. */
@@ -33,27 +35,35 @@ export const environment = (folder: string) => ({
 const programs = fileURLToPath(new URL("program", import.meta.url))
 
 /** The version of the package that a program in `folder` finds under this name. */
-const versionOf = (folder: string, name: string): string => {
+const versionOf = (folder: string, name: string): string | undefined => {
   const places = createRequire(path.join(folder, "node.ts")).resolve.paths(name) ?? []
   const found = places.map((place) => path.join(place, name, "package.json")).find(fs.existsSync)
-  return found === undefined ? "unknown" : JSON.parse(fs.readFileSync(found, "utf8")).version
+  return found === undefined ? undefined : JSON.parse(fs.readFileSync(found, "utf8")).version
 }
 
-const make = (side: Release["side"], folder: string): Release => ({
+const make = (side: Release["side"], folder: string, version: string): Release => ({
   side,
   programs: folder,
-  version: `${versionOf(folder, "@distri/core")} with Effect ${versionOf(folder, "effect")}`
+  version,
+  effectVersion: versionOf(folder, "effect") ?? "unknown"
 })
 
-export const checkout: Release = make("new", programs)
+export const checkout: Release = make("new", programs, Handshake.release)
 
 const refuse = (problem: string) => Effect.fail(new NoRelease({ problem }))
 
-/** The packages in `folder`; fails before anything is installed if there are none. */
+/**
+ * The packages in `folder`; fails before anything is installed if there are none. `folder` may also be the
+ * tarball of the single package `distri`.
+ */
 export const packagesIn = (folder: string): Effect.Effect<ReadonlyArray<string>, NoRelease> =>
   Effect.suspend(() => {
-    if (!fs.existsSync(folder)) return refuse(`there is no folder ${folder}`)
-    if (!fs.statSync(folder).isDirectory()) return refuse(`${folder} is a file, not a folder`)
+    if (!fs.existsSync(folder)) return refuse(`there is no folder or tarball ${folder}`)
+    if (!fs.statSync(folder).isDirectory()) {
+      return folder.endsWith(".tgz")
+        ? Effect.succeed([path.resolve(folder)])
+        : refuse(`${folder} is neither a folder nor a .tgz file`)
+    }
     const files = fs
       .readdirSync(folder)
       .filter((file) => file.endsWith(".tgz"))
@@ -83,8 +93,24 @@ export const install = Effect.fnUntraced(function* (
   // Node.js strips types outside of node_modules only.
   const copied = path.join(folder, "program")
   fs.cpSync(programs, copied, { recursive: true })
-  return make("old", copied)
+  const single = versionOf(copied, "distri")
+  if (single !== undefined) importFromSinglePackage(copied)
+  const version = single ?? versionOf(copied, "@distri/core")
+  if (version === undefined)
+    return yield* refuse(`${packages.join(", ")} is not a release of Distri`)
+  return make("old", copied, version)
 })
+
+const importFromSinglePackage = (folder: string) => {
+  for (const name of fs.readdirSync(folder)) {
+    const file = path.join(folder, name)
+    const code = fs.readFileSync(file, "utf8")
+    fs.writeFileSync(
+      file,
+      code.replaceAll('"@distri/core"', '"distri"').replaceAll('"@distri/', '"distri/')
+    )
+  }
+}
 
 const npmMaxMs = 180_000
 

@@ -19,7 +19,7 @@ import * as Report from "./Report.ts"
 import { Tally } from "./Tally.ts"
 
 export interface Options {
-  /** The folder with the packages of the earlier release. Undefined: there is none. */
+  /** The tarball of the earlier release, or the folder with its packages. Undefined: there is none. */
   readonly packages: string | undefined
   readonly nodes: number
   /** How often all of it is done. */
@@ -34,6 +34,8 @@ export interface Options {
   readonly onlyUp: boolean
   /** The new client also writes in language 2, which the earlier release lacks. Needs `onlyUp`. */
   readonly usesLanguage2?: boolean
+  /** Fails unless there is an earlier release, and its version differs from that of this checkout. */
+  readonly needsDistinctVersions: boolean
   /** Goes on after a failure. */
   readonly goesOn: boolean
   /** Keeps the folder with the logs and the data of the nodes. */
@@ -45,6 +47,9 @@ export interface Options {
 const afterFailure = "3 seconds"
 
 const since = (ms: number) => `${((performance.now() - ms) / 1000).toFixed(1)} s`
+
+const describe = ({ effectVersion, version }: Release.Release) =>
+  `${version} with Effect ${effectVersion}`
 
 export const run = Effect.fnUntraced(function* (options: Options) {
   const { goesOn, keeps } = options
@@ -59,9 +64,13 @@ export const run = Effect.fnUntraced(function* (options: Options) {
   const later = Release.checkout
   let earlier: Release.Release | undefined
   if (packages.length > 0) {
-    say(`install ${packages.length} packages of ${options.packages}`)
+    say(`install ${options.packages}`)
     earlier = yield* Release.install(packages, path.join(folder, "old"))
-    say(`old: ${earlier.version}; new: this checkout, ${later.version}`)
+    say(`old: ${describe(earlier)}; new: this checkout, ${describe(later)}`)
+  }
+  if (options.needsDistinctVersions && (earlier ?? later).version === later.version) {
+    const problem = `all nodes would report ${later.version}, so nothing shows that old ones run beside new ones`
+    return yield* new Release.NoRelease({ problem })
   }
 
   const hasFailed = yield* Deferred.make<void>()
@@ -142,7 +151,10 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
     const whole = since(beganMs)
     yield* load
     yield* tryNewWrites(nodes.names.indexOf(name) + 1)
-    done(`it stopped after ${stopped}, the cloud is whole after ${whole}`, before)
+    done(
+      `it stopped after ${stopped}, the cloud is whole after ${whole}, the nodes run ${nodes.versions()}`,
+      before
+    )
   })
   const check = Effect.fnUntraced(function* ({ side }: Release.Release) {
     const { before } = begin(`check the ${side} nodes`)

@@ -10,8 +10,8 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
 
   pnpm check-upgrade [DIR] [options]
 
-  DIR          the packages of the earlier release, as .tgz files; npm installs them in a temporary folder.
-               Default: none, and each node is restarted with this checkout
+  DIR          the earlier release: its tarball of "distri", or a folder with its packages as .tgz files. npm
+               installs it in a temporary folder. Default: none, and each node is restarted with this checkout
   --nodes N    how many nodes there are (3)
   --rounds N   how often all of it is done (1)
   --data       nodes keep their data on disk; default: in memory
@@ -20,6 +20,7 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
   --only-up    ends once all nodes run this checkout
   --language2  also tries the operators that DIR lacks: they must name the older nodes, and work once none is
                left. Implies --only-up
+  --distinct   refuses to run unless DIR and this checkout have different versions
   --go-on      goes on after a failure; default: the run ends 3 s later
   --keep       keeps the temporary folder, with the logs and the data of the nodes
   --help
@@ -30,9 +31,9 @@ address and with the same data, by this checkout ("new"), and then in the same w
 ("old").
 
 Judged: every call gets the right answer; no acknowledged write is lost, and none takes effect twice; a watch
-sees each write; all nodes have the same state. A call that names one node may be refused while that node is
-being replaced. The status is 0 when all of it held, 1 when not, and 2 when the options are wrong. Everything
-is ended on Ctrl-C.
+sees each write; all nodes have the same state, and each reports the version of its release. A call that names
+one node may be refused while that node is being replaced. The status is 0 when all of it held, 1 when not, and
+2 when the options are wrong. Everything is ended on Ctrl-C.
 `
 
 const { positionals, values } = parsed({
@@ -45,6 +46,7 @@ const { positionals, values } = parsed({
     timeout: { type: "string", default: "60" },
     "only-up": { type: "boolean", default: false },
     language2: { type: "boolean", default: false },
+    distinct: { type: "boolean", default: false },
     "go-on": { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
     help: { type: "boolean", default: false }
@@ -56,7 +58,7 @@ if (values.help) {
   process.exit(0)
 }
 const [packages, ...more] = positionals
-if (more.length > 0) complain(`one folder is enough, not ${positionals.join(" and ")}`)
+if (more.length > 0) complain(`one release is enough, not ${positionals.join(" and ")}`)
 
 let status = 1
 const program = Upgrade.run({
@@ -68,6 +70,7 @@ const program = Upgrade.run({
   hasData: values.data,
   onlyUp: values["only-up"] || values.language2,
   usesLanguage2: values.language2,
+  needsDistinctVersions: values.distinct,
   goesOn: values["go-on"],
   keeps: values.keep,
   say: (line) => void process.stdout.write(`${line}\n`)
