@@ -4,13 +4,13 @@
  *   node scripts/release/checkReleases.ts TARBALL
  *
  * Installs the tarball in a temporary folder with npm. There it runs the programs, imports the promised names,
- * checks the types, and opens the archives. The archive `jetstream` needs nats-server on the PATH. Without it,
- * that archive is left out, or fails if `CI` is set. The exit status is 0 if everything passed.
+ * checks the types, and opens the archives. The archive `jetstream` needs nats-server. Without it, that archive
+ * is left out, or fails if `CI` is set. The exit status is 0 if everything passed.
  */
 import { execFile, execFileSync } from "node:child_process"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
-import { join, resolve } from "node:path"
+import { homedir, tmpdir } from "node:os"
+import { delimiter, join, resolve } from "node:path"
 import { promisify } from "node:util"
 import { answerHelp } from "../help.ts"
 
@@ -37,15 +37,21 @@ const dependencies = [
 ]
 fs.cpSync(join(import.meta.dirname, "../../releases/2026-12-26"), folder, { recursive: true })
 fs.writeFileSync(join(folder, "package.json"), '{ "private": true, "type": "module" }')
-execFileSync("npm", ["install", "--no-fund", "--no-audit", resolve(tarball), ...dependencies], {
-  cwd: folder,
-  stdio: "inherit"
-})
+execFileSync(
+  "npm",
+  ["install", "--no-fund", "--no-audit", "--prefer-offline", resolve(tarball), ...dependencies],
+  {
+    cwd: folder,
+    stdio: "inherit"
+  }
+)
 
 /** Nodes and simulations would read these variables as their settings. */
 const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name))),
+  // `go install` puts nats-server there.
+  PATH: [process.env["PATH"], join(homedir(), "go/bin")].join(delimiter),
   NODE_COMPILE_CACHE: join(folder, "compiled")
 }
 
@@ -61,7 +67,7 @@ checks.set("format/open.ts", async () => {
   const line = await lastLine("format/open.ts")
   if (!process.env["CI"] || line.includes(" jetstream")) return line
   throw new Error(
-    "CI is set, so the archive jetstream must open. It needs nats-server on the PATH: go install github.com/nats-io/nats-server/v2@v2.14.3"
+    "CI is set, so the archive jetstream must open. It needs nats-server: go install github.com/nats-io/nats-server/v2@v2.14.3"
   )
 })
 for (const file of fs.globSync(["api/[0-9]*.ts", "api/names.ts"], { cwd: folder }))
