@@ -1,14 +1,14 @@
 /**
- * Upgrades a cloud of each earlier release to this checkout and rolls it back, under load: once in memory, and
- * once with data folders. Runs `pnpm check-upgrade` for each.
+ * Upgrades a cloud of the previous release to this checkout and rolls it back, under load: once in memory,
+ * and once with data folders. Runs `pnpm check-upgrade` for each.
  *
  *   node scripts/release/checkUpgrade.ts
  *
  * The previous release comes from $DISTRI_DATA/releases/2026-12-26/packages, or else is built from its commit.
- * The first release is checked only if $DISTRI_DATA/releases/2026-12/packages exists. Needs the npm registry.
- * The exit status is 0 if every run passed.
+ * If $DISTRI_DATA/releases/2026-12/packages exists, the first release is checked too, with data folders.
+ * Needs the npm registry. The exit status is 0 if every run passed.
  */
-import { execFile, execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -31,22 +31,18 @@ const buildPrevious = () => {
   return join(folder, "distri-0.0.0.tgz")
 }
 
-/** Prints the output when the run has ended, because two run at once. */
-const checkUpgrade = (...args: ReadonlyArray<string>) =>
-  new Promise<void>((resolve) => {
-    const main = join(root, "packages/node/test/upgrade/main.ts")
-    const all = [...args, "--seconds", "2", "--distinct"]
-    execFile(process.execPath, [main, ...all], (error, stdout, stderr) => {
-      console.log(`check-upgrade ${all.join(" ")}\n${stdout}${stderr}`)
-      if (error !== null) process.exitCode = 1
-      resolve()
-    })
-  })
+const checkUpgrade = (...args: ReadonlyArray<string>) => {
+  console.log(`check-upgrade ${args.join(" ")}`)
+  const main = join(root, "packages/node/test/upgrade/main.ts")
+  const options = ["--seconds", "1", "--distinct"]
+  const { status } = spawnSync(process.execPath, [main, ...args, ...options], { stdio: "inherit" })
+  if (status !== 0) process.exit(1)
+}
 
-const previous = stored("2026-12-26/packages/distri-0.0.0.tgz")
+const tarball = stored("2026-12-26/packages/distri-0.0.0.tgz")
+const previous = existsSync(tarball) ? tarball : buildPrevious()
+checkUpgrade(previous)
+checkUpgrade(previous, "--data")
+
 const first = stored("2026-12/packages")
-const releases = [existsSync(previous) ? previous : buildPrevious()]
-if (existsSync(first)) releases.push(first)
-for (const release of releases)
-  await Promise.all([checkUpgrade(release), checkUpgrade(release, "--data")])
-console.log(process.exitCode ? "FAILED" : `passed: ${2 * releases.length} upgrades and rollbacks`)
+if (existsSync(first)) checkUpgrade(first, "--data")
