@@ -55,11 +55,18 @@ const env = {
   NODE_COMPILE_CACHE: join(folder, "compiled")
 }
 
+const timeoutMs = 300_000
+
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
 const lastLine = (...args: ReadonlyArray<string>) =>
-  promisify(execFile)(process.execPath, args, { cwd: folder, env, timeout: 300_000 }).then(
+  promisify(execFile)(process.execPath, args, { cwd: folder, env, timeout: timeoutMs }).then(
     ({ stdout }) => stdout.trimEnd().split("\n").at(-1)!,
-    ({ message, stdout }) => Promise.reject(new Error(`${message}${stdout}`))
+    ({ killed, message, stdout }) =>
+      Promise.reject(
+        new Error(
+          killed ? `it did not end within ${timeoutMs / 1000} s\n${stdout}` : `${message}${stdout}`
+        )
+      )
   )
 
 const checks = new Map<string, () => Promise<string>>()
