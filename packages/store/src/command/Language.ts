@@ -1,70 +1,44 @@
 /**
- * Says which version of the command language an operation needs.
+ * Says which version of the command language an operation needs, according to `languageTable.ts`.
  *
  * A node stops at a command that it does not understand (ST13). So each command carries the lowest version
  * that can express it, and a version may be used only after `SetLanguage` has enabled it.
+ *
+ * To add an operation, field, operator or kind of index, implement it and list it in a new row of the table.
+ * `latest`, the services that carry the new version, and the nodes' reports follow from the rows. On release,
+ * pin the row in `Language.test.ts`.
+ *
+ * **Gotchas**
+ *
+ * The table knows only names. A new meaning, limit or type of value for an existing name needs a new name.
  */
-import { searchesText } from "../filter/Filter.ts"
-import * as TextIndex from "../text/TextIndex.ts"
-import type { IndexSchema, Operation } from "./Command.ts"
+import { isObject } from "../value/Compare.ts"
+import type { Operation } from "./Command.ts"
+import { type KeywordKind, rows } from "./languageTable.ts"
+import { depthMax } from "./Limits.ts"
 
 /** The highest version that this release supports. @category configuration */
-export const latest = 2
+export const latest: number = rows.length
 
-/** The operations of version 1, with their fields. This describes stored commands: never change it. */
-const version1: Partial<Record<Operation["_tag"], ReadonlyArray<string>>> = {
-  CreateCollection: ["collection", "indexes", "expires", "documentsMax", "bytesMax"],
-  DeleteCollection: ["collection"],
-  CreateIndex: ["collection", "index"],
-  DeleteIndex: ["collection", "index"],
-  AddDocument: ["collection", "document", "newId"],
-  UpdateDocument: ["collection", "id", "replace", "set", "unset", "inc", "upsert", "ifRev"],
-  DeleteDocument: ["collection", "id", "ifRev"],
-  DeleteDocuments: ["collection", "filter", "limit"],
-  Batch: ["operations"],
-  OpenSession: ["session", "owner"],
-  ExpireSessions: ["sessionsBefore", "keysBefore"],
-  ExpireDocuments: [],
-  SetLanguage: ["language"]
+/**
+ * The lowest version that can express the operation. Ignores names that no version has: validation and
+ * `CommandCodec.decode` refuse those.
+ *
+ * @category getters
+ */
+export const of = (operation: Operation): number => {
+  let language = 1
+  while (language < latest && newFeatureOf(operation, language) !== undefined) language += 1
+  return language
 }
 
-/** The lowest version that can express the operation. @category getters */
-export const of = (operation: Operation): number => (newFeatureOf(operation) === undefined ? 1 : 2)
+/** Names a feature of the operation that came after `language`, such as `push`. @category getters */
+export const newFeatureOf = (operation: Operation, language = 1): string | undefined =>
+  findInOperation(operation, language, "features")
 
-/** Names a feature of the operation that version 1 lacks, such as `push`. @category getters */
-export const newFeatureOf = (operation: Operation): string | undefined =>
-  newFieldOf(operation) ?? (usesTextSearch(operation) ? "text search" : undefined)
-
-/** Text search adds no field, so version 1 decodes the operation, but refuses it as invalid (QA9). */
-const usesTextSearch = (operation: Operation): boolean => {
-  switch (operation._tag) {
-    case "DeleteDocuments":
-      return searchesText(operation.filter)
-    case "CreateIndex":
-      return isTextIndex(operation.index)
-    case "CreateCollection":
-      return operation.indexes?.some(isTextIndex) === true
-    case "Batch":
-      return operation.operations.some(usesTextSearch)
-    default:
-      return false
-  }
-}
-
-const isTextIndex = ({ keys }: typeof IndexSchema.Type) =>
-  keys.some((path) => TextIndex.kindOf(path) !== undefined)
-
-/** Names the tag or field of the operation that version 1 cannot decode, if any. @category getters */
-export const newFieldOf = (operation: Operation): string | undefined => {
-  const fields = version1[operation._tag]
-  if (fields === undefined) return operation._tag
-  // The cast of `name` only lets the compiler index the union.
-  for (const name in operation)
-    if (name !== "_tag" && !fields.includes(name) && operation[name as "_tag"] !== undefined)
-      return name
-  if (operation._tag !== "Batch") return undefined
-  return operation.operations.map(newFieldOf).find((field) => field !== undefined)
-}
+/** Names a tag or field of the operation that `language` cannot decode, if any. @category getters */
+export const newFieldOf = (operation: Operation, language = 1): string | undefined =>
+  findInOperation(operation, language, "fields")
 
 /**
  * Removes `constraints` and `previewed`, by which a typed collection enforces its schema. A typed write that
@@ -76,4 +50,122 @@ export const withoutSchemaChecks = <O extends Operation>(operation: O): O => {
   const { constraints: _, previewed: __, ...rest } = operation as Record<string, unknown>
   if (operation._tag === "Batch") rest["operations"] = operation.operations.map(withoutSchemaChecks)
   return rest as O
+}
+
+/** A name in the table: the version that added it, and the names that may appear in its value. */
+interface Entry {
+  readonly since: number
+  readonly inside: Map<string, Entry>
+  /** The keywords that its value may have. Undefined for plain data. */
+  readonly keywords: KeywordKind | undefined
+}
+
+/** These hold most of the bytes of most writes, and never a keyword, so they are not searched. */
+const plainFields = new Set(["document", "replace", "set", "unset", "inc"])
+
+const keywordKindOf = (field: string): KeywordKind | undefined => {
+  if (plainFields.has(field)) return undefined
+  if (field === "keys") return "index"
+  return field === "push" || field === "addToSet" ? field : "filter"
+}
+
+const operations = new Map<string, Entry>()
+/** The version that added each keyword, by `kind keyword`. */
+const keywordsSince = new Map<string, number>()
+
+for (const [at, { fields = {}, keywords = {} }] of rows.entries()) {
+  const since = at + 1
+  const add = (entries: Map<string, Entry>, name: string) => {
+    if (!entries.has(name))
+      entries.set(name, { since, inside: new Map(), keywords: keywordKindOf(name) })
+    return entries.get(name)!.inside
+  }
+  for (const [place, names] of Object.entries(fields)) {
+    const entries = place.split(".").reduce(add, operations)
+    for (const name of names) add(entries, name)
+  }
+  for (const [kind, names] of Object.entries(keywords))
+    for (const name of names) keywordsSince.set(`${kind} ${name}`, since)
+}
+
+/** `features`: the fields and keywords in the table. `fields`: all fields, even unlisted, but no keywords. */
+type Search = "features" | "fields"
+
+// The functions below return the first name that came after `language`. Their input may be malformed.
+
+const findInOperation = (operation: Operation, language: number, search: Search) => {
+  const entry = operations.get(operation._tag)
+  if (entry === undefined) return search === "fields" ? operation._tag : undefined
+  return entry.since > language ? operation._tag : findInFields(operation, entry, language, search)
+}
+
+const findInFields = (
+  fields: Readonly<Record<string, unknown>>,
+  { inside }: Entry,
+  language: number,
+  search: Search
+): string | undefined => {
+  for (const name in fields) {
+    const value = fields[name]
+    if (name === "_tag" || value === undefined) continue
+    const entry = inside.get(name)
+    if (entry === undefined) {
+      if (search === "fields") return name
+    } else if (entry.since > language) return name
+    else if (entry.inside.size > 0) {
+      const found = findInValue(value, entry, language, search)
+      if (found !== undefined) return found
+    } else if (typeof value === "object" && entry.keywords !== undefined && search === "features") {
+      const found = findKeyword(value, entry.keywords, language, 0)
+      if (found !== undefined) return found
+    }
+  }
+  return undefined
+}
+
+const findInValue = (
+  value: unknown,
+  entry: Entry,
+  language: number,
+  search: Search
+): string | undefined => {
+  if (Array.isArray(value))
+    return findMap(value, (item) => findInValue(item, entry, language, search))
+  if (isObject(value) && value["_tag"] === undefined)
+    return findInFields(value, entry, language, search)
+  const tagOrLiteral = String(isObject(value) ? value["_tag"] : value)
+  if ((entry.inside.get(tagOrLiteral)?.since ?? 1) > language) return tagOrLiteral
+  return isObject(value) ? findInOperation(value as Operation, language, search) : undefined
+}
+
+const findKeyword = (
+  value: unknown,
+  kind: KeywordKind,
+  language: number,
+  depth: number
+): string | undefined => {
+  const ifNewer = (name: string) =>
+    (keywordsSince.get(`${kind} ${name}`) ?? 1) > language ? name : undefined
+  if (typeof value === "string") {
+    if (kind === "index") return ifNewer(value.slice(value.lastIndexOf(".") + 1))
+    return kind === "$type" ? ifNewer(value) : undefined
+  }
+  if (depth >= depthMax) return undefined
+  if (Array.isArray(value))
+    return findMap(value, (item) => findKeyword(item, kind, language, depth + 1))
+  if (!isObject(value)) return undefined
+  return findMap(
+    Object.keys(value),
+    (name) =>
+      (name.startsWith("$") ? ifNewer(name) : undefined) ??
+      findKeyword(value[name], name === "$type" ? name : kind, language, depth + 1)
+  )
+}
+
+const findMap = <A>(items: ReadonlyArray<A>, find: (item: A) => string | undefined) => {
+  for (const item of items) {
+    const found = find(item)
+    if (found !== undefined) return found
+  }
+  return undefined
 }
