@@ -22,20 +22,16 @@ import {
   FilterSchema,
   UserOperation
 } from "@distri/store/command/Command"
+import * as Language from "@distri/store/command/Language"
 import { Found, Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
 import { DescribeError, WriteError } from "./DatabaseError.ts"
-import {
-  DatabaseServicesV2,
-  ExecuteAllV2,
-  ExecuteV2,
-  makeHandlersV2
-} from "./DatabaseServicesV2.ts"
+import { DatabaseServicesV2, makeHandlersV2, servicesByLanguage } from "./DatabaseServicesV2.ts"
 import { Description } from "./Documents.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
-import { requiresLatest } from "./internal/language.ts"
+import { checkLanguage, requiredLanguage } from "./internal/language.ts"
 import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
 import { packed } from "./Packed.ts"
 import type { Principal } from "../rpc/Access.ts"
@@ -60,6 +56,10 @@ const commandsMax = 1024
 const idsMax = 1024
 
 const { _tag: _, ...createFields } = CreateCollectionCommand.fields
+/** Every release that has language 2 reads these fields. It would silently drop later ones. */
+const CreateRequest = Schema.Struct(createFields).check(
+  checkLanguage(2, (fields) => Language.of({ _tag: "CreateCollection", ...fields }))
+)
 const DocumentRequest = Schema.Struct({ collection: Schema.String, document: FieldsSchema })
 const DeleteRequest = Schema.Struct({
   collection: Schema.String,
@@ -80,7 +80,7 @@ const ModifiedReply = Schema.Struct({ modified: Schema.Natural, version: LogInde
  */
 export class CreateCollection extends Service.make("CreateCollection", {
   ...writeOptions,
-  payload: Schema.Struct(createFields),
+  payload: CreateRequest,
   success: VersionReply,
   bytes: { decode: JsonApi.decodeCreate }
 }) {}
@@ -138,13 +138,8 @@ export class OpenSession extends Service.make("OpenSession", {
   success: Schema.String
 }) {}
 
-/**
- * Rejects operations that require language 2, the latest: a node of an earlier release would silently drop
- * their new fields. Those operations use the services of `DatabaseServicesV2.ts`.
- */
-const OperationV1 = UserOperation.check(
-  Schema.makeFilter((operation) => !requiresLatest(operation) || "send this with documents.execute")
-)
+/** The operations of later languages use the services of `DatabaseServicesV2.ts`. */
+const OperationV1 = UserOperation.check(checkLanguage(1, requiredLanguage))
 
 /**
  * Executes any write of language 1, including a `Batch`. By name: data is the operation.
@@ -340,7 +335,10 @@ export class DatabaseServices extends RpcGroup.make(
 }
 
 const writeServiceNames: ReadonlySet<string> = new Set(
-  [...writeServicesV1, ExecuteV2, ExecuteAllV2].map(({ _tag }) => _tag)
+  [
+    ...writeServicesV1,
+    ...servicesByLanguage.flatMap((each) => [each.Execute, each.ExecuteAll])
+  ].map(({ _tag }) => _tag)
 )
 
 /** Whether the service of that name writes into the database, and does nothing else. */

@@ -1,9 +1,9 @@
 /**
  * Implements a client's writes and transactions as calls of the database services.
  *
- * The log's commands have a version, their language. An operation that language 1 cannot express
- * (`requiresLatest`) goes to a `V2` service, which nodes of earlier releases lack. An operation that needs
- * language 2 only for its schema checks (`canDowngrade`) goes to the older services.
+ * The log's commands have a version, their language. An operation goes to a service of the lowest language in
+ * which it can run (`requiredLanguage`), which older nodes lack. An operation that needs language 2 only for
+ * its schema checks (`canDowngrade`) goes to the services of language 1.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -19,18 +19,18 @@ import * as Language from "@distri/store/command/Language"
 import type { Written } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
 import type { WriteError } from "../../database/DatabaseError.ts"
-import { Execute, OpenSession } from "../../database/DatabaseServices.ts"
+import { Execute, ExecuteAll, OpenSession } from "../../database/DatabaseServices.ts"
 import {
   describeOutdated,
-  ExecuteAllV2,
-  ExecuteV2,
-  Preview,
+  languageOfNode,
+  previewServiceFor,
   Reserve,
-  supportsV2
+  servicesByLanguage,
+  servicesOf
 } from "../../database/DatabaseServicesV2.ts"
 import type { WriteOptions } from "../../database/Documents.ts"
-import { requiresLatest, upgradeNeeded } from "../../database/internal/language.ts"
-import type { PreviewRequest } from "../../database/internal/transaction/protocol.ts"
+import { requiredLanguage, upgradeNeeded } from "../../database/internal/language.ts"
+import { asCommit, type PreviewRequest } from "../../database/internal/transaction/protocol.ts"
 import * as Transactions from "../../database/internal/transaction/transactions.ts"
 import { refuse, withIds } from "../../database/internal/writes.ts"
 import * as WriteSession from "../../database/internal/writeSession.ts"
@@ -50,12 +50,13 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const { nodes } = yield* NodeTable
   const execute = yield* makeExecute(call, callDetailed)
 
-  /** Turns `ServiceNotFound` for a language 2 service into an error that names the nodes to upgrade. */
+  /** Turns `ServiceNotFound` for the service of a language into an error that names the nodes to upgrade. */
   const orUpgradeNeeded = <A>(operation: UserOperation, request: Effect.Effect<A, Failure>) =>
     Effect.catchTag(request, "ServiceNotFound", () => {
+      const language = Language.of(operation)
       const outdated = Array.from(SubscriptionRef.getUnsafe(nodes).values())
-        .filter(({ info, status }) => status !== "down" && !supportsV2(info))
-        .map(({ info }) => describeOutdated(info.node))
+        .filter(({ info, status }) => status !== "down" && languageOfNode(info) < language)
+        .map(({ info }) => describeOutdated(info.node, languageOfNode(info)))
       return Effect.fail(upgradeNeeded(operation, outdated))
     })
 
@@ -65,12 +66,16 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
    * gone, the preview fails with the conflict.
    */
   const preview = (request: PreviewRequest, timeout: Duration.Input) =>
-    Effect.catchTag(call(Preview, request, { timeout }), "InvalidCommand", (error) =>
-      request.snapshot === undefined || !isConflict(error)
-        ? Effect.fail(error)
-        : call(Preview, request, { timeout, node: request.snapshot.home as Address }).pipe(
-            Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(error))
-          )
+    Effect.catchTag(
+      call(previewServiceFor(request), request, { timeout }),
+      "InvalidCommand",
+      (error) =>
+        request.snapshot === undefined || !isConflict(error)
+          ? Effect.fail(error)
+          : call(previewServiceFor(request), request, {
+              timeout,
+              node: request.snapshot.home as Address
+            }).pipe(Effect.catchTag(snapshotNodeGoneErrors, () => Effect.fail(error)))
     )
 
   return yield* Transactions.make<CallError>({
@@ -78,14 +83,11 @@ export const make = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
       Language.of(operation) === 1
         ? execute(operation, options)
         : orUpgradeNeeded(operation, execute(operation, options)),
-    preview: (request, timeout) => orUpgradeNeeded(emptyTransaction, preview(request, timeout)),
+    preview: (request, timeout) => orUpgradeNeeded(asCommit(request), preview(request, timeout)),
     // A reservation is only an advisory lock, so the transaction can run without it.
     reserve: (reservation) => Effect.ignore(call(Reserve, reservation))
   })
 })
-
-/** A placeholder operation, which makes the error of `orUpgradeNeeded` speak of a transaction. */
-const emptyTransaction = { _tag: "Batch", operations: [], reads: [] } as const
 
 /**
  * Builds `Documents.execute`. A write without an idempotency key gets a sequence number in the client's write
@@ -95,8 +97,10 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
   const random = yield* SecureRandom.SecureRandom
   const session = WriteSession.make((timeout) => call(OpenSession, undefined, { timeout }))
   const { batcherFor, cappedTimeoutMs, nowMs, writeInSession } = yield* makeSender(callDetailed)
-  const writeWithoutSession = (operation: UserOperation, options: CallOptions) =>
-    call(requiresLatest(operation) ? ExecuteV2 : Execute, { operation }, options)
+  const writeWithoutSession = (operation: UserOperation, options: CallOptions) => {
+    const language = requiredLanguage(operation)
+    return call(language === 1 ? Execute : servicesOf(language).Execute, { operation }, options)
+  }
 
   /**
    * Queues the write at once. Falls back to `slowPath` if the session cannot issue a ticket without waiting,
@@ -175,9 +179,11 @@ const makeExecute = Effect.fnUntraced(function* (call: Call, callDetailed: CallD
 const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const batcher = yield* WriteBatcher.make(callDetailed)
-  const batcherV2 = yield* WriteBatcher.make(callDetailed, ExecuteAllV2)
-  const batcherFor = (operation: UserOperation) => (requiresLatest(operation) ? batcherV2 : batcher)
+  const batchers = yield* Effect.forEach(
+    [ExecuteAll, ...servicesByLanguage.map((services) => services.ExecuteAll)],
+    (service) => WriteBatcher.make(callDetailed, service)
+  )
+  const batcherFor = (operation: UserOperation) => batchers[requiredLanguage(operation) - 1]!
 
   /** `timeout`, capped by the deadline of the request that the current fiber is handling. */
   const cappedTimeoutMs = (timeout: Duration.Input, { deadlineMs }: Request) =>
@@ -208,7 +214,7 @@ const makeSender = Effect.fnUntraced(function* (callDetailed: CallDetailed) {
 
 /** Whether the operation can be downgraded from language 2 to 1, by dropping its schema checks. */
 const canDowngrade = (operation: UserOperation) =>
-  Language.of(operation) > 1 && !requiresLatest(operation)
+  Language.of(operation) > 1 && requiredLanguage(operation) === 1
 
 /** How a node of an earlier release refuses a command of language 2. */
 const isUnknownLanguage = (error: Failure) =>

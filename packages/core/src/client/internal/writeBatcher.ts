@@ -26,10 +26,10 @@ import {
 } from "./batchScheduler.ts"
 
 /**
- * The most writes per request, by service. A larger burst is split into several requests. `ExecuteAllV2`
- * (tag "distri/ExecuteAll") takes fewer writes, because its results may contain documents.
+ * The most writes per request. A larger burst is split into several requests. From language 2 on, a request
+ * takes fewer writes, because their results may contain documents.
  */
-const batchMaxByService = { ExecuteAll: 128, "distri/ExecuteAll": 32 }
+const batchMaxOf = ({ _tag }: BatchService) => (_tag === ExecuteAll._tag ? 128 : 32)
 /**
  * The most bytes per batch, since a body over 64 KiB may have to wait for the node's permission to send it (a
  * `Proceed` frame). A larger write is sent alone.
@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function* (
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const writes = new WriteQueue(
     call,
-    batchMaxByService[batchService._tag],
+    batchMaxOf(batchService),
     Effect.runForkWith(yield* Effect.context<never>()),
     (task) => dispatcher.scheduleTask(task, 0)
   )
@@ -162,7 +162,7 @@ class WriteQueue {
   }
 }
 
-/** The service name in the errors that this file creates, for both versions of the service. */
+/** The service name in the errors that this file creates, for all versions of the service. */
 const service = ExecuteAll._tag
 
 /** Splits writes into batches by count, size and timeout, keeping their order. */

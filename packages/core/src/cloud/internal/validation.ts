@@ -3,6 +3,7 @@ import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
+import * as Language from "@distri/store/command/Language"
 import { ClusterId } from "../../log/ReplicatedLog.ts"
 import { type AccessKind, isCallers, type Repeat } from "../../rpc/Access.ts"
 import * as Fingerprint from "../../rpc/codec/Fingerprint.ts"
@@ -93,7 +94,9 @@ const CheckedOptions = Schema.Struct({
   capacity: Schema.optional(Schema.NullOr(UpdateInfo.fields.capacity)),
   data: Schema.optional(Schema.NonEmptyString),
   name: Schema.optional(Schema.NullOr(NodeName)),
-  language: Schema.optional(Schema.Literals([1, 2])),
+  language: Schema.optional(
+    Schema.Literals(Array.from({ length: Language.latest }, (_, at) => at + 1))
+  ),
   databaseLimits: Schema.optional(
     Schema.Struct({
       maxBytes: OptionalLimit,

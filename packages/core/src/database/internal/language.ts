@@ -1,13 +1,15 @@
 /**
  * Keeps commands out of the log that an older node would not understand (WR10). The language is the version
- * of the commands: 1, or the latest, which is 2.
+ * of the commands.
  *
- * If every node supports the latest language, the first write that uses it enables it, by proposing the
- * command `SetLanguage`. Until then, the cloud can roll back to the earlier release.
+ * If every node supports a language, the first write that uses it enables it, by proposing the command
+ * `SetLanguage`. Until then, the cloud can roll back to an earlier release, so a write never enables a later
+ * language than it uses (WR14).
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
@@ -16,14 +18,14 @@ import { parsePath, step } from "@distri/store/filter/Path"
 import { get } from "@distri/store/query/locate"
 import type { State } from "@distri/store/state/State"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
-import { OtherNodes } from "./otherNodes.ts"
+import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
 import { type Proposal, type Propose, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
 
 /**
- * Wraps `propose` to enable the latest language before a write that uses it. If outdated nodes prevent that,
- * the wrapper downgrades the write to language 1, or refuses it if language 1 cannot express it.
+ * Wraps `propose` to enable a language before a write that uses it. If outdated nodes prevent that, the
+ * wrapper downgrades the write to language 1, or refuses it if language 1 cannot express it.
  */
 export const withLanguageGate = Effect.fnUntraced(function* (
   propose: Propose,
@@ -31,31 +33,43 @@ export const withLanguageGate = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Propose, never, ReplicatedLog> {
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
-  const isEnabled = () => replica.current().language === Language.latest
-  /** Wider than `requiresLatest`: also true if language 1 can run the command, but with fewer checks. */
-  const usesLatest = ({ language, operation }: Omit<Command, "sender">) =>
-    language > 1 || mayBeInexact(replica.current(), operation)
+  const enabled = () => replica.current().language
+  /** Unlike `requiredLanguage`, this is also 2 if language 1 can run the command, but with fewer checks. */
+  const usedBy = ({ language, operation }: Omit<Command, "sender">) =>
+    language === 1 && enabled() === 1 && mayBeInexact(replica.current(), operation) ? 2 : language
 
-  /** Tries to enable the latest language. Returns the nodes that prevent that, each with its reason. */
+  /**
+   * Enables the highest of the `used` languages that all nodes support. Returns the nodes that prevent the
+   * others.
+   */
   const tryEnable = Effect.fnUntraced(function* (
+    used: ReadonlyArray<number>,
     operations: ReadonlyArray<Operation>,
     timeout: Duration.Duration
   ) {
-    const outdated = yield* nodes.outdatedReasons
-    if (outdated.length === 0) {
+    const outdated = yield* nodes.outdatedFor(Math.max(...used))
+    const supported = Math.min(...outdated.map((node) => node.language))
+    const language = Math.max(...used.filter((each) => each <= supported))
+    if (language > enabled()) {
+      const operation = { _tag: "SetLanguage", language } as const
       // With "remote", a node without a leader may give up before the timeout (`retryPolicy.ts`).
-      yield* propose.one(setLanguage, { _tag: "System" }, setLanguageId, timeout, "remote")
-    } else if (operations.some(requiresLatest)) {
+      yield* propose.one(operation, { _tag: "System" }, `language/${language}`, timeout, "remote")
+    } else if (operations.some((operation) => requiredLanguage(operation) > enabled())) {
       // The write is about to be refused with "Nothing was written". But another node may have enabled the
       // language and run an earlier attempt of this write, so this node first catches up with the log.
       yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
     }
-    return isEnabled() ? [] : outdated
+    // A language that is enabled stays usable, whatever a node reports.
+    return outdated.map((node) => ({ ...node, language: Math.max(node.language, enabled()) }))
   })
 
-  const tryEnableWithin = (operations: ReadonlyArray<Operation>, timeoutInput: Duration.Input) => {
+  const tryEnableWithin = (
+    used: ReadonlyArray<number>,
+    operations: ReadonlyArray<Operation>,
+    timeoutInput: Duration.Input
+  ) => {
     const timeout = Duration.fromInputUnsafe(timeoutInput)
-    return tryEnable(operations, timeout).pipe(
+    return tryEnable(used, operations, timeout).pipe(
       Effect.timeout(timeout),
       // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
       Effect.mapError((error) =>
@@ -71,31 +85,40 @@ export const withLanguageGate = Effect.fnUntraced(function* (
 
   return {
     one: (operation, sender, id, timeout, caller) => {
-      if (isEnabled() || !usesLatest({ language: Language.of(operation), operation }))
-        return propose.one(operation, sender, id, timeout, caller)
-      return Effect.flatMap(tryEnableWithin([operation], timeout), ({ remaining, outdated }) =>
-        Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
-          propose.one(downgraded, sender, id, remaining, caller)
-        )
+      const used =
+        enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })
+      if (used <= enabled()) return propose.one(operation, sender, id, timeout, caller)
+      return Effect.flatMap(
+        tryEnableWithin([used], [operation], timeout),
+        ({ remaining, outdated }) =>
+          Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
+            propose.one(downgraded, sender, id, remaining, caller)
+          )
       )
     },
     all: (proposals, timeout) => {
-      if (isEnabled() || !proposals.some(({ command }) => usesLatest(command)))
+      if (proposals.every(({ command }) => usedBy(command) <= enabled()))
         return propose.all(proposals, timeout)
+      const used = proposals.map(({ command }) => usedBy(command))
       const operations = proposals.map(({ command }) => command.operation)
-      return Effect.flatMap(tryEnableWithin(operations, timeout), ({ remaining, outdated }) =>
+      return Effect.flatMap(tryEnableWithin(used, operations, timeout), ({ remaining, outdated }) =>
         proposeValid(propose, proposals.map(downgradeProposal(outdated)), remaining)
       )
     }
   }
 })
 
-const setLanguage = { _tag: "SetLanguage", language: Language.latest } as const
-const setLanguageId = `language/${Language.latest}`
+/** The lowest language in which the operation can run. In language 1, it may do without its schema checks. */
+export const requiredLanguage = (operation: Operation): number => {
+  const language = Language.of(operation)
+  return language === 2 ? Language.of(Language.withoutSchemaChecks(operation)) : language
+}
 
-/** Whether language 1 cannot express the operation, even without the checks of a typed collection. */
-export const requiresLatest = (operation: Operation): boolean =>
-  Language.of(operation) > 1 && Language.of(Language.withoutSchemaChecks(operation)) > 1
+/** Keeps a payload from a service of `language` if an older node would silently drop a part of it (WR15). */
+export const checkLanguage = <A>(language: number, languageOf: (payload: A) => number) =>
+  Schema.makeFilter<A>(
+    (payload) => languageOf(payload) <= language || "send this with documents.execute"
+  )
 
 /**
  * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
@@ -119,18 +142,20 @@ const mayBeInexact = (state: State, operation: Operation): boolean => {
   })
 }
 
-/** If any node is outdated, converts the operation to language 1, or fails if that is impossible. */
+/** If a node lacks the operation's language, converts it to language 1, or fails if that is impossible. */
 const downgrade = (
   operation: Operation,
-  outdated: ReadonlyArray<string>
+  outdated: ReadonlyArray<OutdatedNode>
 ): Result.Result<Operation, InvalidCommand> => {
-  if (outdated.length === 0) return Result.succeed(operation)
-  return requiresLatest(operation)
-    ? Result.fail(upgradeNeeded(operation, outdated))
+  const language = Language.of(operation)
+  const reasons = outdated.filter((node) => node.language < language).map(({ reason }) => reason)
+  if (reasons.length === 0) return Result.succeed(operation)
+  return requiredLanguage(operation) > 1
+    ? Result.fail(upgradeNeeded(operation, reasons))
     : Result.succeed(Language.withoutSchemaChecks(operation))
 }
 
-const downgradeProposal = (outdated: ReadonlyArray<string>) => (proposal: Proposal) =>
+const downgradeProposal = (outdated: ReadonlyArray<OutdatedNode>) => (proposal: Proposal) =>
   Result.map(downgrade(proposal.command.operation, outdated), (operation): Proposal => {
     const command = { ...proposal.command, language: Language.of(operation), operation }
     return { id: proposal.id, command, data: CommandCodec.encode(command) }
@@ -138,11 +163,17 @@ const downgradeProposal = (outdated: ReadonlyArray<string>) => (proposal: Propos
 
 /** The error for an operation that the `outdated` nodes cannot apply. Each item is a node and a reason. */
 export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<string>) => {
-  // `reads` is the field that makes a batch a transaction.
-  const feature = Language.newFeatureOf(Language.withoutSchemaChecks(operation)) ?? "reads"
+  const language = Language.of(operation)
+  // `reads` is the field that makes a batch a transaction, which is what its caller knows it as.
+  const isTransaction =
+    language === 2 && operation._tag === "Batch" && operation.reads !== undefined
+  // Schema checks are named last, as the caller did not write them.
+  const feature =
+    Language.newFeatureOf(Language.withoutSchemaChecks(operation), language - 1) ??
+    Language.newFeatureOf(operation, language - 1)
   return new InvalidCommand({
     path: "language",
-    issue: `${feature === "reads" ? "a transaction" : `"${feature}"`} needs language ${Language.latest} on every node, but ${outdated.join(", ")}. Upgrade or remove these nodes. Nothing was written`
+    issue: `${isTransaction ? "a transaction" : `"${feature}"`} needs language ${language} on every node, but ${outdated.join(", ")}. Upgrade or remove these nodes. Nothing was written`
   })
 }
 

@@ -4,7 +4,7 @@
  */
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/Collection"
-import { Preview } from "@distri/core/database/DatabaseServicesV2"
+import { previewServiceFor } from "@distri/core/database/DatabaseServicesV2"
 import type {
   Batch,
   Operation,
@@ -67,7 +67,8 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
    */
   const commit = Effect.fnUntraced(function* (batch: typeof Batch.Type, options: CallOptions) {
     // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
-    const preview = yield* Effect.result(client.call(Preview, { write: batch, isReserved: true }))
+    const request = { write: batch, isReserved: true }
+    const preview = yield* Effect.result(client.call(previewServiceFor(request), request))
     const { hash = conflictingHash, written = [] } =
       preview._tag === "Success" ? preview.success : {}
     const invalidWrite = written.find(

@@ -15,10 +15,9 @@ import {
 } from "@distri/core/database/DatabaseServices"
 import {
   DatabaseServicesV2,
-  ExecuteAllV2,
-  ExecuteV2,
-  Preview,
-  Reserve
+  type Preview,
+  Reserve,
+  servicesByLanguage
 } from "@distri/core/database/DatabaseServicesV2"
 import { Watch, WatchText } from "@distri/core/database/WatchService"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
@@ -95,15 +94,15 @@ const transactionForwarders = (
   { call }: Client["Service"],
   { authorize, check: checkWrite, denialReason }: CheckedWrites
 ): ReadonlyArray<Forwarder> => [
-  {
-    service: Preview,
+  ...servicesByLanguage.map(({ Preview: service }): Forwarder => ({
+    service,
     forward: Effect.fnUntraced(function* (request: Service.Payload<typeof Preview>, user, options) {
       if (request.read !== undefined) yield* authorize(user, "read", request.read.collection)
       if (request.write !== undefined) yield* checkWrite(request.write, user)
-      const reply = yield* call(Preview, request, options)
+      const reply = yield* call(service, request, options)
       return { ...reply, snapshot: { ...reply.snapshot, home: gatewayAddress } }
     })
-  },
+  })),
   {
     service: Reserve,
     // A reservation (an advisory lock) delays other writers, so it covers only what the user may both read
@@ -189,7 +188,9 @@ const writeForwarders = (checkedWrites: CheckedWrites): ReadonlyArray<Forwarder>
       // The idempotency key of the request becomes the session id.
       forward: (_, __, { idempotencyKey = "" }) => Effect.succeed(idempotencyKey)
     },
-    ...[Execute, ExecuteV2].map((service) => ({ service, forward: execute })),
-    ...[ExecuteAll, ExecuteAllV2].map((service) => ({ service, forward: executeAll }))
+    ...[{ Execute, ExecuteAll }, ...servicesByLanguage].flatMap((services) => [
+      { service: services.Execute, forward: execute },
+      { service: services.ExecuteAll, forward: executeAll }
+    ])
   ]
 }

@@ -4,6 +4,7 @@ import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { Preview } from "@distri/store/apply/preview"
 import { Read, UserOperation } from "@distri/store/command/Command"
+import * as Language from "@distri/store/command/Language"
 import type { WriteError } from "../../DatabaseError.ts"
 import type { Documents } from "../../Documents.ts"
 
@@ -21,6 +22,20 @@ export const PreviewRequest = Schema.Struct({
   isReserved: Schema.optionalKey(Schema.Boolean)
 })
 export type PreviewRequest = typeof PreviewRequest.Type
+
+/** The request as the commit of a transaction, which needs the same language. */
+export const asCommit = ({ read, write }: PreviewRequest): UserOperation => ({
+  _tag: "Batch",
+  operations: write === undefined ? [] : write._tag === "Batch" ? write.operations : [write],
+  reads: read === undefined ? [] : [{ ...read, position: 0, hash: 0 }]
+})
+
+/** The lowest language that can express the request: at least 2, which has transactions. */
+export const languageOfPreview = (request: PreviewRequest): number =>
+  Math.max(
+    Language.of(asCommit(request)),
+    request.write === undefined ? 1 : Language.of(request.write)
+  )
 
 export const PreviewReply = Schema.Struct({ ...Preview.fields, snapshot: SnapshotRef })
 export type PreviewReply = typeof PreviewReply.Type
