@@ -56,12 +56,16 @@ export const withoutSchemaChecks = <O extends Operation>(operation: O): O => {
 interface Entry {
   readonly since: number
   readonly inside: Map<string, Entry>
+  /** The names of `inside` that are plain data of version 1. A short array is faster than the map. */
+  readonly plain: Array<string>
   /** The keywords that its value may have. Undefined for plain data. */
   readonly keywords: KeywordKind | undefined
 }
 
-/** These hold most of the bytes of most writes, and never a keyword, so they are not searched. */
-const plainFields = new Set(["document", "replace", "set", "unset", "inc"])
+/** These make up most writes, and never hold a keyword, so they are not searched. */
+const plainFields = new Set(
+  "collection id newId ifRev upsert document replace set unset inc".split(" ")
+)
 
 const keywordKindOf = (field: string): KeywordKind | undefined => {
   if (plainFields.has(field)) return undefined
@@ -69,23 +73,37 @@ const keywordKindOf = (field: string): KeywordKind | undefined => {
   return field === "push" || field === "addToSet" ? field : "filter"
 }
 
-const operations = new Map<string, Entry>()
-/** The version that added each keyword, by `kind keyword`. */
-const keywordsSince = new Map<string, number>()
+const makeEntry = (name: string, since: number): Entry => ({
+  since,
+  inside: new Map(),
+  plain: ["_tag"],
+  keywords: keywordKindOf(name)
+})
+
+/** The names inside it are the tags of the operations. */
+const root = makeEntry("", 1)
+/** The version that added each keyword. */
+const keywordsSince: Record<KeywordKind, Map<string, number>> = {
+  filter: new Map(),
+  $type: new Map(),
+  push: new Map(),
+  addToSet: new Map(),
+  index: new Map()
+}
 
 for (const [at, { fields = {}, keywords = {} }] of rows.entries()) {
   const since = at + 1
-  const add = (entries: Map<string, Entry>, name: string) => {
-    if (!entries.has(name))
-      entries.set(name, { since, inside: new Map(), keywords: keywordKindOf(name) })
-    return entries.get(name)!.inside
+  const add = ({ inside, plain }: Entry, name: string) => {
+    if (!inside.has(name)) inside.set(name, makeEntry(name, since))
+    if (since === 1 && plainFields.has(name)) plain.push(name)
+    return inside.get(name)!
   }
   for (const [place, names] of Object.entries(fields)) {
-    const entries = place.split(".").reduce(add, operations)
-    for (const name of names) add(entries, name)
+    const parent = place.split(".").reduce(add, root)
+    for (const name of names) add(parent, name)
   }
   for (const [kind, names] of Object.entries(keywords))
-    for (const name of names) keywordsSince.set(`${kind} ${name}`, since)
+    for (const name of names) keywordsSince[kind as KeywordKind].set(name, since)
 }
 
 /** `features`: the fields and keywords in the table. `fields`: all fields, even unlisted, but no keywords. */
@@ -94,20 +112,21 @@ type Search = "features" | "fields"
 // The functions below return the first name that came after `language`. Their input may be malformed.
 
 const findInOperation = (operation: Operation, language: number, search: Search) => {
-  const entry = operations.get(operation._tag)
+  const entry = root.inside.get(operation._tag)
   if (entry === undefined) return search === "fields" ? operation._tag : undefined
   return entry.since > language ? operation._tag : findInFields(operation, entry, language, search)
 }
 
 const findInFields = (
   fields: Readonly<Record<string, unknown>>,
-  { inside }: Entry,
+  { inside, plain }: Entry,
   language: number,
   search: Search
 ): string | undefined => {
   for (const name in fields) {
+    if (plain.includes(name)) continue
     const value = fields[name]
-    if (name === "_tag" || value === undefined) continue
+    if (value === undefined) continue
     const entry = inside.get(name)
     if (entry === undefined) {
       if (search === "fields") return name
@@ -131,11 +150,13 @@ const findInValue = (
 ): string | undefined => {
   if (Array.isArray(value))
     return findMap(value, (item) => findInValue(item, entry, language, search))
-  if (isObject(value) && value["_tag"] === undefined)
-    return findInFields(value, entry, language, search)
-  const tagOrLiteral = String(isObject(value) ? value["_tag"] : value)
-  if ((entry.inside.get(tagOrLiteral)?.since ?? 1) > language) return tagOrLiteral
-  return isObject(value) ? findInOperation(value as Operation, language, search) : undefined
+  if (typeof value !== "object" || value === null)
+    return (entry.inside.get(String(value))?.since ?? 1) > language ? String(value) : undefined
+  const operation = value as Operation
+  if (operation._tag === undefined) return findInFields(operation, entry, language, search)
+  return (entry.inside.get(operation._tag)?.since ?? 1) > language
+    ? operation._tag
+    : findInOperation(operation, language, search)
 }
 
 const findKeyword = (
@@ -144,23 +165,25 @@ const findKeyword = (
   language: number,
   depth: number
 ): string | undefined => {
-  const ifNewer = (name: string) =>
-    (keywordsSince.get(`${kind} ${name}`) ?? 1) > language ? name : undefined
   if (typeof value === "string") {
-    if (kind === "index") return ifNewer(value.slice(value.lastIndexOf(".") + 1))
-    return kind === "$type" ? ifNewer(value) : undefined
+    if (kind === "index") return ifNewer(kind, value.slice(value.lastIndexOf(".") + 1), language)
+    return kind === "$type" ? ifNewer(kind, value, language) : undefined
   }
-  if (depth >= depthMax) return undefined
+  if (typeof value !== "object" || depth >= depthMax) return undefined
   if (Array.isArray(value))
     return findMap(value, (item) => findKeyword(item, kind, language, depth + 1))
   if (!isObject(value)) return undefined
-  return findMap(
-    Object.keys(value),
-    (name) =>
-      (name.startsWith("$") ? ifNewer(name) : undefined) ??
+  for (const name in value) {
+    const found =
+      (name.startsWith("$") ? ifNewer(kind, name, language) : undefined) ??
       findKeyword(value[name], name === "$type" ? name : kind, language, depth + 1)
-  )
+    if (found !== undefined) return found
+  }
+  return undefined
 }
+
+const ifNewer = (kind: KeywordKind, name: string, language: number) =>
+  (keywordsSince[kind].get(name) ?? 1) > language ? name : undefined
 
 const findMap = <A>(items: ReadonlyArray<A>, find: (item: A) => string | undefined) => {
   for (const item of items) {

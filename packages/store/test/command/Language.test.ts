@@ -23,10 +23,6 @@ describe("the table", () => {
   it("[WR13] lists exactly the keywords that the parsers accept", () => {
     // JSON spells dates and bytes with these two, so a filter rejects them before it reads any operator.
     const candidates = dollarWordsInSource().filter((name) => name !== "$date" && name !== "$bytes")
-    const isFilterOperator = (name: string) =>
-      [{ [name]: 1 }, { a: { [name]: 1 } }].some(
-        (filter) => !issueOf(Filter.parse(filter)).startsWith("it is not an operator")
-      )
     const modifiersOf = (operator: typeof push) =>
       candidates.filter((name) => !issueOf(operator({ [name]: 1 })).startsWith("expected only"))
     const actual = linesOf({
@@ -61,10 +57,11 @@ describe("the table", () => {
   })
 })
 
+const index = (fields: object) => ({ _tag: "CreateIndex", collection: "a", index: fields })
+
 describe("the language of an operation", () => {
   const update = { _tag: "UpdateDocument", collection: "a", id: "1" }
   const remove = { _tag: "DeleteDocuments", collection: "a" }
-  const index = (fields: object) => ({ _tag: "CreateIndex", collection: "a", index: fields })
 
   it.each<[object, string | undefined]>([
     [{ ...update, set: { a: 1 }, push: undefined }, undefined],
@@ -149,3 +146,8 @@ const dollarWordsInSource = () => {
 }
 
 const issueOf = (parsed: object) => ("issue" in parsed ? String(parsed.issue) : "")
+
+const isFilterOperator = (name: string) =>
+  [{ [name]: 1 }, { a: { [name]: 1 } }].some(
+    (filter) => !issueOf(Filter.parse(filter)).startsWith("it is not an operator")
+  )
