@@ -76,7 +76,7 @@ const keywordKindOf = (field: string): KeywordKind | undefined => {
 const makeEntry = (name: string, since: number): Entry => ({
   since,
   inside: new Map(),
-  plain: ["_tag"],
+  plain: [],
   keywords: keywordKindOf(name)
 })
 
@@ -124,7 +124,7 @@ const findInFields = (
   search: Search
 ): string | undefined => {
   for (const name in fields) {
-    if (plain.includes(name)) continue
+    if (name === "_tag" || plain.includes(name)) continue
     const value = fields[name]
     if (value === undefined) continue
     const entry = inside.get(name)
