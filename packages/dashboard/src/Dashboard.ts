@@ -93,7 +93,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   const client = yield* Client
   const supervisor = Option.getOrUndefined(yield* Effect.serviceOption(Supervisor))
   const routes = [
-    ...(yield* assetRoutes),
+    ...assetRoutes,
     statusRoute(yield* makeSampler(client, intervalMs), allowCalls === true, supervisor),
     callRoute(client, allowCalls === true),
     ...collectionRoutes(client),
