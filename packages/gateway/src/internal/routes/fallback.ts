@@ -1,5 +1,5 @@
 /** Serves the application's routes (`GatewayOptions.routes`) with Effect's HTTP server. */
-import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import type { layerHttpServices } from "@effect/platform-node/NodeHttpServer"
 import * as ByteSize from "effect/ByteSize"
 import * as Effect from "effect/Effect"
 import { MaxBodySize } from "effect/http/HttpIncomingMessage"
@@ -11,11 +11,12 @@ import type { GatewayLimits } from "../../GatewayOptions.ts"
 import { notFound } from "../http/dispatcher.ts"
 import { type Exchange, failTooLarge } from "../http/exchange.ts"
 import { type Problem, problemMediaType } from "../http/problem.ts"
+import { importCommonJs } from "../importCommonJs.ts"
 
 /** The services that a layer of routes requires, and that the gateway does not provide. */
 export type Requirements<R> = Exclude<
   HttpRouter.Request.Without<R> | HttpRouter.Request.Only<"Requires" | "GlobalRequires", R>,
-  HttpRouter.HttpRouter | Layer.Success<typeof NodeHttpServer.layerHttpServices>
+  HttpRouter.HttpRouter | Layer.Success<typeof layerHttpServices>
 >
 
 const notFoundResponse = Effect.map(HttpServerRequest, ({ url }) =>
@@ -27,6 +28,8 @@ export const make = Effect.fnUntraced(function* (
   routes: Layer.Layer<never>,
   { bodyBytesMax }: GatewayLimits
 ) {
+  // This module imports `ws`.
+  const NodeHttpServer = yield* importCommonJs(() => import("@effect/platform-node/NodeHttpServer"))
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
   const routeRequest = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
   const app = routeRequest.pipe(

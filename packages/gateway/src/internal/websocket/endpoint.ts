@@ -21,13 +21,14 @@ import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"
 import * as Layer from "effect/Layer"
 import type { Socket } from "node:net"
-import { type WebSocket, WebSocketServer } from "ws"
+import type { WebSocket, WebSocketServer } from "ws"
 import type { User } from "../../GatewayOptions.ts"
 import type { Exchange } from "../http/exchange.ts"
 import { badRequest, Problem } from "../http/problem.ts"
 import type { Resources } from "../http/resources.ts"
 import type { Route } from "../http/route.ts"
 import { reject } from "../http/server.ts"
+import { importCommonJs } from "../importCommonJs.ts"
 import type { Settings } from "../settings.ts"
 import * as Proxy from "./proxy.ts"
 import { address, messageBytesMax, path, subprotocol, toByteSocket } from "./wire.ts"
@@ -38,6 +39,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
 ) {
   /** The user of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
   const users = new Map<string, User>()
+  const upgrader = yield* makeUpgrader
   const serverContext = yield* startServer(settings, users, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
   const awaitDrained = draining.await.pipe(
@@ -52,7 +54,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     logIn: Effect.Effect<unknown, Problem>
   ) {
     const result = yield* Effect.result(logIn)
-    const connection = yield* accept(exchange, String(id))
+    const connection = yield* accept(upgrader, exchange, String(id))
     // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
     if (result._tag === "Failure")
       return yield* Handshake.reject(connection, { reason: result.failure.detail })
@@ -152,16 +154,24 @@ const startServer = Effect.fnUntraced(function* (
   return context
 })
 
-const upgrader = new WebSocketServer({
-  noServer: true,
-  clientTracking: false,
-  maxPayload: messageBytesMax,
-  autoPong: false,
-  handleProtocols: () => subprotocol
-}).on("wsClientError", ({ message }, _, { socket }) => reject(socket, badRequest(message)))
+const makeUpgrader = Effect.map(
+  importCommonJs(() => import("ws")),
+  (ws) =>
+    new ws.WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      maxPayload: messageBytesMax,
+      autoPong: false,
+      handleProtocols: () => subprotocol
+    }).on("wsClientError", ({ message }, _, { socket }) => reject(socket, badRequest(message)))
+)
 
 /** Completes the upgrade. An invalid one closes the socket, which interrupts the request. */
-const accept = Effect.fnUntraced(function* ({ request, response }: Exchange, id: string) {
+const accept = Effect.fnUntraced(function* (
+  upgrader: WebSocketServer,
+  { request, response }: Exchange,
+  id: string
+) {
   const { socket } = request
   const upgrade = Effect.callback<ByteSocket>((resume) =>
     upgrader.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
