@@ -29,16 +29,12 @@ const gcMinIntervalMs = (heapLimitBytes: number) => heapLimitBytes / 50_000
 
 /** Tests pass `allocatedBytes` to replace the measurement of heap and buffers. */
 export const make = Effect.fnUntraced(function* (
-  allocatedBytes: () => number = heapAndBufferBytes
+  allocatedBytes: () => number = heap.allocatedBytes
 ) {
   // Outside a container, the limit is the machine's memory.
   const containerLimitBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
-  const oldSpaceLimitBytes = findOldSpaceLimitBytes(
-    v8.getHeapStatistics().heap_size_limit,
-    flags,
-    containerLimitBytes
-  )
+  const oldSpaceLimitBytes = findOldSpaceLimitBytes(heap.limitBytes(), flags, containerLimitBytes)
   /** Each major GC replaces this object, which is how callers of `spare` detect a new measurement. */
   let headroom = { bytes: Infinity }
   let lastGcAtMs = 0
@@ -48,7 +44,7 @@ export const make = Effect.fnUntraced(function* (
     const containerHeadroomBytes = containerSafeRatio * containerLimitBytes - residentBytes()
     headroom = {
       bytes: Math.min(
-        heapSafeRatio * oldSpaceLimitBytes - oldSpaceUsedBytes(),
+        heapSafeRatio * oldSpaceLimitBytes - heap.oldSpaceUsedBytes(),
         containerHeadroomBytes
       )
     }
@@ -61,8 +57,8 @@ export const make = Effect.fnUntraced(function* (
     collect: () => {
       if (performance.now() - lastGcAtMs < gcMinIntervalMs(oldSpaceLimitBytes)) return
       lastGcAtMs = performance.now()
-      // Called for its side effect: an incremental GC, which does not block the event loop.
-      void vm.measureMemory({ execution: "eager" })
+      // Called for its side effect: an incremental GC, which does not block the event loop. Deno throws.
+      Result.try(() => vm.measureMemory({ execution: "eager" }))
     }
   }
   /** Resident memory at startup that is neither heap nor buffers, such as the code of Node.js. */
@@ -71,7 +67,7 @@ export const make = Effect.fnUntraced(function* (
   const ratio = () => {
     // RSS is not used here: freed buffers stay resident for reuse, so load shedding might never end.
     const usedRatio = Math.max(
-      oldSpaceUsedBytes() / oldSpaceLimitBytes,
+      heap.oldSpaceUsedBytes() / oldSpaceLimitBytes,
       (baselineBytes + allocatedBytes()) / containerLimitBytes
     )
     // The memory may be garbage, and a node that sheds load allocates too little to trigger a GC.
@@ -84,19 +80,48 @@ export const make = Effect.fnUntraced(function* (
 /** Returns 0 on failure: `rss` reads a file, which fails when the process is out of descriptors. */
 const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
 
-const heapAndBufferBytes = () => {
-  const heap = v8.getHeapStatistics()
-  return heap.total_physical_size + heap.external_memory
+interface Heap {
+  readonly limitBytes: () => number
+  /** The used bytes of all spaces except the young generation. */
+  readonly oldSpaceUsedBytes: () => number
+  /** The heap and the buffers outside it. */
+  readonly allocatedBytes: () => number
 }
 
-/** The used bytes of all V8 spaces except the young generation. */
-const oldSpaceUsedBytes = () =>
-  v8
-    .getHeapSpaceStatistics()
-    .reduce(
-      (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.space_used_size),
-      0
-    )
+const v8Heap: Heap = {
+  limitBytes: () => v8.getHeapStatistics().heap_size_limit,
+  oldSpaceUsedBytes: () =>
+    v8
+      .getHeapSpaceStatistics()
+      .reduce(
+        (sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.space_used_size),
+        0
+      ),
+  allocatedBytes: () => {
+    const { external_memory, total_physical_size } = v8.getHeapStatistics()
+    return total_physical_size + external_memory
+  }
+}
+
+/** Bun has no V8. Its `node:v8` walks the whole heap at each call, and reports a limit that grows with use. */
+const bunHeap: Heap = {
+  limitBytes: os.totalmem,
+  oldSpaceUsedBytes: () => bunUsage().heapUsed,
+  allocatedBytes: () => {
+    const { external, heapTotal } = bunUsage()
+    return heapTotal + external
+  }
+}
+
+/** Can fail like `residentBytes`. */
+const bunUsage = () =>
+  Result.getOrElse(Result.try(process.memoryUsage), () => ({
+    external: 0,
+    heapTotal: 0,
+    heapUsed: 0
+  }))
+
+const heap = "bun" in process.versions ? bunHeap : v8Heap
 
 const onMajorGc = (listener: () => void) =>
   Effect.acquireRelease(
