@@ -15,7 +15,8 @@ const manifest = () => {
   const fromCatalog = (dependencies: object) =>
     Object.fromEntries(
       Object.keys(dependencies)
-        .filter((name) => name in catalog)
+        // `bin.js` adds Node.js only where the machine's is too old.
+        .filter((name) => name in catalog && name !== "node")
         .map((name) => [name, catalog[name]])
     )
   return {
