@@ -1,0 +1,72 @@
+/**
+ * Checks what ships: the second stage of CI. Needs the npm registry, and the ports that the README uses.
+ *
+ *   pnpm test-release             all checks
+ *   pnpm test-release upgrade     only the named ones
+ *
+ *   commands      the commands of README.md and docs/installing.md, in fresh clones on Node.js 20
+ *   packages      the tarball with the oldest Effect, the separate packages, and create-distri
+ *   runtimes      an esbuild bundle, Bun and Deno
+ *   releases      the programs, names and archives of the previous release, against the tarball
+ *   upgrade       a rolling upgrade from the previous release, and its rollback
+ *   long          the tests marked @long
+ *   conformance   the traces of etcd, the histories of Porcupine and MongoDB's CRUD tests, if DISTRI_DATA has them
+ */
+import { spawnSync } from "node:child_process"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { answerHelp } from "./help.ts"
+
+answerHelp()
+
+const folder = mkdtempSync(join(tmpdir(), "distri-release-"))
+process.once("exit", () => rmSync(folder, { recursive: true, force: true }))
+
+const passes = (command: string, ...args: ReadonlyArray<string>) =>
+  spawnSync(command, args, { stdio: "inherit" }).status === 0
+
+const withTarball = (script: string) => {
+  const tarball = join(folder, "distri.tgz")
+  if (!existsSync(tarball))
+    spawnSync("pnpm", ["pack", "--out", tarball], { stdio: [0, "ignore", 2] })
+  return passes("node", script, tarball)
+}
+
+/** Third-party data is not in this repository. Without it, the check is left out, and says so. */
+const withData = (name: string, check: (path: string) => boolean) => {
+  const path = join(process.env["DISTRI_DATA"] ?? folder, name)
+  if (existsSync(path)) return check(path)
+  console.log(`left out: DISTRI_DATA names no folder that has ${name}`)
+  return true
+}
+
+const checks: Record<string, () => boolean> = {
+  commands: () => passes("node", "scripts/release/checkCommands.ts"),
+  packages: () => passes("pnpm", "check-packages"),
+  runtimes: () => withTarball("scripts/release/checkRuntimes.ts"),
+  releases: () => withTarball("scripts/release/checkReleases.ts"),
+  upgrade: () => passes("node", "scripts/release/checkUpgrade.ts"),
+  long: () => passes("pnpm", "test-long"),
+  conformance: () =>
+    withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path)) &&
+    withData("porcupine", () => passes("pnpm", "unit", "Porcupine")) &&
+    withData("mongodb-crud", (path) => passes("pnpm", "conformance:crud", path))
+}
+
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
+const unknown = names.find((name) => !Object.hasOwn(checks, name))
+if (unknown !== undefined) {
+  console.error(`there is no check "${unknown}"; choose from ${Object.keys(checks).join(", ")}`)
+  process.exit(2)
+}
+
+const summary = names.map((name) => {
+  console.log(`\n== ${name}`)
+  const startMs = performance.now()
+  const hasPassed = checks[name]!()
+  if (!hasPassed) process.exitCode = 1
+  const seconds = Math.round((performance.now() - startMs) / 1000)
+  return `${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`
+})
+console.log(`\n${summary.join("\n")}`)
