@@ -37,7 +37,7 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
     path: Path,
     filter?: FilterOf<S["Encoded"]>,
     options?: WindowOptions
-  ) => Effect.Effect<ReadonlyArray<ElementOrSelf<ValueAt<S["Encoded"], Path>>>, ReadError | E>
+  ) => Effect.Effect<ReadonlyArray<DistinctValue<S["Encoded"], Path>>, ReadError | E>
 
   /**
    * Emits the result of a query, and again whenever it has changed. A result never shows a partly applied
@@ -111,5 +111,8 @@ type ValueOrNull<Encoded, Path> = Path extends string
 type WithRequiredPath<Path extends string> = Path extends `${infer Name}.${infer Rest}`
   ? Readonly<Record<Name, WithRequiredPath<Rest>>>
   : Readonly<Record<Path, {}>>
+
+/** @category models */
+export type DistinctValue<Encoded, Path extends string> = ElementOrSelf<ValueAt<Encoded, Path>>
 
 type ElementOrSelf<V> = V extends ReadonlyArray<infer Item> ? Item : V

@@ -5,6 +5,9 @@ import { InvalidQuery } from "@distri/store/command/Refusal"
 import * as Aggregation from "@distri/store/query/Aggregation"
 import { group, type GroupQuery } from "@distri/store/query/group"
 import type { QueryRefused } from "@distri/store/query/invalidQuery"
+import type { State } from "@distri/store/state/State"
+import type { Fields } from "@distri/store/value/Value"
+import type { ReadError } from "../DatabaseError.ts"
 import type { ReadOptions } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
 import { reject, type Reads } from "./reads.ts"
@@ -15,29 +18,35 @@ import { reject, type Reads } from "./reads.ts"
  */
 const firstAttemptMaxBytes = 128 * 1024
 
+/** Computes the groups of one state. */
+export type GroupAt = (
+  state: State,
+  query: GroupQuery,
+  grouping: Aggregation.Grouping
+) => Effect.Effect<ReadonlyArray<Fields>, ReadError>
+
 export const make = (
   { pacer, stateFor }: Reads,
   memoryMaxBytes: number
-): Pick<Queries, "aggregate" | "distinct"> => {
+): Pick<Queries, "aggregate" | "distinct"> & { readonly groupAt: GroupAt } => {
   const largeAggregationLock = Semaphore.makeUnsafe(1)
 
-  const run = Effect.fnUntraced(function* (
+  /** Runs `getState` for each attempt, so that one that waits for the lock need not retain an old state. */
+  const groupIn = Effect.fnUntraced(function* (
+    getState: (isRetry: boolean) => Effect.Effect<State, ReadError>,
     query: GroupQuery,
-    parsed: Aggregation.Grouping | QueryRefused,
-    options: ReadOptions = {}
+    grouping: Aggregation.Grouping
   ) {
-    if (parsed._tag !== "Grouping") return yield* reject(parsed)
     /** Returns undefined if the groups need more than `maxBytes`. */
-    const attempt = Effect.fnUntraced(function* (readOptions: ReadOptions, maxBytes: number) {
-      const state = yield* stateFor(readOptions)
-      const result = yield* pacer.run(() => group(state, query, parsed, maxBytes))
+    const attempt = Effect.fnUntraced(function* (isRetry: boolean, maxBytes: number) {
+      const state = yield* getState(isRetry)
+      const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
       return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
     })
     return (
-      (yield* attempt(options, firstAttemptMaxBytes)) ??
-      // A local read is enough, because the first attempt has waited for the requested consistency.
-      (yield* largeAggregationLock.withPermit(attempt({ consistency: "local" }, memoryMaxBytes))) ??
+      (yield* attempt(false, firstAttemptMaxBytes)) ??
+      (yield* largeAggregationLock.withPermit(attempt(true, memoryMaxBytes))) ??
       (yield* new InvalidQuery({
         path: "",
         issue: `the groups or distinct values need more than ${Math.floor(memoryMaxBytes / 2 ** 20)} MiB of memory; narrow the filter, for example to one range of the grouped field at a time`
@@ -45,7 +54,22 @@ export const make = (
     )
   })
 
+  const run = (
+    query: GroupQuery,
+    parsed: Aggregation.Grouping | QueryRefused,
+    options: ReadOptions = {}
+  ) =>
+    parsed._tag === "Grouping"
+      ? // A local read is enough for a retry, because the first attempt has waited for the consistency.
+        groupIn((isRetry) => stateFor(isRetry ? { consistency: "local" } : options), query, parsed)
+      : reject(parsed)
+
   return {
+    groupAt: (state, query, grouping) =>
+      Effect.map(
+        groupIn(() => Effect.succeed(state), query, grouping),
+        ({ groups }) => groups
+      ),
     aggregate: (aggregation, options) => run(aggregation, Aggregation.parse(aggregation), options),
     distinct: (collection, path, filter, { limit, skip, ...options } = {}) =>
       Effect.map(

@@ -1,0 +1,149 @@
+/** The reads of `db`, and the service that gives them one version of the database. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Read } from "@distri/store/command/Command"
+import { pageDefault, pageMax } from "@distri/store/command/Limits"
+import { CursorInvalid, DocumentNotFound } from "@distri/store/command/Refusal"
+import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
+import * as Aggregation from "@distri/store/query/Aggregation"
+import type { GroupQuery } from "@distri/store/query/group"
+import * as Selection from "@distri/store/query/Selection"
+import type { Stored } from "@distri/store/state/State"
+import type { Fields } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
+import type { Any, DocumentSchema } from "../database/Collection.ts"
+import type { QueryOf } from "../database/CollectionClient.ts"
+import type { DocumentCodec } from "../database/internal/documentCodec.ts"
+import { pickDefined } from "../database/internal/pickDefined.ts"
+import type {
+  AccumulatorOf,
+  AggregationOf,
+  DistinctValue,
+  GroupByOf,
+  GroupOf
+} from "../database/TypedQueries.ts"
+import { die } from "./internal/die.ts"
+
+/** Reads one version of the database. Queries and mutations provide it. @category services */
+export class DbRead extends Context.Service<
+  DbRead,
+  {
+    readonly get: (collection: Any, id: string) => Effect.Effect<Stored | undefined>
+    readonly find: (collection: Any, read: Read) => Effect.Effect<ReadonlyArray<Stored>>
+    readonly count: (collection: Any, read: Read) => Effect.Effect<number>
+    readonly group: (
+      collection: Any,
+      query: GroupQuery,
+      grouping: Aggregation.Grouping
+    ) => Effect.Effect<ReadonlyArray<Fields>>
+  }
+>()("@distri/core/DbRead, which only the handler of a Query or a Mutation has") {}
+
+/** @category models */
+export interface DbPage<D> {
+  readonly documents: ReadonlyArray<D>
+  /**
+   * The `cursor` of the next page; absent on the last one. It holds the id and the sorted fields of this
+   * page's last document, unencrypted.
+   */
+  readonly next?: string
+}
+
+type Limited<S extends DocumentSchema> = QueryOf<S["Encoded"]> & {
+  readonly limit?: number | undefined
+}
+
+/** A collection that does not exist is empty. @category models */
+export interface DbReads<S extends DocumentSchema> {
+  readonly get: (id: S["Type"]["_id"]) => Effect.Effect<Option.Option<S["Type"]>, never, DbRead>
+  readonly getOrFail: (id: S["Type"]["_id"]) => Effect.Effect<S["Type"], DocumentNotFound, DbRead>
+  /** All matches, or the first `limit`. More than 10,000 documents are a defect. */
+  readonly find: (query?: Limited<S>) => Effect.Effect<ReadonlyArray<S["Type"]>, never, DbRead>
+  /**
+   * The matches after `cursor`, which is the `next` of a page with the same sort. `limit`: default 100, at
+   * most 1,000. Writes between two pages do not repeat or hide an unchanged document.
+   */
+  readonly page: (
+    query?: Limited<S> & { readonly cursor?: string | undefined }
+  ) => Effect.Effect<DbPage<S["Type"]>, CursorInvalid, DbRead>
+  readonly count: (filter?: FilterOf<S["Encoded"]>) => Effect.Effect<number, never, DbRead>
+  /** The groups, as a collection's `aggregate` computes them. In a mutation, of at most 10,000 documents. */
+  readonly aggregate: <
+    const Computed extends Readonly<Record<string, AccumulatorOf<S["Encoded"]>>> = {},
+    const By extends GroupByOf<S["Encoded"]> | undefined = undefined
+  >(
+    aggregation: AggregationOf<S["Encoded"], By, Computed>
+  ) => Effect.Effect<ReadonlyArray<GroupOf<S["Encoded"], By, Computed>>, never, DbRead>
+  /** The distinct values at `path`, in ascending order. It has the limits of `aggregate`. */
+  readonly distinct: <Path extends PathOf<S["Encoded"]>>(
+    path: Path,
+    filter?: FilterOf<S["Encoded"]>
+  ) => Effect.Effect<ReadonlyArray<DistinctValue<S["Encoded"], Path>>, never, DbRead>
+}
+
+export const makeReads = (
+  definition: Any,
+  codec: DocumentCodec<DocumentSchema["Type"]>
+): DbReads<DocumentSchema> => {
+  const { collection } = definition
+  const decode = (stored: Stored) =>
+    Effect.mapEager(Effect.catchEager(codec.decode(stored), Effect.die), ({ document }) => document)
+  const get = (id: string) => DbRead.use((read) => read.get(definition, id))
+  const find = (query: Read) => DbRead.use((read) => read.find(definition, query))
+  const group = (query: object, parsed: ReturnType<typeof Aggregation.parse>) =>
+    parsed._tag === "Grouping"
+      ? DbRead.use((read) => read.group(definition, { ...query, collection }, parsed))
+      : die(parsed)
+  const readOf = (query: object, names: ReadonlyArray<string>): Read => {
+    const unknown = Object.keys(query).find((name) => !names.includes(name))
+    if (unknown !== undefined)
+      throw new TypeError(`"${unknown}" is none of ${names.join(", ")}, in a read of ${collection}`)
+    const read: Read = { collection, filter: {}, ...pickDefined(query, names) }
+    if (read.limit === undefined || (Number.isSafeInteger(read.limit) && read.limit >= 0))
+      return read
+    throw new TypeError(`the limit of a read is a whole number from 0, and not ${read.limit}`)
+  }
+
+  const page = Effect.fnUntraced(function* (query: object = {}) {
+    const read = readOf(query, ["filter", "sort", "limit", "cursor"])
+    const selection = Selection.parse(read)
+    if (selection._tag !== "Selection")
+      return yield* "path" in selection && selection.path === "cursor"
+        ? new CursorInvalid()
+        : die(selection)
+    const limit = Math.max(1, Math.min(read.limit ?? pageDefault, pageMax))
+    // One more shows whether another page follows.
+    const found = yield* find({ ...read, limit: limit + 1 })
+    const documents = yield* Effect.forEach(found.slice(0, limit), decode)
+    return found.length <= limit
+      ? { documents }
+      : { documents, next: Work.finish(Selection.cursorAfter(selection, found[limit - 1]!)) }
+  })
+
+  return {
+    get: (id) =>
+      Effect.flatMap(get(id), (stored) =>
+        stored === undefined ? Effect.succeedNone : Effect.mapEager(decode(stored), Option.some)
+      ),
+    getOrFail: (id) =>
+      Effect.flatMap(get(id), (stored) =>
+        stored === undefined ? new DocumentNotFound({ collection, id }) : decode(stored)
+      ),
+    find: (query = {}) =>
+      Effect.flatMap(find(readOf(query, ["filter", "sort", "limit"])), (found) =>
+        Effect.forEach(found, decode)
+      ),
+    page,
+    count: (filter) =>
+      DbRead.use((read) =>
+        read.count(definition, { ...readOf({ filter }, ["filter"]), count: true })
+      ),
+    aggregate: (aggregation: object) =>
+      group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never,
+    distinct: (path, filter) =>
+      Effect.map(group({ filter }, Aggregation.parseDistinct(path)), (groups) =>
+        groups.map(({ _id }) => _id)
+      ) as never
+  }
+}

@@ -1,0 +1,78 @@
+/** Serves the reads of a query from one state of the database, and records them for a live query. */
+import * as Effect from "effect/Effect"
+import type { Read } from "@distri/store/command/Command"
+import type { Refused } from "@distri/store/command/Refusal"
+import { count } from "@distri/store/query/count"
+import * as Selection from "@distri/store/query/Selection"
+import type { State, Stored } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Work from "@distri/store/Work"
+import type { FunctionHost } from "../../database/FunctionHost.ts"
+import type { DbRead } from "../DbRead.ts"
+import { die } from "./die.ts"
+import type { ReadSet } from "./readSet.ts"
+
+/** The reads of one run. A join that gets each document by its id stays below it. */
+const readsMax = 20_000
+
+/** A collection that does not exist is empty, so a query works before the first write creates it. */
+export const readerOf = (
+  { groupAt, pace }: FunctionHost,
+  state: State,
+  readSet?: ReadSet
+): DbRead["Service"] => {
+  let reads = 0
+  const open = (name: string) => {
+    if (++reads > readsMax) throw new Error(`a query may make at most ${readsMax} reads`)
+    return Tree.get(state.collections, name)
+  }
+  const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.Effect<A>) => {
+    const selection = Selection.parse(read)
+    return selection._tag === "Selection" ? use(selection) : die(selection)
+  }
+  return {
+    get: ({ collection: name }, id) => {
+      const collection = open(name)
+      const stored = collection && Tree.get(collection.documents, id)
+      const visible = stored !== undefined && stored.expiresMs > state.time ? stored : undefined
+      readSet?.addId(name, id, visible)
+      return Effect.succeed(visible)
+    },
+    find: ({ collection: name }, read) =>
+      select(read, (selection) => {
+        const collection = open(name)
+        const search = pace<ReadonlyArray<Stored> | Refused>(() =>
+          collection === undefined ? [] : Selection.select(selection, collection, state.time)
+        )
+        return Effect.flatMap(search, (found) => {
+          // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
+          readSet?.addRange(name, selection, "_tag" in found ? [] : found)
+          return "_tag" in found ? die(found) : Effect.succeed(found)
+        })
+      }),
+    count: ({ collection: name }, read) =>
+      select(read, (selection) => {
+        const collection = open(name)
+        readSet?.addCount(name, selection, collection, state.time)
+        return collection === undefined ? Effect.succeed(0) : pace(() => countIn(state, read))
+      }),
+    group: ({ collection: name }, query, grouping) =>
+      select({ collection: name, filter: query.filter ?? {} }, (selection) => {
+        const collection = open(name)
+        readSet?.addCount(name, selection, collection, state.time)
+        return collection === undefined
+          ? Effect.succeed([])
+          : Effect.orDie(groupAt(state, query, grouping))
+      })
+  }
+}
+
+const countIn = Work.fn(function* (state: State, read: Read): Work.Steps<number> {
+  const reader = count(state, { collection: read.collection, filter: read.filter })
+  if (reader._tag !== "Reader") throw new Error(`a count was refused: ${reader._tag}`)
+  for (;;) {
+    const progress = reader.next(Infinity)
+    if (progress._tag === "Counted") return progress.count
+    yield
+  }
+})
