@@ -82,6 +82,12 @@ export interface DbReads<S extends DocumentSchema> {
   ) => Effect.Effect<ReadonlyArray<DistinctValue<S["Encoded"], Path>>, never, DbRead>
 }
 
+/** A misspelt `filter` must not read everything. */
+const refuseOthers = (query: object, names: ReadonlyArray<string>) => {
+  const unknown = Object.keys(query).find((name) => !names.includes(name))
+  if (unknown !== undefined) throw new TypeError(`"${unknown}" is none of ${names.join(", ")}`)
+}
+
 export const makeReads = (
   definition: Any,
   codec: DocumentCodec<DocumentSchema["Type"]>
@@ -89,16 +95,17 @@ export const makeReads = (
   const { collection } = definition
   const decode = (stored: Stored) =>
     Effect.mapEager(Effect.catchEager(codec.decode(stored), Effect.die), ({ document }) => document)
-  const get = (id: string) => DbRead.use((read) => read.get(definition, id))
+  const get = (id: string) => {
+    if (typeof id === "string") return DbRead.use((read) => read.get(definition, id))
+    throw new TypeError(`an id is a string, but a read of ${collection} got ${String(id)}`)
+  }
   const find = (query: Read) => DbRead.use((read) => read.find(definition, query))
   const group = (query: object, parsed: ReturnType<typeof Aggregation.parse>) =>
     parsed._tag === "Grouping"
       ? DbRead.use((read) => read.group(definition, { ...query, collection }, parsed))
       : die(parsed)
   const readOf = (query: object, names: ReadonlyArray<string>): Read => {
-    const unknown = Object.keys(query).find((name) => !names.includes(name))
-    if (unknown !== undefined)
-      throw new TypeError(`"${unknown}" is none of ${names.join(", ")}, in a read of ${collection}`)
+    refuseOthers(query, names)
     const read: Read = { collection, filter: {}, ...pickDefined(query, names) }
     if (read.limit === undefined || (Number.isSafeInteger(read.limit) && read.limit >= 0))
       return read
@@ -139,8 +146,10 @@ export const makeReads = (
       DbRead.use((read) =>
         read.count(definition, { ...readOf({ filter }, ["filter"]), count: true })
       ),
-    aggregate: (aggregation: object) =>
-      group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never,
+    aggregate: (aggregation: object) => {
+      refuseOthers(aggregation, ["filter", "groupBy", "fields", "sort", "skip", "limit"])
+      return group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never
+    },
     distinct: (path, filter) =>
       Effect.map(group({ filter }, Aggregation.parseDistinct(path)), (groups) =>
         groups.map(({ _id }) => _id)
