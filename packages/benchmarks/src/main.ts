@@ -6,6 +6,7 @@ import { contention } from "./contention/contention.ts"
 import { dashboard } from "./dashboard/dashboard.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
+import { functions } from "./functions/functions.ts"
 import { gateway } from "./gateway/gateway.ts"
 import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
@@ -112,6 +113,7 @@ const benchmarks = [
   peer,
   ...database,
   ...query,
+  ...functions,
   ...raft,
   ...contention,
   cluster,

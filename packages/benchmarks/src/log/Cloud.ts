@@ -26,16 +26,20 @@ export interface Node {
 /** Starts `count` nodes at once; resolves when all are ready. */
 export const start = async (
   count: number,
-  storage: Programs.Storage
+  storage: Programs.Storage,
+  program = defaultProgram
 ): Promise<ReadonlyArray<Node>> => {
   const addresses = (await freePorts(count)).map(addressOf)
   return Promise.all(
     addresses.map((address) =>
-      startNode({
-        address,
-        data: storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined,
-        seeds: addresses.filter((other) => other !== address)
-      })
+      startNode(
+        {
+          address,
+          data: storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined,
+          seeds: addresses.filter((other) => other !== address)
+        },
+        program
+      )
     )
   )
 }

@@ -1,0 +1,41 @@
+/** The services and collections of the benchmarks, and how their cloud starts. */
+import { Collection, Mutation, Query, Service, User } from "@distri/core"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import { join } from "node:path"
+import * as Cloud from "../log/Cloud.ts"
+
+const { Int, String: Text } = Schema
+
+export class Me extends User.make("Me", Schema.Struct({ id: Text })) {}
+
+export class People extends Collection.make("people", {
+  document: Schema.Struct({ _id: Text, name: Text, visits: Int })
+}) {}
+export class Messages extends Collection.make("messages", {
+  document: Schema.Struct({ _id: Text, room: Text, number: Int, author: Text, text: Text }),
+  indexes: [{ name: "room", keys: ["room", "number"] }]
+}) {}
+
+const text = { payload: Text, success: Text }
+export class Echo extends Service.make("Echo", { ...text, repeat: "pure" }) {}
+export class Visit extends Mutation.make("Visit", { payload: Text, success: Int }) {}
+export class Name extends Query.make("Name", text) {}
+export class SessionName extends Query.make("SessionName", { ...text, consistency: "session" }) {}
+/** The last ten messages of a room, joined with the names of their authors. */
+export class Feed extends Query.make("Feed", {
+  user: Me,
+  payload: Text,
+  success: Schema.Array(Schema.Struct({ number: Int, author: Text, text: Text }))
+}) {}
+
+export class Services extends RpcGroup.make(Echo, Visit, Name, SessionName, Feed) {}
+
+export const makePeople = (length: number) =>
+  Array.from({ length }, (_, at) => ({ _id: `p${at}`, name: `Person ${at}`, visits: 0 }))
+
+/** Starts three nodes, and resolves with the port of the first. */
+export const startCloud = async (): Promise<number> => {
+  const [first] = await Cloud.start(3, "memory", join(import.meta.dirname, "node.ts"))
+  return Number(first!.address.split(":")[1])
+}

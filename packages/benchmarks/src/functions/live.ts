@@ -1,0 +1,83 @@
+/** The contenders whose operation is a write, and the wait for every live result that it changes. */
+import { Client } from "@distri/core"
+import * as DistriNode from "@distri/node/DistriNode"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as Result from "effect/Result"
+import * as Scope from "effect/Scope"
+import { once } from "node:events"
+import { get, type IncomingMessage } from "node:http"
+import { join } from "node:path"
+import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
+import * as Cloud from "../log/Cloud.ts"
+import * as Programs from "../programs.ts"
+import { Feed, makePeople, Me, Messages, People, startCloud } from "./app.ts"
+import { subscriptions } from "./functions.ts"
+
+export const serve = startCloud
+
+const task = new URL(import.meta.url).searchParams.get("task")
+const isOneRoom = task === "pages" || task === "shared"
+const rooms = isOneRoom ? 1 : subscriptions
+const people = makePeople(subscriptions)
+
+const message = (at: number) => ({
+  room: `r${at % rooms}`,
+  number: at,
+  author: `p${at % 100}`,
+  text: "a line of chat, of the usual length"
+})
+
+const subscribeOnClients = async (seed: string, onResult: () => void) => {
+  const layer = Layer.provide(Client.layer({ seeds: [seed] }), DistriNode.layer)
+  const scope = Scope.makeUnsafe()
+  const clients = await Promise.all(
+    Array.from({ length: 50 }, () => ManagedRuntime.make(layer).runPromise(Client))
+  )
+  for (const [at, { _id: id }] of people.entries())
+    await clients[at % clients.length]!.subscribe(Feed, `r${at % rooms}`, (result) => {
+      Result.getOrThrow(result)
+      onResult()
+    }).pipe(Effect.provideService(Me, { id }), Scope.provide(scope), Effect.runPromise)
+}
+
+/** Each page is a connection of its own, with Server-Sent Events. */
+const subscribeOnPages = async (seed: string, onResult: () => void) => {
+  const program = [join(import.meta.dirname, "gateway.ts"), seed]
+  const gateway = await Programs.start(process.execPath, program, {
+    name: "gateway",
+    stdio: ["ignore", "ignore", "inherit", "ipc"]
+  })
+  const [url] = await once(gateway, "message")
+  const open = async ({ _id: id }: (typeof people)[number]) => {
+    const headers = { authorization: `Bearer ${id}` }
+    const request = get(`${url}/live/Feed?payload=%22r0%22`, { agent: false, headers })
+    const [response] = (await once(request, "response")) as [IncomingMessage]
+    if (response.statusCode !== 200) throw new Error(`a page got status ${response.statusCode}`)
+    response.on("data", (chunk: Buffer) => chunk.includes('"value"') && onResult())
+  }
+  for (let at = 0; at < people.length; at += 100)
+    await Promise.all(people.slice(at, at + 100).map(open))
+}
+
+export const connect: Contender["connect"] = async (port) => {
+  const seed = Cloud.addressOf(port)
+  const { collection } = await Cloud.connect([seed])
+  const [stored, messages] = [collection(People), collection(Messages)]
+  let written = 10 * rooms
+  const history = Array.from({ length: written }, (_, at) => message(at))
+  await Effect.runPromise(
+    Effect.all([stored.create, messages.create, stored.addAll(people), messages.addAll(history)])
+  )
+  const write = () => Effect.runPromise(messages.add(message(written++)))
+  if (task === "alone") return loopPromise(write)
+
+  let onResult: () => void
+  const results = (count: number) =>
+    new Promise<void>((resolve) => (onResult = () => void (--count === 0 && resolve())))
+  const subscribe = task === "pages" ? subscribeOnPages : subscribeOnClients
+  await Promise.all([results(subscriptions), subscribe(seed, () => onResult())])
+  return loopPromise(() => Promise.all([results(subscriptions / rooms), write()]))
+}

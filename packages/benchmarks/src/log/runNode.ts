@@ -1,0 +1,38 @@
+/** Runs this process as a node, with the flags that `node.ts` describes. */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import type { MiddlewareOf } from "@distri/core/rpc/Service"
+import * as DistriNode from "@distri/node/DistriNode"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
+import { parseArgs } from "node:util"
+
+const { values: options } = parseArgs({
+  options: {
+    listen: { type: "string", default: "127.0.0.1:0" },
+    seeds: { type: "string", multiple: true, default: [] },
+    data: { type: "string" }
+  }
+})
+
+const parentExited = Effect.callback<void>((resume) => {
+  process.once("disconnect", () => resume(Effect.void))
+})
+
+const serveUntilStopped = Effect.gen(function* () {
+  const { halted } = yield* CloudNode
+  process.send?.("ready")
+  yield* Effect.raceFirst(halted, parentExited)
+})
+
+export const runNode = <Rpcs extends Rpc.Any>(
+  group: RpcGroup.RpcGroup<Rpcs>,
+  handlers: Layer.Layer<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>>
+) => {
+  const node = Layer.provide(
+    CloudNode.layer(group, options),
+    Layer.merge(handlers, DistriNode.layer)
+  )
+  DistriNode.runMain(Effect.provide(serveUntilStopped, node as Layer.Layer<CloudNode, unknown>))
+}
