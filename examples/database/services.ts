@@ -1,5 +1,5 @@
-/** A service whose handler writes to the database of the node that it runs on. */
-import { Collection, CurrentRequest, Database, Service, WriteError } from "distri"
+/** A mutation: its handler writes to the database on the node that it runs on. */
+import { db, Mutation } from "distri"
 import { DateTime, Effect, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Users } from "./collections.ts"
@@ -8,27 +8,17 @@ export class EmailTaken extends Schema.TaggedError<EmailTaken>()("EmailTaken", {
   email: Schema.String
 }) {}
 
-export class SignUp extends Service.make("SignUp", {
+export class SignUp extends Mutation.make("SignUp", {
   payload: Schema.Struct({ name: Schema.String, email: Schema.String, city: Schema.String }),
   success: Schema.String,
-  error: Schema.Union([EmailTaken, WriteError]),
-  repeat: "keyed" // safe to retry, because the write uses the request's idempotency key
+  error: EmailTaken
 }) {}
 
 export class Services extends RpcGroup.make(SignUp) {}
 
-export const signUp = SignUp.toLayer(
-  Effect.fnUntraced(function* ({ city, email, name }) {
-    const { documents } = yield* Database
-    const users = Collection.over(documents, Users)
-    const { idempotencyKey } = yield* CurrentRequest
-    const joined = yield* DateTime.now
-    const { id } = yield* users
-      .add(
-        { name, email, age: 18, joined, address: { city }, tags: [] },
-        idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/1` }
-      )
-      .pipe(Effect.catchTag("DuplicateKey", () => Effect.fail(new EmailTaken({ email }))))
-    return id
-  })
-)
+export const signUp = SignUp.toLayer(function* ({ city, email, name }) {
+  const joined = yield* DateTime.now
+  return yield* db(Users)
+    .add({ name, email, age: 18, joined, address: { city }, tags: [] })
+    .pipe(Effect.catchTag("DuplicateKey", () => new EmailTaken({ email })))
+})

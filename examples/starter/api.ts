@@ -1,19 +1,8 @@
-/** What nodes and clients share: two services and a collection. */
-import { Collection, Service } from "distri"
+/** What nodes and clients share: a mutation and a query. */
+import { Mutation, Query } from "distri"
 import { Schema } from "effect"
 
-export class Greet extends Service.make("Greet", {
-  payload: Schema.Struct({ name: Schema.NonEmptyString }),
-  success: Schema.String,
-  repeat: "keyed" // safe to retry on another node, because its write uses the request's key
-}) {}
+const Visitor = Schema.Struct({ name: Schema.NonEmptyString })
 
-export class Visits extends Service.make("Visits", {
-  payload: Schema.Struct({ name: Schema.NonEmptyString }),
-  success: Schema.Int,
-  repeat: "read"
-}) {}
-
-export class Visitors extends Collection.make("visitors", {
-  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int })
-}) {}
+export class Greet extends Mutation.make("Greet", { payload: Visitor, success: Schema.String }) {}
+export class Visits extends Query.make("Visits", { payload: Visitor, success: Schema.Int }) {}

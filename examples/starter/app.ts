@@ -1,44 +1,23 @@
-/** The application: a node with its handlers. `main.ts` runs it on a machine, and the test in a simulator. */
-import {
-  CloudNode,
-  type CloudNodeOptions,
-  Collection,
-  CurrentRequest,
-  Database,
-  redirect
-} from "distri"
-import { Effect, Layer, Option } from "effect"
+/** The application: a node with its handlers. `main.ts` runs it on a machine, and the tests without one. */
+import { CloudNode, type CloudNodeOptions, Collection, db } from "distri"
+import { Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
-import { Greet, Visitors, Visits } from "./api.ts"
+import { Greet, Visits } from "./api.ts"
 
-const greet = Greet.toLayer(
-  Effect.fn(function* ({ name }) {
-    const { documents } = yield* Database
-    const { idempotencyKey } = yield* CurrentRequest
-    const visitors = Collection.over(documents, Visitors)
-    yield* visitors.update(name, { inc: { visits: 1 } }, { upsert: true, idempotencyKey }).pipe(
-      // If this node is cut off from the others, the client retries on another one.
-      Effect.catchTag(["Unavailable", "Ambiguous"], ({ message }) =>
-        redirect(message, { started: true })
-      ),
-      Effect.orDie
-    )
-    return `Hello, ${name}!`
-  })
-)
+export class Visitors extends Collection.make("visitors", {
+  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int })
+}) {}
 
-const visits = Visits.toLayer(
-  Effect.fn(function* ({ name }) {
-    const { documents } = yield* Database
-    const visitor = yield* Collection.over(documents, Visitors)
-      .get(name)
-      .pipe(
-        Effect.catchTag("Unavailable", ({ message }) => redirect(message)),
-        Effect.orDie
-      )
-    return Option.isSome(visitor) ? visitor.value.document.visits : 0
-  })
-)
+// One transaction, which takes effect once, however often the client has to retry.
+const greet = Greet.toLayer(function* ({ name }) {
+  yield* db(Visitors).update(name, { inc: { visits: 1 } }, { upsert: true })
+  return `Hello, ${name}!`
+})
+
+const visits = Visits.toLayer(function* ({ name }) {
+  const visitor = yield* db(Visitors).get(name)
+  return Option.isSome(visitor) ? visitor.value.visits : 0
+})
 
 export const app = (options: CloudNodeOptions) =>
   CloudNode.layer(RpcGroup.make(Greet, Visits), {

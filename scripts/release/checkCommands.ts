@@ -22,7 +22,11 @@ const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: tr
   },
   { command: / new /, prints: /its own Node\.js 24[^]*Created/ },
   { command: /^npm run dev$/, prints: /all nodes run/, serves: true },
-  { command: /^npm run client$/, prints: /\d\d+ succeeded, 0 failed: Hello/, serves: true },
+  {
+    command: /^npm run client$/,
+    prints: /\d\d+ succeeded, 0 failed: Hello.*has [1-9]\d* visits/,
+    serves: true
+  },
   { command: /^npm test$/, prints: /Tests.*\d passed/ },
   { command: / run node /, prints: /ready on/, serves: true },
   { command: / run client /, prints: /HELLO/ },

@@ -25,7 +25,8 @@ export const bytes = Effect.gen(function* () {
 export const handler = Effect.gen(function* () {
   const client = yield* Client
   const mary = { name: "Mary", email: "mary@example.com", city: "Oslo" }
-  assert.equal((yield* client.call(SignUp, mary)).length, 26)
+  const signUp = client.call(SignUp, mary, { idempotencyKey: "form-81" })
+  assert.equal(yield* signUp, yield* Effect.delay(signUp, "10 millis")) // one user, one id
   const taken = yield* Effect.flip(client.call(SignUp, mary))
   assert.equal(taken._tag, "EmailTaken")
 })
