@@ -12,6 +12,7 @@ import type {
   VersionMismatch
 } from "../rpc/RpcError.ts"
 import type { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
+import { ServiceError } from "../rpc/ServiceError.ts"
 
 /**
  * No node could take the request, so it did not start. `tried` gives the reason for each node.
@@ -54,21 +55,7 @@ export class UnknownOutcome extends Schema.TaggedError<UnknownOutcome>()("Unknow
   }
 }
 
-/**
- * A service that was called by name (`sendData`) failed with one of its typed errors. `error` is that error
- * as JSON.
- *
- * @category errors
- * @since 0.1.0
- */
-export class ServiceError extends Schema.TaggedError<ServiceError>()("ServiceError", {
-  service: Schema.String,
-  error: Schema.Json
-}) {
-  override get message() {
-    return `${this.service} failed: ${JSON.stringify(this.error)}`
-  }
-}
+export { ServiceError }
 
 /**
  * The errors of a call, by whether its handler ran:

@@ -30,7 +30,7 @@ import { type CallOptions, Client } from "../client/Client.ts"
 import type { Load } from "../rpc/Load.ts"
 import type { ResumeToken } from "../database/Documents.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
-import type * as Service from "../rpc/Service.ts"
+import * as Service from "../rpc/Service.ts"
 import * as Tracing from "../rpc/Tracing.ts"
 import type { InvalidAddress } from "../transport/Address.ts"
 import type { ListenFailed, Transport } from "../transport/Transport.ts"
@@ -204,7 +204,7 @@ export class Peer extends Context.Service<
   ): Layer.Layer<
     Peer,
     PeerStartError,
-    Rpc.ToHandler<Rpcs> | Client | Cryptography | Disk | Load | PeerKeys | PeerTransport | Transport
+    Rpc.ToHandler<Rpcs> | Service.MiddlewareOf<Rpcs> | Client | Cryptography | Disk | Load | PeerKeys | PeerTransport | Transport
   > =>
     Tracing.detach(
       Layer.effect(Peer, make(options, (options.services ?? RpcGroup.make()) as never))
@@ -220,6 +220,7 @@ const make = Effect.fnUntraced(function* (
     return yield* Effect.die(
       new TypeError("a peer offers a group of services: services: RpcGroup.make(Greet)")
     )
+  refuseWhatNeedsANode(services.requests.values())
   const { folder } = options
   const keys = yield* PeerKeys
   const { call } = yield* Client
@@ -278,6 +279,19 @@ const make = Effect.fnUntraced(function* (
   yield* Effect.provideService(Server.start(services, ownerContext, rendezvous), Peer, peer)
   return peer
 })
+
+/** Every peer is an end user's own device, so none may vouch for another user (FN11). */
+const refuseWhatNeedsANode = (services: Iterable<Service.Any>) => {
+  for (const service of services) {
+    const { kind, user } = Service.optionsOf(service)
+    if (kind !== undefined)
+      throw new TypeError(`${service._tag} is a ${kind}, and a peer has no database; let nodes offer it`)
+    if (user !== undefined)
+      throw new TypeError(
+        `${service._tag} needs a user, but no peer may vouch for one; remove the option user, and read the caller from PeerIdentity`
+      )
+  }
+}
 
 /**
  * The peers and the catalog of a cloud, which any client may read.

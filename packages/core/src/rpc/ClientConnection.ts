@@ -358,6 +358,7 @@ export const sendRequest = (
     readonly countsTowardLimits?: boolean
     readonly canRetryElsewhere?: () => boolean
     readonly onOpen?: Request["onOpen"]
+    readonly headers?: Wire.RequestHead["headers"]
   }
 ): Effect.Effect<Reply, RequestLost> =>
   Effect.withFiber(({ context }) =>
@@ -383,7 +384,8 @@ export const sendRequest = (
           log: "",
           seen: 0,
           idempotencyKey: undefined,
-          traceparent: Tracing.toTraceparent(Tracing.spanOf(context))
+          traceparent: Tracing.toTraceparent(Tracing.spanOf(context)),
+          headers: request.headers
         }),
         onReply: (reply) => resume(Effect.succeed(reply)),
         onLost: (lost) => {

@@ -16,8 +16,9 @@ import { type StreamKind, streamKindOf } from "../../rpc/codec/Parts.ts"
 import type { Codecs, EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 import { unbatched } from "../../rpc/Duplex.ts"
 import { ServiceError } from "../CallError.ts"
-import type { CallOptions, Client } from "../Client.ts"
+import type { Client, SendOptions } from "../Client.ts"
 import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts"
+import { callerByName } from "./caller.ts"
 import * as Streaming from "./streaming.ts"
 
 type Calls = Pick<Client["Service"], "sendData" | "sendDataWithParams" | "streamData">
@@ -26,7 +27,7 @@ type CallArguments = [
   data: unknown,
   service: string,
   params: Params,
-  options?: CallOptions | undefined
+  options?: SendOptions | undefined
 ]
 
 /**
@@ -57,9 +58,11 @@ export const make = (runCall: RunCall): Calls => {
           ? defaultTarget
           : { service, mode: "bytes", params, ...(streamKind && { fingerprint: streamKind }) }
       const countsTowardLimits = !streamKind && !exemptFromLimits.has(service)
+      const caller = callerByName(context, service, options?.user)
+      if (caller instanceof Error) return Effect.fail(caller)
       return runCall(
         context,
-        { request: { target, body: data, codecs }, countsTowardLimits, onOpen },
+        { request: { target, body: data, codecs }, countsTowardLimits, onOpen, caller },
         options,
         decodeReply
       )
@@ -87,7 +90,7 @@ export const make = (runCall: RunCall): Calls => {
       : send(args, decodeResult)
   return {
     sendDataWithParams,
-    sendData: (data: unknown, service: string, options?: CallOptions) =>
+    sendData: (data: unknown, service: string, options?: SendOptions) =>
       sendDataWithParams(data, service, [], options),
     streamData: (data, service, options) =>
       Streaming.items(makeStreamingCall(true, [data, service, options?.params ?? [], options]))

@@ -11,6 +11,7 @@ import * as RcMap from "effect/RcMap"
 import type * as Scope from "effect/Scope"
 import { UnknownOutcome } from "../../client/CallError.ts"
 import { type CallOptions, Client } from "../../client/Client.ts"
+import { callerOf, needsProtocol2 } from "../../client/internal/caller.ts"
 import * as Streaming from "../../client/internal/streaming.ts"
 import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import { millisOf } from "../../millisOf.ts"
@@ -141,12 +142,17 @@ const sendNegotiatingEncoding = (
 ) =>
   Effect.gen(function* () {
     const { encode, countsTowardLimits, renegotiate } = ServiceCodec.of(service)
+    // Headers only: no peer accepts a user, so none learns one.
+    const caller = callerOf(yield* Effect.context<never>(), service._tag, undefined)
+    if (caller instanceof Error) return yield* caller
+    if (caller !== undefined && connection.protocol === 1) return yield* needsProtocol2()
     while (true) {
       const request = yield* encode(payload, connection)
       const reply = yield* ClientConnection.sendRequest(connection, {
         ...request,
         ...options,
-        countsTowardLimits
+        countsTowardLimits,
+        headers: caller?.headers
       })
       if (reply.head.refusal === undefined) return { request, reply }
       if (!renegotiate(connection, request, reply)) return yield* reply.head.refusal

@@ -61,6 +61,8 @@ export const Shape = Schema.Struct({
   input: Index,
   result: Index,
   error: Index,
+  /** The keys of the middleware whose errors `error` includes. */
+  middleware: Schema.optionalKey(Schema.Array(Schema.String)),
   types: Schema.Array(Type)
 })
 /** @category models */
@@ -78,7 +80,9 @@ export const of = memoize((service: Rpc.AnyWithProps): Shape => {
     types[index] = typeOf(ast, indexOf)
     return index
   }
+  const middleware = Parts.fallibleMiddleware(service).map(({ key }) => key)
   return {
+    ...(middleware.length > 0 && { middleware }),
     flow: Parts.describeStreamKind(streamKind),
     payload: indexOf(payload.ast),
     input: indexOf(input.ast),
