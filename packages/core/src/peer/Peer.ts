@@ -204,7 +204,15 @@ export class Peer extends Context.Service<
   ): Layer.Layer<
     Peer,
     PeerStartError,
-    Rpc.ToHandler<Rpcs> | Service.MiddlewareOf<Rpcs> | Client | Cryptography | Disk | Load | PeerKeys | PeerTransport | Transport
+    | Rpc.ToHandler<Rpcs>
+    | Service.MiddlewareOf<Rpcs>
+    | Client
+    | Cryptography
+    | Disk
+    | Load
+    | PeerKeys
+    | PeerTransport
+    | Transport
   > =>
     Tracing.detach(
       Layer.effect(Peer, make(options, (options.services ?? RpcGroup.make()) as never))
@@ -285,7 +293,9 @@ const refuseWhatNeedsANode = (services: Iterable<Service.Any>) => {
   for (const service of services) {
     const { kind, user } = Service.optionsOf(service)
     if (kind !== undefined)
-      throw new TypeError(`${service._tag} is a ${kind}, and a peer has no database; let nodes offer it`)
+      throw new TypeError(
+        `${service._tag} is a ${kind}, and a peer has no database; let nodes offer it`
+      )
     if (user !== undefined)
       throw new TypeError(
         `${service._tag} needs a user, but no peer may vouch for one; remove the option user, and read the caller from PeerIdentity`

@@ -51,10 +51,10 @@ export type Concurrency = "cores" | number
  *
  * - `Anonymous`: a client without a key. In a cloud without a cloud key, every client is anonymous.
  * - `Client`: a process with a client key. `name` is the name that the key was issued for.
- * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or the client inside a handler. A
- *   client key never gets this tag, whatever its name.
- * - `Node`: a node of the cloud. Without a cloud key this is an unverified claim, and only processes on the
- *   same machine can connect.
+ * - `Cloud`: a process that has the cloud key but is not a node: the CLI, or a `Client.layer` beside a node.
+ *   A client key never gets this tag, whatever its name.
+ * - `Node`: a node of the cloud, or the client that it provides to its handlers. Without a cloud key this is
+ *   an unverified claim, and only processes on the same machine can connect.
  *
  * @category models
  * @since 0.1.0

@@ -168,7 +168,11 @@ const make = Effect.fnUntraced(function* (
     ])
   )
   const state = Admission.make(bulkheadOptionsOf(endpoints, loadMonitor), yield* ServiceLimits)
-  const telemetry = yield* ServerTelemetry.make(node, endpoints.keys())
+  const telemetry = yield* ServerTelemetry.make(
+    node,
+    endpoints.keys(),
+    (name) => endpoints.get(name)?.options.kind
+  )
   const table = new RequestTable({
     node,
     state,

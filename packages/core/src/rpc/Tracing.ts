@@ -59,9 +59,10 @@ export const errorTypeOf = (cause: Cause.Cause<unknown>): string => {
 }
 
 /** The attributes that the spans and metrics of a call share. */
-export const rpcAttributes = (service: string, errorType?: string) => ({
+export const rpcAttributes = (service: string, errorType?: string, kind?: string) => ({
   "rpc.system.name": "distri",
   "rpc.method": service,
+  ...(kind !== undefined && { "distri.kind": kind }),
   ...(errorType !== undefined && { "error.type": errorType })
 })
 

@@ -45,7 +45,12 @@ const incompleteErrorTypes = new Set<unknown>(["ServiceFailed", "DeadlineExceede
  */
 const errorTypesMax = 32
 
-export const make = Effect.fnUntraced(function* (node: string, services: Iterable<string>) {
+/** `kindOf` says whether a service is a query or a mutation. */
+export const make = Effect.fnUntraced(function* (
+  node: string,
+  services: Iterable<string>,
+  kindOf: (service: string) => string | undefined = () => undefined
+) {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
   const instruments = yield* Instruments.make(node)
@@ -67,7 +72,7 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
     const histogram = Histogram.make()
     byErrorType.set(errorType, histogram)
     instruments.duration("rpc.server.call.duration", "Time in the handler.", () => histogram, {
-      ...Tracing.rpcAttributes(service, errorType),
+      ...Tracing.rpcAttributes(service, errorType, kindOf(service)),
       unit: "s"
     })
     return histogram
@@ -83,7 +88,10 @@ export const make = Effect.fnUntraced(function* (node: string, services: Iterabl
     startSpan: ({ target: { service }, traceparent }) => {
       const parent = hasTracer && traceparent && Tracing.fromTraceparent(traceparent)
       if (!parent) return undefined
-      const attributes = { ...Tracing.rpcAttributes(service), "distri.node": node }
+      const attributes = {
+        ...Tracing.rpcAttributes(service, undefined, kindOf(service)),
+        "distri.node": node
+      }
       const exit = callTracer(Effect.makeSpan(service, { parent, kind: "server", attributes }))
       return Exit.isSuccess(exit) ? exit.value : undefined
     },

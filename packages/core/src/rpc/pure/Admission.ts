@@ -53,8 +53,10 @@ export type Command =
 export interface Arrival {
   readonly id: number
   readonly connection: number
-  /** True if the caller is another node, which gets higher limits for `always` services. */
+  /** True if the caller is a node, which gets higher limits for each connection. */
   readonly isFromNode: boolean
+  /** True if a handler of this node makes the call. A drain waits for that handler, so it admits the call. */
+  readonly isFromOwnHandler?: boolean
   readonly service: string
   /** Length of the body. */
   readonly bytes: number
@@ -397,7 +399,7 @@ const decide = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision =>
 /** The first check that fails gives the reason. Every `Refused` check precedes the `Overloaded` checks. */
 const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
   const { limits } = state
-  if (state.mode === "draining" || state.mode === "stopped") {
+  if ((state.mode === "draining" && !arrival.isFromOwnHandler) || state.mode === "stopped") {
     return { _tag: "Refused", reason: "Draining" }
   }
   if (state.mode === "starting") return { _tag: "Refused", reason: "NotReady" }
@@ -416,7 +418,9 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   const requestsMax = bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax
   const exceedsConnectionBytes =
     usage.requests > 0 && usage.bytes + arrival.bytes > limits.connectionBytesMax
-  if (usage.requests >= requestsMax || exceedsConnectionBytes) return overloaded("connection")
+  const exceedsConnection = usage.requests >= requestsMax || exceedsConnectionBytes
+  // A node's calls come from handlers that may hold the connection's other slots while they wait.
+  if (exceedsConnection && !arrival.isFromNode) return overloaded("connection")
   // Only database services have `decodingBytesMax`. The database limits its own memory, so they are admitted
   // when the heap is nearly full.
   const isDatabaseService = bulkhead.decodingBytesMax !== undefined

@@ -1,0 +1,50 @@
+/** What a call inherits from the request whose handler makes it, beside the deadline, the user and the trace. */
+import * as Context from "effect/Context"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import { DatabaseServices } from "../../database/DatabaseServices.ts"
+import type { NodeTable } from "../../nodes/NodeTable.ts"
+import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
+import * as Sha256 from "../../sha256.ts"
+import { type CallSpec, repeatOf, type RunCall } from "./call.ts"
+
+export const asNestedCall =
+  (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
+  (context, given, options, decode) => {
+    // Handlers that wait for a call could otherwise fill the connection which that call needs.
+    const spec = { ...given, countsTowardLimits: false }
+    const { service } = spec.request.target
+    // A request to the database may combine the work of several handlers, and has its session.
+    if (DatabaseServices.requests.has(service)) return runCall(context, spec, options, decode)
+    const outer = Context.get(context, CurrentRequest)
+    const repeat = spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)
+    const needsKey =
+      repeat === "keyed" &&
+      options?.idempotencyKey === undefined &&
+      outer.idempotencyKey !== undefined
+    return runCall(
+      context,
+      { ...spec, seen: { log: outer.log, version: outer.seen } },
+      needsKey ? { ...options, idempotencyKey: deriveKey(outer, spec) } : options,
+      decode
+    )
+  }
+
+/** For each request, how many calls with a given hash its handler has made. */
+const callCounts = new WeakMap<Request, Map<string, number>>()
+
+/**
+ * A key that the same call gets again when the outer request is retried, on any node. It depends on what the
+ * call says, and not on its position, because concurrent calls may start in another order.
+ */
+const deriveKey = (outer: Request, { caller, request: { body, target } }: CallSpec): string => {
+  const identity = [outer.idempotencyKey, outer.user, target.service, target.params, caller?.user]
+  const hash = Sha256.make()
+  hash.update(new TextEncoder().encode(JSON.stringify(identity)))
+  hash.update(body)
+  const bytes = hash.digest().subarray(0, 16)
+  const text = Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
+  const counts = callCounts.get(outer) ?? new Map<string, number>()
+  const count = (counts.get(text) ?? 0) + 1
+  callCounts.set(outer, counts.set(text, count))
+  return `nested-${text}-${count}`
+}

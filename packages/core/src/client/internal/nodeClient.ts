@@ -1,0 +1,150 @@
+/**
+ * The client that a node provides to its handlers. It calls as that node, and is built at its first use.
+ *
+ * It has connections of its own, so that large bodies do not delay the log. The first goes to its own node,
+ * which therefore serves every call that it can, even while it drains. Other nodes are dialled when needed.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
+import type { Home } from "../../cloud/internal/handlerClient.ts"
+import * as Collection from "../../database/Collection.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
+import { Placement } from "../../nodes/Placement.ts"
+import type { Address } from "../../transport/Address.ts"
+import { Transport } from "../../transport/Transport.ts"
+import type { Client, FullClient } from "../Client.ts"
+import { makeRunCall, type RunCall } from "./call.ts"
+import { asNestedCall } from "./nestedCall.ts"
+import { OwnNode } from "./nodeSelector.ts"
+
+/** How a handler's own `Client` finds that of the node. */
+const Link = Context.Service<{
+  readonly transport: Transport["Service"]
+  readonly addresses: ReadonlyArray<Address>
+  readonly runCall: Effect.Effect<RunCall>
+}>("@distri/core/client/NodeLink")
+
+/** `key` and `makeClient` are arguments, because `Client.ts` imports this file. */
+export const layer = <R>(
+  home: Home,
+  key: typeof Client,
+  makeClient: (runCall: RunCall) => Effect.Effect<Client["Service"], never, R>
+) =>
+  Layer.effectContext(
+    Effect.gen(function* () {
+      const context = yield* Effect.context<never>()
+      const address = toDialled(home.listenAddress)
+      const build = Effect.gen(function* () {
+        const parts = yield* Layer.build(Layer.fresh(partsOf(home, address)))
+        const runCall = asNestedCall(yield* Effect.provide(makeRunCall, parts), yield* NodeTable)
+        const client = yield* Effect.provide(makeClient(runCall), parts)
+        const connect = Context.get(parts, ConnectionPool).connect(address)
+        yield* Effect.ignore(Effect.timeout(connect, "1 second"))
+        return { client: client as FullClient, runCall }
+      }) as Effect.Effect<{ readonly client: FullClient; readonly runCall: RunCall }>
+      // In the node's context, so that the client keeps nothing of the request that uses it first.
+      let building: Fiber.Fiber<Effect.Success<typeof build>> | undefined
+      const built = Effect.suspend(() =>
+        Fiber.join((building ??= Effect.runForkWith(context)(build)))
+      )
+      const link = Context.make(Link, {
+        transport: yield* Transport,
+        addresses: [home.address, address],
+        runCall: Effect.map(built, ({ runCall }) => runCall)
+      })
+      // A client that the program has provided stays, with its identity.
+      if (Context.getOrUndefined(context, key) !== undefined) return link
+      return Context.add(link, key, deferred(Effect.map(built, ({ client }) => client)))
+    })
+  )
+
+/** Not every platform can dial the address that stands for all interfaces. */
+const toDialled = (address: Address) =>
+  address.replace(/^0\.0\.0\.0:/, "127.0.0.1:").replace(/^\[::\]:/, "[::1]:") as Address
+
+const partsOf = ({ cluster, node }: Home, address: Address) =>
+  Layer.mergeAll(
+    ConnectionPool.layer({ seeds: [address], hello: { cluster, node } }),
+    Placement.layer,
+    Layer.succeed(OwnNode, node)
+  ).pipe(
+    // The node's own connections maintain its table. These only read it.
+    Layer.provide(
+      Layer.effect(
+        NodeTable,
+        NodeTable.useSync((table) => ({ ...table, report: ignore, broke: ignore, heard: ignore }))
+      )
+    )
+  )
+
+const ignore = () => Effect.void
+
+/** A client whose members wait for `client`. */
+const deferred = (client: Effect.Effect<FullClient>): FullClient => {
+  const effect = <F>(select: (client: FullClient) => F) =>
+    ((...args: Array<unknown>) =>
+      Effect.flatMap(client, (ready) =>
+        (select(ready) as Method<Effect.Effect<unknown>>)(...args)
+      )) as F
+  const stream = <F>(select: (client: FullClient) => F) =>
+    ((...args: Array<unknown>) =>
+      Stream.unwrap(
+        Effect.map(client, (ready) => (select(ready) as Method<Stream.Stream<unknown>>)(...args))
+      )) as F
+  const documents: Required<FullClient["documents"]> = {
+    execute: effect(({ documents }) => documents.execute),
+    read: effect(({ documents }) => documents.read),
+    get: effect(({ documents }) => documents.get),
+    count: effect(({ documents }) => documents.count),
+    explain: effect(({ documents }) => documents.explain),
+    describe: effect(({ documents }) => documents.describe!),
+    aggregate: effect(({ documents }) => documents.aggregate),
+    distinct: effect(({ documents }) => documents.distinct),
+    watch: stream(({ documents }) => documents.watch),
+    live: stream(({ documents }) => documents.live)
+  }
+  return {
+    call: effect(({ call }) => call),
+    upload: effect(({ upload }) => upload),
+    sendData: effect(({ sendData }) => sendData),
+    sendDataWithParams: effect(({ sendDataWithParams }) => sendDataWithParams),
+    subscribe: effect(({ subscribe }) => subscribe),
+    transaction: effect(({ transaction }) => transaction),
+    registerNode: effect(({ registerNode }) => registerNode),
+    stream: stream(({ stream }) => stream),
+    streamData: stream(({ streamData }) => streamData),
+    live: stream(({ live }) => live),
+    synced: Effect.flatMap(client, ({ synced }) => synced),
+    collectStats: Effect.flatMap(client, ({ collectStats }) => collectStats),
+    nodes: Stream.unwrap(Effect.map(client, ({ nodes }) => nodes)),
+    documents,
+    collection: (collection) => Collection.over(documents, collection)
+  }
+}
+
+type Method<A> = (...args: Array<unknown>) => A
+
+/**
+ * Runs the typed calls of services with `callers: "nodes"`, which would refuse a program's own client. Inside
+ * a handler, the node makes such a call instead, if that client has the node's transport, and so its key, and
+ * belongs to its cloud.
+ */
+export const makeRunAsNode = Effect.fnUntraced(function* (runCall: RunCall) {
+  const { addresses } = yield* ConnectionPool
+  const transport = yield* Transport
+  const runAsNode: RunCall = (context, ...call) => {
+    const link = Context.getOrUndefined(context, Link)
+    if (link?.transport !== transport) return runCall(context, ...call)
+    return addresses.pipe(
+      Effect.flatMap((known) =>
+        link.addresses.some((each) => known.has(each)) ? link.runCall : Effect.succeed(runCall)
+      ),
+      Effect.flatMap((run) => run(context, ...call))
+    )
+  }
+  return runAsNode
+})

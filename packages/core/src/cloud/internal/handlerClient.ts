@@ -1,0 +1,29 @@
+/**
+ * Provides the `Client` of a node's handlers. `client` is above this folder, so it registers the layer when
+ * it is loaded. A program that never loads it has no handler that could ask for one.
+ */
+import type * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Layer from "effect/Layer"
+import type { NodeTable } from "../../nodes/NodeTable.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
+import type { Address } from "../../transport/Address.ts"
+import type { Transport } from "../../transport/Transport.ts"
+
+/** The node whose handlers get the client. */
+export interface Home {
+  readonly cluster: string
+  readonly node: NodeId
+  /** Where others reach the node. */
+  readonly address: Address
+  readonly listenAddress: Address
+}
+
+type LayerFor = (
+  home: Home
+) => Layer.Layer<never, never, NodeTable | Transport | SecureRandom.SecureRandom>
+
+let registered: LayerFor = () => Layer.empty
+
+export const register = (layerFor: LayerFor): void => void (registered = layerFor)
+
+export const layer: LayerFor = (home) => registered(home)
