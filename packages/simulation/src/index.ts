@@ -1,6 +1,6 @@
 /**
- * The public API: the simulator, the linearizability checker, simulated disks, and the contract tests of log
- * and transport.
+ * The public API: a cloud for tests, the simulator, the linearizability checker, simulated disks, and the
+ * contract tests of log and transport.
  */
 
 export * from "./checker/index.ts"
@@ -12,3 +12,4 @@ export * as SimDisk from "./disk/SimDisk.ts"
 export { Random } from "./random/Random.ts"
 export * as Sim from "./program/Sim.ts"
 export * as SimPeer from "./peer/SimPeer.ts"
+export * as TestCloud from "./TestCloud.ts"

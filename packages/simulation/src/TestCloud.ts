@@ -1,0 +1,123 @@
+/**
+ * A cloud of one node inside the test's process, for testing handlers. It has no port, no key and no disk.
+ *
+ * ```ts
+ * Effect.gen(function* () {
+ *   const client = yield* Client
+ *   assert.equal(yield* client.call(Greet, "Earth").pipe(Me.as({ id: "ada" })), "Hello, Earth!")
+ * }).pipe(Effect.provide(TestCloud.layer(app)))
+ * ```
+ *
+ * **Gotchas**
+ *
+ * - The layer also provides the real clock, because a node needs time to pass. `TestClock.adjust` is of no use
+ *   inside it; to control time or inject faults, use `Sim`.
+ * - Without a key, every caller may vouch for a user, and a `callers` function is never called.
+ */
+import { Client } from "@distri/core/client/Client"
+import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import * as Collection from "@distri/core/database/Collection"
+import { Database } from "@distri/core/database/Database"
+import { Load } from "@distri/core/rpc/Load"
+import type { MiddlewareOf } from "@distri/core/rpc/Service"
+import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
+import * as Clock from "effect/Clock"
+import * as Console from "effect/Console"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
+import * as References from "effect/References"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import type { Services } from "./program/Program.ts"
+
+/** The services of a node, as a list or a group. @category models */
+export type Offered<Rpcs extends Rpc.Any> = ReadonlyArray<Rpcs> | RpcGroup.RpcGroup<Rpcs>
+
+/**
+ * Runs the cloud until the scope closes, and provides a `Client` of it. Takes either the function that makes
+ * the application's node, or services with the layers of their handlers and middleware. Each use starts an
+ * empty cloud. Of the node's log, only errors are shown, such as the defect of a handler.
+ *
+ * @category layers
+ */
+export const layer: {
+  <A, E, R>(
+    app: (options: CloudNodeOptions) => Layer.Layer<A, E, R>
+  ): Layer.Layer<A | Client, E, Exclude<R, Services>>
+  <Rpcs extends Rpc.Any, const Handlers extends ReadonlyArray<Layer.Any>>(
+    services: Offered<Rpcs>,
+    ...handlers: Handlers
+  ): Layer.Layer<
+    Client | CloudNode | Database,
+    Layer.Error<Handlers[number]>,
+    Exclude<
+      | Layer.Services<Handlers[number]>
+      | Exclude<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>, Layer.Success<Handlers[number]>>,
+      Services
+    >
+  >
+} = (source: unknown, ...handlers: ReadonlyArray<Layer.Layer<never>>) => {
+  const node = appOf(source, handlers)({ listen, leaveOnStop: false })
+  const client = Layer.unwrap(
+    CloudNode.useSync(({ address }) => Client.layer({ seeds: [address] }))
+  )
+  return client.pipe(
+    Layer.provideMerge(node),
+    Layer.provide(platform),
+    Layer.provideMerge(Layer.succeed(Clock.Clock, Clock.Clock.defaultValue())),
+    Layer.fresh
+  ) as never
+}
+
+/**
+ * A collection of the cloud's database, to arrange and to assert. Creates it if it is missing. Unlike
+ * `client.collection`, this works with `database: "nodes"` too.
+ *
+ * @category getters
+ */
+export const collection = <S extends Collection.DocumentSchema>(
+  definition: Collection.Collection<string, S>
+) =>
+  Database.use(({ documents }) => {
+    const stored = Collection.over(documents, definition)
+    return Effect.as(Effect.orDie(stored.create), stored)
+  })
+
+type App = (options: CloudNodeOptions) => Layer.Layer<CloudNode, unknown, unknown>
+
+/** An address in the cloud's own `MemoryNetwork`. */
+const listen = "127.0.0.1:7400"
+
+const appOf = (source: unknown, handlers: ReadonlyArray<Layer.Layer<never>>): App => {
+  const group = Array.isArray(source) ? RpcGroup.make(...(source as Array<never>)) : source
+  // A group is a function too.
+  if ("requests" in Object(group))
+    return (options) =>
+      Layer.provide(
+        CloudNode.layer(group as RpcGroup.RpcGroup<never>, options),
+        Layer.mergeAll(Layer.empty, ...handlers)
+      )
+  if (typeof source === "function" && !("payloadSchema" in source)) return source as App
+  throw new TypeError(
+    "TestCloud.layer takes a function that makes a node, or a list of services and their handlers: TestCloud.layer([Greet], greet)"
+  )
+}
+
+const platform = Layer.mergeAll(
+  MemoryTransport.layer,
+  Load.layerNoop,
+  // The ids of a test need not be secret.
+  Layer.effect(
+    SecureRandom.SecureRandom,
+    Effect.map(Random.Random, (random) =>
+      SecureRandom.make((size) =>
+        Uint8Array.from({ length: size }, () => random.nextDoubleUnsafe() * 256)
+      )
+    )
+  ),
+  Layer.succeed(References.MinimumLogLevel, "Error"),
+  // `it.effect` replaces the console with one that shows nothing.
+  Layer.succeed(Console.Console, Console.Console.defaultValue())
+)
