@@ -38,7 +38,7 @@ const burstEntriesMin = 8
 const burstGapMs = 5
 /** The longest delay of a commit index or of entries. */
 const delayMaxMs = 20
-/** For this long after `cancelDelay`, entries are not delayed: that follower will likely get more reads. */
+/** For this long after `cancelDelay`, nothing is delayed: that follower has reads or live queries. */
 const eagerMs = 1000
 
 interface Outbox {
@@ -58,7 +58,7 @@ interface Outbox {
   lastQueuedCommit: number
   /** Whether a quorum reached `lastQueuedCommit` without the recipient. */
   wasOutsideQuorum: boolean
-  /** Until this time, entries are sent without delay. */
+  /** Until this time, nothing is delayed. */
   eagerUntilMs: number
   /** The deadline for sending the delayed messages. `Infinity` if there are none. */
   flushAtMs: number
@@ -139,8 +139,8 @@ export class PeerSenders {
       outbox.expectsMoreEntries =
         entries.length >= burstEntriesMin || now - outbox.lastAppendAtMs < burstGapMs
     outbox.lastAppendAtMs = now
-    if (outbox.expectsMoreEntries && (isCommitOnly || canDelayEntries(outbox, now)))
-      this.#delay(outbox, now + delayMaxMs)
+    const mayDelay = outbox.expectsMoreEntries && now >= outbox.eagerUntilMs
+    if (mayDelay && (isCommitOnly || canDelayEntries(outbox))) this.#delay(outbox, now + delayMaxMs)
     else outbox.isDue = true
   }
 
@@ -232,8 +232,8 @@ const makeOutbox = (node: string): Outbox => ({
   flushAtMs: Infinity
 })
 
-const canDelayEntries = (outbox: Outbox, nowMs: number): boolean =>
-  outbox.wasOutsideQuorum && nowMs >= outbox.eagerUntilMs && outbox.bytes < mergedMaxBytes
+const canDelayEntries = (outbox: Outbox): boolean =>
+  outbox.wasOutsideQuorum && outbox.bytes < mergedMaxBytes
 
 const endDelay = (outbox: Outbox): void => {
   outbox.expectsMoreEntries = false

@@ -203,18 +203,22 @@ it.effect("[LM26] large entries are not delayed", () =>
   })
 )
 
-it.effect("[LM26] a follower with a waiting reader gets entries at once, for a second", () =>
-  Effect.gen(function* () {
-    const { senders, sentSince } = yield* withDelayedEntry
-    senders.release("a")
-    assert.lengthOf(yield* sentSince, 1)
-    yield* TestClock.adjust("999 millis")
-    senders.enqueue([entries(10, 8, 8)])
-    assert.lengthOf(yield* sentSince, 2)
-    yield* TestClock.adjust("1 millis")
-    senders.enqueue([entries(18, 8, 8)])
-    assert.lengthOf(yield* sentSince, 2)
-  })
+it.effect(
+  "[LM26] a follower with a waiting reader gets entries and commits at once, for a second",
+  () =>
+    Effect.gen(function* () {
+      const { senders, sentSince } = yield* withDelayedEntry
+      senders.release("a")
+      assert.lengthOf(yield* sentSince, 1)
+      yield* TestClock.adjust("999 millis")
+      senders.enqueue([entries(10, 8, 8)])
+      assert.lengthOf(yield* sentSince, 2)
+      senders.enqueue([entries(18, 0, 8)])
+      assert.lengthOf(yield* sentSince, 3)
+      yield* TestClock.adjust("1 millis")
+      senders.enqueue([entries(18, 8, 8)])
+      assert.lengthOf(yield* sentSince, 3)
+    })
 )
 
 const entries = (first: number, count: number, commit: number): Message => ({
