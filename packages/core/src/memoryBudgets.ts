@@ -22,6 +22,8 @@ export const memoryBudgets = (heapBytes = Infinity) => {
     cursors: heapDividedBy(16, { capMiB: 128 }),
     /** The groups of an aggregation. */
     groups: heapDividedBy(16, { capMiB: 128 }),
+    /** The results of live queries, and what they have read. */
+    views: heapDividedBy(8, { capMiB: 512 }),
     /** Results of writes, kept for retries until the writer acknowledges them. */
     results: heapDividedBy(16, { capMiB: 64 }),
     /** Request bodies that one database service processes at once. Decoding can expand them 50-fold. */

@@ -133,6 +133,27 @@ export const identify = (proof: Proof, node: string | undefined): Identity | str
   }
 }
 
+/** The reason in `NotAuthorized` is truncated to this length. */
+const reasonMaxLength = 2000
+
+/**
+ * Like `denialReason`, for a reply. If a custom rule throws, calls `onDefect` and rejects the caller.
+ *
+ * @category predicates
+ */
+export const judgeCaller = (
+  callers: Callers,
+  caller: Principal,
+  onDefect: (defect: unknown) => void
+): string | undefined => {
+  try {
+    return denialReason(callers, caller)?.slice(0, reasonMaxLength)
+  } catch (defect) {
+    onDefect(defect)
+    return "the service's callers function is broken; see the node's log"
+  }
+}
+
 /**
  * Applies the rule `callers`. Returns the reason for rejecting the caller, or `undefined` to allow the call.
  * Exceptions from a custom rule propagate.

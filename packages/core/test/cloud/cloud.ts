@@ -109,13 +109,18 @@ export const NodeOverrides = Context.Reference<Partial<CloudNodeOptions>>("test/
   defaultValue: () => ({})
 })
 
+/** What a node offers. A test that replaces it also provides the handlers. */
+export const NodeServices = Context.Reference<RpcGroup.RpcGroup<any>>("test/NodeServices", {
+  defaultValue: () => Services as never
+})
+
 /** A node at `port` of a cloud that also has `others`. Lives as long as the scope. */
 export const startNode = Effect.fnUntraced(function* (
   port: number,
   others: ReadonlyArray<number> = [],
   options: Partial<CloudNodeOptions> = {}
 ) {
-  const Node = CloudNode.layer(Services, {
+  const Node = CloudNode.layer((yield* NodeServices) as unknown as typeof Services, {
     listen: address(port),
     seeds: others.map(address),
     ...options,

@@ -1,205 +1,157 @@
-/** Serves the streams of live queries. */
-import * as Arr from "effect/Array"
-import * as Context from "effect/Context"
+/** Serves the streams of live queries: takes their requests, and ends them if this node falls behind. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Latch from "effect/Latch"
-import * as Result from "effect/Result"
+import type * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import { denialReason, PeerIdentity } from "../../rpc/Access.ts"
-import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
-import { jsonText } from "../../rpc/codec/jsonText.ts"
-import * as Intercept from "../../rpc/internal/intercept.ts"
-import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
-import { NotAuthorized, Overloaded, ServiceNotFound } from "../../rpc/RpcError.ts"
-import * as Service from "../../rpc/Service.ts"
-import { type Frame, idsMax, LiveService, type Request, type Subscribe } from "../LiveService.ts"
+import type { FunctionHost } from "../../database/FunctionHost.ts"
+import * as Instruments from "../../rpc/Instruments.ts"
+import { redirect } from "../../rpc/RequestContext.ts"
+import { Overloaded } from "../../rpc/RpcError.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { LiveOutbox } from "../LiveOutbox.ts"
+import { LiveService, refusal, type Request, type Subscribe } from "../LiveService.ts"
+import { Group, type Member } from "../pure/Subscribers.ts"
+import * as AdmitLive from "./admitLive.ts"
+import { LiveLimits } from "./liveLimits.ts"
+import { makeOutcomeOf } from "./liveOutcome.ts"
+import type { Job } from "./liveRunner.ts"
 import * as LiveRuns from "./liveRuns.ts"
-import { type Outcome, refusal } from "./liveRuns.ts"
-import { type Definition, Queries } from "./runQuery.ts"
+import { Queries } from "./runQuery.ts"
 
-const streamSubscriptionsMax = 10_000
-const nodeSubscriptionsMax = 100_000
-/** A node that cannot show that it is at most this far behind ends its streams. */
-const lagMax = "2 seconds"
+/** What the streams of one node share. */
+interface Shared {
+  readonly host: FunctionHost
+  readonly limits: LiveLimits
+  readonly admit: AdmitLive.Admit
+  readonly runs: LiveRuns.LiveRuns
+  /** Completing one ends its stream, with that reason. */
+  readonly streams: Set<Deferred.Deferred<string>>
+  subscriptions: number
+}
 
 export const serveLive = Effect.fnUntraced(function* (
   queries: ReadonlyArray<Service.Any>,
   node: string
 ) {
-  const { definitions, host } = yield* Queries
-  const context = yield* Effect.context<never>()
-  const join = yield* LiveRuns.make(host, node)
-  const outcomeOf = yield* LiveRuns.makeOutcomeOf(node)
-  const byName = new Map<string, Served>()
-  for (const service of queries) {
-    const intercept =
-      service.middlewares.size > 0 ? Intercept.make(service, context, Effect.die) : undefined
-    byName.set(service._tag, { service, definition: definitions.get(service.key)!, intercept })
+  const { host } = yield* Queries
+  const instruments = yield* Instruments.make(node)
+  const outcomeOf = yield* makeOutcomeOf(node)
+  const shared: Shared = {
+    host,
+    limits: yield* LiveLimits,
+    admit: yield* AdmitLive.make(queries, node, outcomeOf),
+    runs: yield* LiveRuns.make(host, outcomeOf, instruments),
+    streams: new Set(),
+    subscriptions: 0
   }
-  /** Completing one ends its stream. */
-  const streams = new Set<Deferred.Deferred<string>>()
-  let subscriptions = 0
-
-  // A node that is cut off sees no changes, which its subscribers could not tell from a quiet database.
-  yield* Effect.suspend(() =>
-    streams.size === 0
-      ? Effect.void
-      : Effect.catch(
-          host.stateFor({ consistency: "bounded", maxLag: lagMax, timeout: "3 seconds" }),
-          ({ message }) => Effect.forEach([...streams], (end) => Deferred.succeed(end, message))
-        )
-  ).pipe(Effect.delay("1 second"), Effect.forever({ disableYield: true }), Effect.forkScoped)
-
-  /** Makes the checks of a call. Fails with the reply if one of them fails. */
-  const admit = Effect.fnUntraced(function* (message: Subscribe, count: number) {
-    const { denied, headers, query: name, user: userText } = message
-    const refuse = (error: Parameters<typeof refusal>[0]) => Effect.fail(refusal(error))
-    if (denied !== undefined)
-      return yield* refuse(new NotAuthorized({ service: name, reason: denied.slice(0, 2000) }))
-    const served = byName.get(name)
-    if (served === undefined)
-      return yield* refuse(new ServiceNotFound({ service: name, offered: [] }))
-    const { definition, intercept, service } = served
-    const options = Service.optionsOf(service)
-    const identity = yield* PeerIdentity
-    const request = { ...(yield* CurrentRequest), user: userText, headers }
-    const isLocal = request.sent === undefined && identity._tag !== "Node"
-    const reason = yield* Effect.orElseSucceed(
-      Effect.try(() => denialReason(Service.callersOf(options), { identity, isLocal })),
-      () => "the service's callers function is broken"
-    )
-    if (reason !== undefined) return yield* refuse(new NotAuthorized({ service: name, reason }))
-    if (count >= streamSubscriptionsMax || subscriptions >= nodeSubscriptionsMax)
-      return yield* refuse(new Overloaded({ reason: "connection", retryAfterMs: 1000 }))
-    const payloads = jsonText(service.payloadSchema)
-    const decoded = payloads.decode(message.payload)
-    // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
-    const canonical = Result.flatMap(decoded, payloads.encode)
-    if (Result.isFailure(canonical))
-      return yield* refuse(new InvalidPayload({ service: name, issue: canonical.failure }))
-    const payload = Result.getOrThrow(decoded)
-    const user = options.user && Intercept.userOf(service, options.user, request, identity)
-    if (user !== undefined && Result.isFailure(user)) return yield* refuse(user.failure)
-    if (intercept !== undefined) {
-      const exit = yield* Effect.exit(
-        Effect.scoped(intercept(Effect.void, payload, request, identity))
-      )
-      if (Exit.isFailure(exit)) return yield* Effect.flip(outcomeOf(service, exit))
-    }
-    const { guard, handler } = definition
-    const jobOf = (run: typeof handler, isGuard: boolean, hasUser: boolean): LiveRuns.Job => ({
-      // The whole user, and not its id: a result may depend on any field, such as a role.
-      key: JSON.stringify([name, isGuard, hasUser ? userText : null, canonical.success]),
-      service,
-      effect: run(payload),
-      context: hasUser
-        ? Context.add(definition.context, options.user!, user!.success)
-        : definition.context,
-      isGuard
-    })
-    return {
-      guard: guard && jobOf(guard, true, user !== undefined),
-      handler: jobOf(handler, false, user !== undefined && guard === undefined)
-    }
-  })
-
-  const serveStream = Effect.fnUntraced(function* (requests: Stream.Stream<Request>) {
-    const leaves = new Map<number, () => void>()
-    /** The latest unsent result of each subscription, so a slow reader skips versions and holds no more. */
-    const unsent = new Map<number, Outcome>()
-    const hasUnsent = Latch.makeUnsafe(false)
-    const end = Deferred.makeUnsafe<string>()
-    let version = 0
-    const flush = () => void hasUnsent.openUnsafe()
-    const leave = (id: number) => {
-      unsent.delete(id)
-      leaves.get(id)?.()
-      if (leaves.delete(id)) subscriptions -= 1
-    }
-    yield* Effect.acquireRelease(
-      Effect.sync(() => streams.add(end)),
-      () =>
-        Effect.sync(() => {
-          streams.delete(end)
-          for (const id of leaves.keys()) leave(id)
-        })
-    )
-
-    const onRequest = Effect.fnUntraced(function* ({ subscribe, unsubscribe }: Request) {
-      unsubscribe.forEach(leave)
-      if (subscribe.length === 0) return
-      // So a first result has all acknowledged writes, and a client that moves here never goes back.
-      yield* Effect.catch(host.stateFor({ timeout: "3 seconds" }), ({ message }) =>
-        redirect(message)
-      )
-      for (const message of subscribe) {
-        const { id } = message
-        leave(id)
-        const jobs = yield* Effect.result(admit(message, leaves.size))
-        if (Result.isFailure(jobs)) {
-          if (unsent.size >= 2 * streamSubscriptionsMax)
-            return yield* redirect("it reads no replies")
-          unsent.set(id, jobs.failure)
-          flush()
-          continue
-        }
-        subscriptions += 1
-        const deliver = (outcome: Outcome, roundVersion: number) => {
-          unsent.set(id, outcome)
-          version = roundVersion
-        }
-        leaves.set(id, join({ ...jobs.success, deliver, flush }))
-      }
-    })
-
-    const takeFrames = Effect.map(hasUnsent.await, () => {
-      hasUnsent.closeUnsafe()
-      const frames = framesOf(unsent, version)
-      unsent.clear()
-      return frames
-    })
-    return Stream.interruptWhen(
-      Stream.fromPull(Effect.succeed(takeFrames)),
-      Effect.raceFirst(
-        Stream.runForEach(requests, onRequest),
-        Effect.flatMap(Deferred.await(end), redirect)
-      )
-    )
-  })
-  return LiveService.toLayer((requests) => Stream.unwrap(serveStream(requests)))
+  instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams.size)
+  instruments.gauge("distri.live.subscriptions", "Live queries.", () => shared.subscriptions)
+  yield* Effect.forkScoped(endStreamsWhenBehind(shared))
+  return LiveService.toLayer((requests) => Stream.unwrap(serveStream(shared, requests)))
 })
 
-interface Served {
-  readonly service: Service.Any
-  readonly definition: Definition
-  readonly intercept: Intercept.Intercept | undefined
+/** A node that is cut off sees no changes, which its subscribers could not tell from a quiet database (FN10). */
+const endStreamsWhenBehind = ({ host, streams }: Shared) =>
+  Effect.suspend(() =>
+    streams.size === 0
+      ? Effect.void
+      : host
+          .stateFor({ consistency: "bounded", maxLag: "2 seconds", timeout: "3 seconds" })
+          .pipe(
+            Effect.catch(({ message }) =>
+              Effect.forEach([...streams], (end) => Deferred.succeed(end, message))
+            )
+          )
+  ).pipe(Effect.delay("1 second"), Effect.forever({ disableYield: true }))
+
+const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
+  const { host, limits, runs, streams } = shared
+  const outbox = new LiveOutbox()
+  const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(shared, outbox)
+  const end = Deferred.makeUnsafe<string>()
+  yield* Effect.acquireRelease(
+    Effect.sync(() => streams.add(end)),
+    () =>
+      Effect.sync(() => {
+        streams.delete(end)
+        unsubscribeAll()
+      })
+  )
+
+  const onRequest = Effect.fnUntraced(function* (request: Request) {
+    request.unsubscribe.forEach(unsubscribe)
+    if (request.subscribe.length + request.sync.length === 0) return
+    if (outbox.size > 4 * limits.streamSubscriptionsMax)
+      return yield* redirect("the caller reads no replies")
+    // So a first result has all acknowledged writes, and a client that moves here never goes back (FN7).
+    yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
+    for (const message of request.subscribe) yield* subscribe(message)
+    for (const { group, token } of request.sync) runs.sync(groupOf(group), token)
+  })
+  return Stream.interruptWhen(
+    outbox.frames,
+    Effect.raceFirst(
+      Stream.runForEach(requests, onRequest),
+      Effect.flatMap(Deferred.await(end), redirect)
+    )
+  )
+})
+
+interface Subscription {
+  /** While its middleware runs. */
+  admission: Fiber.Fiber<void> | undefined
+  member: Member<Job> | undefined
 }
 
-/** A character takes up to three bytes. A larger result gets a frame of its own. */
-const frameMaxLength = 256 * 1024
+const overloaded = (reason: Overloaded["reason"]) => ({
+  ...refusal(new Overloaded({ reason, retryAfterMs: 1000 })),
+  ended: true
+})
+const [streamIsFull, nodeIsFull] = [overloaded("connection"), overloaded("queue")]
 
-/** Sends a shared result once, with the ids of its subscribers. */
-const framesOf = (unsent: ReadonlyMap<number, Outcome>, version: number) => {
-  const idsByOutcome = new Map<Outcome, Array<number>>()
-  for (const [id, outcome] of unsent)
-    if (idsByOutcome.get(outcome)?.push(id) === undefined) idsByOutcome.set(outcome, [id])
-  const groups: Arr.NonEmptyArray<Array<Frame["updates"][number]>> = [[]]
-  let length = 0
-  for (const [outcome, all] of idsByOutcome)
-    for (const ids of Arr.chunksOf(all, idsMax)) {
-      const added = outcome.json.length + 4 * ids.length + 8
-      if (length > 0 && length + added > frameMaxLength) {
-        groups.push([])
-        length = 0
+/** The subscriptions of one stream. */
+const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
+  const { admit, limits, runs } = shared
+  const subscriptions = new Map<number, Subscription>()
+  /** Those that have members. */
+  const groups = new Map<number, Group<Job>>()
+  const groupOf = (id: number) => groups.get(id) ?? new Group<Job>(id, outbox)
+
+  const unsubscribe = (id: number) => {
+    outbox.delete(id)
+    const { admission, member } = subscriptions.get(id) ?? {}
+    if (subscriptions.delete(id)) shared.subscriptions -= 1
+    admission?.interruptUnsafe()
+    if (member === undefined) return
+    runs.leave(member)
+    if (member.group.size === 0) groups.delete(member.group.id)
+  }
+
+  const subscribe = (message: Subscribe) => {
+    const { id } = message
+    unsubscribe(id)
+    const isStreamFull = subscriptions.size >= limits.streamSubscriptionsMax
+    if (isStreamFull || shared.subscriptions >= limits.nodeSubscriptionsMax)
+      return Effect.sync(() => outbox.end(id, isStreamFull ? streamIsFull : nodeIsFull))
+    const subscription: Subscription = { admission: undefined, member: undefined }
+    subscriptions.set(id, subscription)
+    shared.subscriptions += 1
+    const admission = Effect.map(Effect.result(admit(message)), (jobs) => {
+      subscription.admission = undefined
+      if (subscriptions.get(id) !== subscription) return
+      if (jobs._tag === "Failure") {
+        unsubscribe(id)
+        return outbox.end(id, jobs.failure)
       }
-      groups.at(-1)!.push({ ids, ...outcome })
-      length += added
-    }
-  return Arr.map(groups, (updates, at): Frame => ({
-    version,
-    updates,
-    more: at < groups.length - 1
-  }))
+      const group = groupOf(message.group)
+      groups.set(group.id, group)
+      subscription.member = runs.join(group, id, jobs.success)
+    })
+    // In a fiber, so that slow middleware delays no other subscription (FN14).
+    return Effect.map(Effect.forkChild(admission, { startImmediately: true }), (fiber) => {
+      if (fiber.pollUnsafe() === undefined) subscription.admission = fiber
+    })
+  }
+  const unsubscribeAll = () => subscriptions.forEach((_, id) => unsubscribe(id))
+  return { groupOf, subscribe, unsubscribe, unsubscribeAll }
 }

@@ -101,9 +101,9 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
           )
           if (denial !== undefined) return Effect.fail(new Problem(403, denial))
         }
+        exchange.user = currentUser
         return Effect.void
       }
-      exchange.user = user
       // A long-lived response, such as a stream, repeats both checks while it is open.
       exchange.recheck = Effect.flatMap(authenticate, authorize)
       return Effect.flatMap(authorize(user), () => handle(exchange, payload))

@@ -1,26 +1,32 @@
-import type { FullClient } from "@distri/core/client/Client"
-import type * as Query from "@distri/core/functions/Query"
+/** Serves `GET /live/NAME?payload=JSON` for a query: one event for each result. A GET, for `EventSource`. */
+import * as LiveGroups from "@distri/core/client/LiveGroups"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { onBehalfOf } from "../auth.ts"
-import { event, eventsType } from "../http/exchange.ts"
+import { event, eventsType, type Exchange } from "../http/exchange.ts"
 import { queryDecoder, stringParameter } from "../http/parameters.ts"
+import { problemMediaType } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
-import { failureMapper, groupErrorsByStatus, jsonEncoder } from "./services.ts"
+import type { ExposedQuery, Pages } from "../live/pages.ts"
+import { failureMapper, groupErrorsByStatus } from "./services.ts"
 
-/** Serves `GET /live/NAME?payload=JSON` for a query: one event for each result. A GET, for `EventSource`. */
-export const liveRoute = (client: FullClient, query: Query.Any): ApiRoute => {
-  const name = query._tag
-  const { error, payload, success } = Parts.of(query)
+export const liveRoutes = (pages: Pages): ReadonlyArray<ApiRoute> =>
+  Array.from(pages.queries.values(), (exposed) => liveRoute(pages, exposed))
+
+const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
+  const name = exposed.query._tag
+  const { error, payload, success } = Parts.of(exposed.query)
   const parameters = { payload: stringParameter("The payload, as JSON.") }
   const decodeQuery = queryDecoder(parameters)
   const { decode } = JsonCodec.fromSchemas(payload, success)
+  const errorGroups = groupErrorsByStatus(error)
+  const onFailure = failureMapper(errorGroups)
   const result = Schema.Struct({ value: success, version: Schema.Natural })
-  const toJson = jsonEncoder(result)
-  const onFailure = failureMapper(groupErrorsByStatus(error))
   return {
     method: "GET",
     path: `/live/${name.split("/").map(encodeURIComponent).join("/")}`,
@@ -33,18 +39,61 @@ export const liveRoute = (client: FullClient, query: Query.Any): ApiRoute => {
         )
       ),
     handle: (exchange, value) => {
-      const events = client.live(query, value).pipe(
-        Stream.catch((failure) => Stream.fromEffect(onFailure(failure))),
-        Stream.mapEffect((each) => Effect.map(toJson(each), (json) => event(JSON.stringify(json))))
+      const events = eventsOf(pages, exposed, exchange, value)
+      return exchange.sendStream(
+        eventsType,
+        events.pipe(Stream.catch((failure) => Stream.fromEffect(onFailure(failure))))
       )
-      return onBehalfOf(exchange.sendStream(eventsType, events), query, exchange.user)
     },
     operation: {
       id: `live${name}`,
       tag: "services",
       summary: `Follow ${name}`,
       query: parameters,
-      responses: { 200: { type: eventsType, schema: result } }
+      responses: {
+        200: { type: eventsType, schema: result },
+        ...Object.fromEntries(
+          errorGroups.map(({ schema, status }) => [status, { type: problemMediaType, schema }])
+        )
+      }
     }
   }
+}
+
+/** Subscribes as the user of `exchange`, and anew whenever a repeated login returns a different user. */
+const eventsOf = (pages: Pages, exposed: ExposedQuery, exchange: Exchange, payload: unknown) => {
+  let follow: (() => void) | undefined
+  exchange.recheck = Effect.map(exchange.recheck, () => follow?.())
+  return LiveGroups.latest<string, unknown, Scope.Scope>((emit) => {
+    const page = pages.open<undefined>(([changed], version) => {
+      const { answer } = changed!
+      const outcome = exposed.conform(answer)
+      emit(
+        outcome.kind === "success"
+          ? Result.succeed(event(`{"value":${outcome.json},"version":${version}}`))
+          : (LiveGroups.decode(exposed.query, answer.kind === "broken" ? answer : outcome) as never)
+      )
+    })
+    let current: { readonly user: string | undefined; readonly leave: () => void } | undefined
+    const subscribe = (traceparent?: string) => {
+      const message = exposed.messageOf(payload, exchange.user)
+      if (message instanceof Error) return emit(Result.fail(message))
+      if (current !== undefined && current.user === message.user) return
+      current?.leave()
+      current = {
+        user: message.user,
+        leave: page.subscribe({ ...message, traceparent }, undefined)
+      }
+    }
+    const start = Effect.map(Effect.context<never>(), (context) => {
+      follow = subscribe
+      subscribe(Tracing.toTraceparent(Tracing.spanOf(context)))
+    })
+    return Effect.acquireRelease(start, () =>
+      Effect.sync(() => {
+        follow = undefined
+        current?.leave()
+      })
+    )
+  })
 }

@@ -29,18 +29,20 @@ import type { Resources } from "../http/resources.ts"
 import type { Route } from "../http/route.ts"
 import { reject } from "../http/server.ts"
 import { importCommonJs } from "../importCommonJs.ts"
+import type { Pages } from "../live/pages.ts"
 import type { Settings } from "../settings.ts"
 import * as Proxy from "./proxy.ts"
 import { address, messageBytesMax, path, subprotocol, toByteSocket } from "./wire.ts"
 
 export const webSocketRoute = Effect.fnUntraced(function* (
   settings: Settings,
-  { draining }: Resources
+  { draining }: Resources,
+  pages: Pages
 ) {
   /** The user of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
   const users = new Map<string, User>()
   const upgrader = yield* makeUpgrader
-  const serverContext = yield* startServer(settings, users, draining.await)
+  const serverContext = yield* startServer(settings, pages, users, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
   const awaitDrained = draining.await.pipe(
     Effect.andThen(serverContext.server.awaitIdle),
@@ -93,13 +95,14 @@ const heartbeatInterval = "2 seconds"
 
 const startServer = Effect.fnUntraced(function* (
   settings: Settings,
+  pages: Pages,
   users: ReadonlyMap<string, User>,
   awaitDraining: Effect.Effect<void>
 ) {
   const { bodyBytesMax, bufferBytesMax } = settings.limits
   // Unique, so that a client does not mistake the next gateway behind its URL for the one that drained.
   const node = NodeId.make(`gateway-${(yield* (yield* SecureRandom).uuidV4()).slice(0, 8)}`)
-  const { group, handlers } = yield* Proxy.make(settings, users)
+  const { group, handlers } = yield* Proxy.make(settings, pages, users)
   const limits = Layer.succeed(
     ServiceLimits,
     limitsFor(bufferBytesMax, { bodyBytesMax, connectionWaitsMax })

@@ -1,65 +1,127 @@
-import type { Client } from "@distri/core/client/Client"
+/**
+ * Serves the live queries of a page over its WebSocket. To the page, the gateway is a node; to the nodes, the
+ * page is one group. Of a subscription, only the query and the payload count: never its user or its group.
+ */
+import type * as LiveGroups from "@distri/core/client/LiveGroups"
+import { LiveOutbox } from "@distri/core/functions/LiveOutbox"
 import {
   LiveService,
-  type Request as LiveRequest,
+  type Outcome,
+  refusal,
+  type Request,
+  streamSubscriptionsMax,
   type Subscribe
 } from "@distri/core/functions/LiveService"
+import { InvalidPayload } from "@distri/core/rpc/codec/JsonCodec"
 import { jsonText } from "@distri/core/rpc/codec/jsonText"
 import { redirect } from "@distri/core/rpc/RequestContext"
-import * as Service from "@distri/core/rpc/Service"
+import { NotAuthorized, type RpcError, ServiceNotFound } from "@distri/core/rpc/RpcError"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import { contextFor, untilRevoked } from "../auth.ts"
-import type { Settings } from "../settings.ts"
+import type { User } from "../../GatewayOptions.ts"
+import { type Auth, untilRevoked } from "../auth.ts"
+import type { ExposedQuery, Pages } from "../live/pages.ts"
 import type { Forwarder } from "./databaseProxy.ts"
 
-/**
- * Forwards the stream of a page's live queries, after authorizing each subscription and setting its user.
- * If the user or a permission changes, the stream breaks, and the page subscribes again.
- */
-export const liveForwarder = (
-  client: Client["Service"],
-  { auth, queries }: Settings
-): Forwarder => ({
+const subscriptionsMax = 256
+/** Syncs that wait for the cloud. With more, the stream breaks, which answers all of them. */
+const syncsMax = 256
+
+const pageIsFull: Outcome = {
+  ...refusal(
+    new NotAuthorized({
+      service: LiveService._tag,
+      reason: `a page may have ${subscriptionsMax} live queries; end some, or join them into one query`
+    })
+  ),
+  ended: true
+}
+
+export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => ({
   service: LiveService,
-  forward: (requests: Stream.Stream<LiveRequest>, _user, _options, latestUser) => {
-    const open = new Map<number, readonly [sent: Subscribe, forwarded: string]>()
-    const judge = ({ id, payload, query: name }: Subscribe): Subscribe => {
-      const message = { id, query: name, payload }
-      const query = queries.find(({ _tag }) => _tag === name)
-      if (query === undefined) return { ...message, denied: "the gateway has no such query" }
-      const decoded = jsonText(query.payloadSchema).decode(payload)
-      if (Result.isFailure(decoded)) return { ...message, denied: decoded.failure }
-      const user = latestUser()
-      const denied = auth.denialReason(user, { action: "call", name, payload: decoded.success })
-      const definition = contextFor(query, user) && Service.optionsOf(query).user
-      if (denied !== undefined || definition === undefined) return { ...message, denied }
-      return { ...message, user: Result.getOrThrow(jsonText(definition.schema).encode(user)) }
-    }
-    const forwardRequest = ({ subscribe, unsubscribe }: LiveRequest): LiveRequest => {
-      for (const id of unsubscribe) open.delete(id)
-      const judged = subscribe.map((sent) => {
-        if (open.size >= subscriptionsMax)
-          return { ...sent, denied: `a page may have ${subscriptionsMax} live queries` }
-        const forwarded = judge(sent)
-        open.set(sent.id, [sent, JSON.stringify(forwarded)])
-        return forwarded
-      })
-      return { subscribe: judged, unsubscribe }
-    }
-    const recheck = Effect.suspend(() =>
-      [...open.values()].every(([sent, forwarded]) => JSON.stringify(judge(sent)) === forwarded)
-        ? Effect.void
-        : redirect("the user or a permission has changed")
+  forward: (requests: Stream.Stream<Request>, _user, _options, latestUser) =>
+    Effect.succeed(
+      Stream.unwrap(servePage(pages, (sent) => judge(pages, auth, sent, latestUser()), requests))
     )
-    return Effect.succeed(
-      client.stream(LiveService, Stream.map(requests, forwardRequest), { timeout: Infinity }).pipe(
-        Stream.interruptWhen(untilRevoked(recheck)),
-        Stream.catch(({ message }) => Stream.fromEffect(redirect(message)))
-      )
-    )
-  }
 })
 
-const subscriptionsMax = 256
+type Asked = Pick<Subscribe, "payload" | "query">
+type Judged = Result.Result<{ exposed: ExposedQuery; message: LiveGroups.Message }, RpcError>
+
+/** Returns the subscription for the nodes, or the reason why this user may not have it. */
+const judge = (
+  { queries }: Pages,
+  auth: Auth,
+  { payload, query: name }: Asked,
+  user: User
+): Judged => {
+  const exposed = queries.get(name)
+  if (exposed === undefined) return Result.fail(new ServiceNotFound({ service: name, offered: [] }))
+  const decoded = jsonText(exposed.query.payloadSchema).decode(payload)
+  if (Result.isFailure(decoded))
+    return Result.fail(new InvalidPayload({ service: name, issue: decoded.failure }))
+  const reason = auth.denialReason(user, { action: "call", name, payload: decoded.success })
+  if (reason !== undefined) return Result.fail(new NotAuthorized({ service: name, reason }))
+  const message = exposed.messageOf(decoded.success, user)
+  return message instanceof Error ? Result.fail(message) : Result.succeed({ exposed, message })
+}
+
+const servePage = Effect.fnUntraced(function* (
+  pages: Pages,
+  judgeNow: (asked: Asked) => Judged,
+  requests: Stream.Stream<Request>
+) {
+  const outbox = new LiveOutbox()
+  const shown = { id: 0, version: 0 }
+  const page = pages.open<readonly [id: number, ExposedQuery]>((changed, version) => {
+    shown.version = version
+    for (const { answer, owner } of changed) outbox.put(owner[0], owner[1].conform(answer), shown)
+  })
+  const open = new Map<number, { message: LiveGroups.Message; leave: () => void }>()
+  let syncs = 0
+
+  const unsubscribe = (id: number) => {
+    open.get(id)?.leave()
+    open.delete(id)
+    outbox.delete(id)
+  }
+  const subscribe = (sent: Subscribe) => {
+    const { id } = sent
+    unsubscribe(id)
+    if (open.size >= subscriptionsMax) return outbox.end(id, pageIsFull)
+    const judged = judgeNow(sent)
+    if (Result.isFailure(judged)) return outbox.end(id, refusal(judged.failure))
+    const { exposed, message } = judged.success
+    open.set(id, { message, leave: page.subscribe(message, [id, exposed]) })
+  }
+  const onRequest = (request: Request) => {
+    request.unsubscribe.forEach(unsubscribe)
+    request.subscribe.forEach(subscribe)
+    const sync = request.sync.at(-1)
+    if (sync !== undefined) {
+      syncs += 1
+      page.sync(() => {
+        syncs -= 1
+        shown.id = sync.group
+        outbox.acknowledge(shown, sync.token)
+      })
+    }
+    const isFlooded = syncs > syncsMax || outbox.size > streamSubscriptionsMax
+    return isFlooded ? redirect("the page asks faster than it is answered") : Effect.void
+  }
+  // The page then subscribes again, and keeps its results until it has all new ones.
+  const recheck = Effect.suspend(() => {
+    const isUnchanged = Array.from(open.values()).every(({ message }) => {
+      const judged = judgeNow(message)
+      return Result.isSuccess(judged) && judged.success.message.user === message.user
+    })
+    return isUnchanged ? Effect.void : redirect("the user or a permission has changed")
+  })
+
+  yield* Effect.addFinalizer(() => Effect.sync(() => open.forEach((_, id) => unsubscribe(id))))
+  return Stream.interruptWhen(
+    outbox.frames,
+    Effect.raceFirst(Stream.runForEach(requests, onRequest), untilRevoked(recheck))
+  )
+})

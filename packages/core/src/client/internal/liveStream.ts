@@ -1,0 +1,331 @@
+/**
+ * One stream of live queries to a node (`functions/LiveService.ts`), with the groups that it carries.
+ *
+ * It opens again, on any node, for as long as it has a group. It moves if another node has a query that this
+ * one lacks, and repeats the subscriptions that the node has refused.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import {
+  type Frame,
+  LiveService,
+  type Request,
+  type Subscribe
+} from "../../functions/LiveService.ts"
+import type { NodeView } from "../../nodes/NodeTable.ts"
+import { ServiceNotFound } from "../../rpc/RpcError.ts"
+import type { Address } from "../../transport/Address.ts"
+import type { StreamError } from "../CallError.ts"
+import type { Client } from "../Client.ts"
+import type { Entry, LiveGroup } from "../pure/LiveGroup.ts"
+import * as LiveNode from "../pure/LiveNode.ts"
+
+export type Message = Omit<Subscribe, "group" | "id">
+
+export interface Subscription extends Entry {
+  readonly group: Group
+  readonly message: Message
+  readonly startMs: number
+  /** Its number on the stream. */
+  id: number
+  /** How often in a row a node has refused it. */
+  refusals: number
+}
+
+export interface Group {
+  readonly results: LiveGroup<Subscription>
+  /** Shows the results that may be shown. It runs the subscribers' code. */
+  readonly release: () => void
+  /** Its number on the stream. */
+  id: number
+}
+
+export interface Options {
+  readonly client: Pick<Client["Service"], "nodes" | "stream">
+  readonly nowMs: () => number
+  readonly random: () => number
+  /** How many streams are at this address. Without it, `Placement` chooses the first node. */
+  readonly streamsAt: ((address: string) => number) | undefined
+}
+
+/** A subscription without a first result reports the stream's error after this long. Others wait forever. */
+const firstResultMs = 20_000
+/** No other node would answer differently, so every subscription reports these at once. */
+const finalTags: ReadonlySet<string> = new Set([
+  "ServiceNotFound",
+  "NotAuthorized",
+  "VersionMismatch"
+])
+/** A character takes up to three bytes, and a request at most 1 MiB. */
+const requestMaxLength = 128 * 1024
+/** Below the idle timeout of a stream. */
+const keepAliveMs = 10_000
+const refusedWaitMaxMs = 10_000
+const shunMs = 60_000
+
+/** Ends a stream, to open the next one at `address`. */
+interface Move {
+  readonly _tag: "Move"
+  readonly address: string
+}
+
+export class LiveStream {
+  /** The node that was chosen for it, unless `Placement` has chosen. */
+  address: string | undefined
+  readonly #options: Options
+  readonly #groups = new Map<number, Group>()
+  readonly #subscriptions = new Map<number, Subscription>()
+  /** Never reused, so that a late frame cannot reach a group that has left and come back. */
+  #lastId = 0
+  readonly #toSubscribe = new Set<Subscription>()
+  #toUnsubscribe: Array<number> = []
+  readonly #toSync = new Set<Group>()
+  readonly #hasRequest = Latch.makeUnsafe(false)
+  #sentAtMs = 0
+  /** When each refused subscription is sent again. */
+  readonly #refused = new Map<Subscription, number>()
+  /** The queries that the present node lacks. */
+  readonly #missing = new Set<string>()
+  /** Frames that the next one continues. */
+  #partial: Array<Frame> = []
+  #failures = 0
+  /** Until when each address is not chosen again, because the stream could not be opened there. */
+  readonly #shunned = new Map<string, number>()
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  get size(): number {
+    return this.#subscriptions.size
+  }
+
+  attach(group: Group): void {
+    group.id = ++this.#lastId
+    this.#groups.set(group.id, group)
+    group.results.restart()
+    for (const subscription of group.results.entries) this.subscribe(subscription)
+  }
+
+  detach(group: Group): void {
+    for (const subscription of group.results.entries) this.unsubscribe(subscription)
+    this.#groups.delete(group.id)
+    this.#toSync.delete(group)
+  }
+
+  subscribe(subscription: Subscription): void {
+    subscription.id = ++this.#lastId
+    this.#subscriptions.set(subscription.id, subscription)
+    this.#toSubscribe.add(subscription)
+    this.#hasRequest.openUnsafe()
+  }
+
+  unsubscribe(subscription: Subscription): void {
+    this.#subscriptions.delete(subscription.id)
+    this.#refused.delete(subscription)
+    if (this.#toSubscribe.delete(subscription)) return
+    this.#toUnsubscribe.push(subscription.id)
+    this.#hasRequest.openUnsafe()
+  }
+
+  sync(group: Group): void {
+    this.#toSync.add(group)
+    this.#hasRequest.openUnsafe()
+  }
+
+  /** Runs until it is interrupted. */
+  readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
+    const { nowMs, random, streamsAt } = this.#options
+    const connect = Effect.suspend(() => this.#connect())
+    yield* Effect.forkChild(Effect.forever(Effect.delay(this.#tick, "1 second")))
+    if (streamsAt !== undefined) this.address = (yield* this.#choose(ifUp))?.address
+    for (;;) {
+      const end = yield* connect
+      if (end?._tag !== "Move" && end !== undefined) this.#report(end)
+      if (this.address !== undefined && end?._tag !== "Move" && end?._tag !== "StreamBroken")
+        this.#shunned.set(this.address, nowMs() + shunMs)
+      // With jitter, because all clients of a lost node arrive at once.
+      yield* Effect.sleep(Math.min(2000, 50 * 2 ** this.#failures++) * (0.5 + random()))
+      this.address = undefined
+      if (end?._tag === "Move") this.address = end.address
+      else if (end?._tag === "StreamBroken" && end.reason !== "Lost")
+        this.address = (yield* this.#choose(anyBut(end.node)))?.address
+      else if (end?._tag === "StreamBroken" && streamsAt !== undefined)
+        this.address = (yield* this.#choose(ifUp))?.address
+    }
+  })
+
+  /** Opens the stream, and returns why it has ended. */
+  #connect() {
+    this.#toUnsubscribe = []
+    this.#partial = []
+    for (const pending of [this.#toSubscribe, this.#toSync, this.#refused, this.#missing])
+      pending.clear()
+    for (const { results } of this.#groups.values()) results.restart()
+    for (const subscription of this.#subscriptions.values()) this.#toSubscribe.add(subscription)
+    this.#hasRequest.openUnsafe()
+    // The yield gathers the subscriptions of one tick.
+    const nextRequest = this.#hasRequest.await.pipe(
+      Effect.andThen(Effect.yieldNow),
+      Effect.map(() => this.#takeRequest())
+    )
+    const options = this.address === undefined ? {} : { node: this.address as Address }
+    return this.#options.client
+      .stream(LiveService, Stream.fromEffectRepeat(nextRequest), options)
+      .pipe(
+        Stream.runForEach((frame) => this.#onFrame(frame)),
+        Effect.match({ onFailure: (end) => end, onSuccess: () => undefined }),
+        Effect.catchDefect((defect) =>
+          Effect.as(Effect.logError("the stream of live queries failed", defect), undefined)
+        )
+      )
+  }
+
+  #takeRequest(): Request {
+    const subscribe: Array<Subscribe> = []
+    let length = 0
+    for (const subscription of this.#toSubscribe) {
+      if (length > requestMaxLength) break
+      const { answer, group, id, message } = subscription
+      // Only the first answer belongs to the subscriber's trace.
+      const traceparent = answer === undefined ? message.traceparent : undefined
+      subscribe.push({ ...message, id, group: group.id, traceparent })
+      length += JSON.stringify(message).length
+      this.#toSubscribe.delete(subscription)
+    }
+    if (this.#toSubscribe.size === 0) this.#hasRequest.closeUnsafe()
+    const sync = Array.from(this.#toSync, ({ id, results }) => ({
+      group: id,
+      token: results.lastToken
+    }))
+    this.#toSync.clear()
+    this.#sentAtMs = this.#options.nowMs()
+    return { unsubscribe: this.#toUnsubscribe.splice(0), subscribe, sync }
+  }
+
+  #onFrame(frame: Frame): Effect.Effect<void, Move> {
+    this.#partial.push(frame)
+    if (frame.more) return Effect.void
+    const frames = this.#partial.splice(0)
+    const apply = Effect.sync(() => this.#apply(frames))
+    return this.#recordMissing(frames) ? Effect.andThen(this.#moveIfBetter, apply) : apply
+  }
+
+  /** Returns whether the node lacks a query that these frames answer. */
+  #recordMissing(frames: ReadonlyArray<Frame>): boolean {
+    const ids = frames
+      .flatMap(({ updates }) => updates)
+      .filter(
+        ({ outcome: { ended, json, kind } }) => ended && kind === "refused" && isNotFound(json)
+      )
+      .flatMap((update) => update.ids)
+    for (const id of ids) {
+      const subscription = this.#subscriptions.get(id)
+      if (subscription !== undefined) this.#missing.add(subscription.message.query)
+    }
+    return ids.length > 0
+  }
+
+  readonly #moveIfBetter = Effect.suspend(() =>
+    Effect.flatMap(
+      this.#choose((node) => ifUp(node) - (node.info.address === this.address ? large : 0)),
+      (best) =>
+        best !== undefined &&
+        best.address !== this.address &&
+        best.offered > [...this.#queries()].filter((query) => !this.#missing.has(query)).length
+          ? Effect.fail<Move>({ _tag: "Move", address: best.address })
+          : Effect.void
+    )
+  )
+
+  #apply(frames: ReadonlyArray<Frame>): void {
+    this.#failures = 0
+    const touched = new Set<Group>()
+    for (const { synced, updates, version } of frames) {
+      for (const { ids, outcome } of updates)
+        for (const id of ids) {
+          const subscription = this.#subscriptions.get(id)
+          if (subscription === undefined) continue
+          if (outcome.ended) this.#repeatLater(subscription)
+          else subscription.refusals = 0
+          subscription.group.results.receive(subscription, outcome, version)
+          touched.add(subscription.group)
+        }
+      for (const { group: id, token } of synced) {
+        const group = this.#groups.get(id)
+        group?.results.acknowledge(token)
+        if (group !== undefined) touched.add(group)
+      }
+    }
+    for (const group of touched) group.release()
+  }
+
+  #repeatLater(subscription: Subscription): void {
+    const { nowMs, random } = this.#options
+    const waitMs = Math.min(refusedWaitMaxMs, 1000 * 2 ** subscription.refusals++)
+    this.#refused.set(subscription, nowMs() + waitMs * (0.5 + random() / 2))
+  }
+
+  readonly #tick = Effect.sync(() => {
+    const now = this.#options.nowMs()
+    for (const [subscription, atMs] of this.#refused) {
+      if (atMs > now) continue
+      this.#refused.delete(subscription)
+      this.#toSubscribe.add(subscription)
+    }
+    if (this.#toSubscribe.size > 0 || now - this.#sentAtMs >= keepAliveMs)
+      this.#hasRequest.openUnsafe()
+  })
+
+  #report(cause: StreamError): void {
+    const overdueMs = this.#options.nowMs() - firstResultMs
+    const touched = new Set<Group>()
+    for (const subscription of this.#subscriptions.values()) {
+      const { answer, group, message, startMs } = subscription
+      if (!finalTags.has(cause._tag) && (answer !== undefined || startMs > overdueMs)) continue
+      // No node has any query. The caller knows its own by name, and not the service that carries them.
+      const error =
+        cause._tag === "ServiceNotFound"
+          ? new ServiceNotFound({ service: message.query, offered: cause.offered })
+          : cause
+      group.results.fail(subscription, error)
+      touched.add(group)
+    }
+    for (const group of touched) group.release()
+  }
+
+  #queries(): Set<string> {
+    return new Set(Array.from(this.#subscriptions.values(), ({ message }) => message.query))
+  }
+
+  #choose(penaltyOf: (node: NodeView) => number) {
+    const { client, nowMs, random, streamsAt } = this.#options
+    for (const [address, untilMs] of this.#shunned)
+      if (untilMs <= nowMs()) this.#shunned.delete(address)
+    return Effect.map(Stream.runHead(client.nodes), (nodes) =>
+      LiveNode.choose(Option.getOrUndefined(nodes)?.values() ?? [], {
+        service: LiveService._tag,
+        queries: this.#queries(),
+        costOf: (node) =>
+          this.#shunned.has(node.info.address)
+            ? Infinity
+            : penaltyOf(node) + (streamsAt?.(node.info.address) ?? 0) + random()
+      })
+    )
+  }
+}
+
+/** More than any number of streams. */
+const large = 1e6
+
+const ifUp = ({ status }: NodeView) => (status === "up" ? 0 : Infinity)
+
+/** A node that is cut off from the others looks healthy to its clients, and the others look down (FN10). */
+const anyBut =
+  (avoided: string) =>
+  ({ info, status }: NodeView) =>
+    info.node === avoided ? Infinity : status === "up" ? 0 : large
+
+const isNotFound = (json: string) => json.includes('"_tag":"ServiceNotFound"')

@@ -1,0 +1,153 @@
+/**
+ * Checks a subscription as the server checks a call: its caller, payload, user and middleware (FN11, FN12).
+ * Then describes its runs, in a way that keeps nothing of the request but payload and user (FN9).
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
+import { judgeCaller, PeerIdentity } from "../../rpc/Access.ts"
+import * as Claims from "../../rpc/Claims.ts"
+import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
+import * as Intercept from "../../rpc/internal/intercept.ts"
+import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import { NotAuthorized, type RpcError, ServiceNotFound } from "../../rpc/RpcError.ts"
+import * as Service from "../../rpc/Service.ts"
+import * as Tracing from "../../rpc/Tracing.ts"
+import {
+  type Outcome,
+  payloadMaxLength,
+  payloadTooLong,
+  refusal,
+  type Subscribe
+} from "../LiveService.ts"
+import type { Jobs } from "../pure/Subscribers.ts"
+import type { Handler } from "./definition.ts"
+import type { OutcomeOf } from "./liveOutcome.ts"
+import type { Job } from "./liveRunner.ts"
+import { type Definition, Queries } from "./runQuery.ts"
+
+/** Runs in the fiber of the stream's handler, whose caller it checks. Fails with the reply. */
+export type Admit = (message: Subscribe) => Effect.Effect<Jobs<Job>, Outcome>
+
+class Refused {
+  readonly error: RpcError
+  constructor(error: RpcError) {
+    this.error = error
+  }
+}
+
+const refuse = (error: RpcError) => Effect.fail(new Refused(error))
+
+/** After a reconnect, a client holds back all its results until each subscription is answered. */
+const withinTime = Effect.timeoutOrElse({
+  duration: "10 seconds",
+  orElse: () => Effect.die(new Error("the middleware of a live query took more than 10 s"))
+})
+
+export const make = Effect.fnUntraced(function* (
+  queries: ReadonlyArray<Service.Any>,
+  node: string,
+  outcomeOf: OutcomeOf
+) {
+  const { definitions } = yield* Queries
+  const context = yield* Effect.context<never>()
+  const hasTracer = Tracing.hasTracer(context)
+  const byName = new Map<string, Admit>()
+  for (const service of queries) {
+    const check = checker(service, definitions.get(service.key)!, context)
+    const attributes = { ...Tracing.rpcAttributes(service._tag), "distri.node": node }
+    const traced = (message: Subscribe) => {
+      const parent = hasTracer && Tracing.fromTraceparent(message.traceparent ?? "")
+      return parent
+        ? Effect.withSpan(check(message), service._tag, { parent, kind: "server", attributes })
+        : check(message)
+    }
+    byName.set(service._tag, (message) =>
+      Effect.catchCause(traced(message), (cause) => {
+        const [reason] = cause.reasons
+        return reason?._tag === "Fail" && reason.error instanceof Refused
+          ? Effect.fail(refusal(reason.error.error))
+          : Effect.fail(outcomeOf(service, Exit.failCause(cause)))
+      })
+    )
+  }
+  const admit: Admit = (message) =>
+    byName.get(message.query)?.(message) ??
+    Effect.fail(refusal(new ServiceNotFound({ service: message.query, offered: [] })))
+  return admit
+})
+
+const checker = (service: Service.Any, definition: Definition, context: Context.Context<never>) => {
+  const { _tag: name, middlewares, payloadSchema } = service
+  const options = Service.optionsOf(service)
+  const intercept = Intercept.make(service, context, refuse)
+  const invalid = (issue: string) => refuse(new InvalidPayload({ service: name, issue }))
+  const logDefect = (defect: unknown) =>
+    void Effect.runForkWith(context)(
+      Effect.logError(`the callers function of ${name} failed`, defect)
+    )
+
+  return Effect.fnUntraced(function* (message: Subscribe) {
+    const identity = yield* PeerIdentity
+    const request = { ...(yield* CurrentRequest), user: message.user, headers: message.headers }
+    const { isLocal = false } = request
+    const reason = judgeCaller(Service.callersOf(options), { identity, isLocal }, logDefect)
+    if (reason !== undefined) return yield* refuse(new NotAuthorized({ service: name, reason }))
+    const excess = Claims.check(name, message)
+    if (excess !== undefined) return yield* refuse(excess)
+    if (message.payload.length > payloadMaxLength) return yield* invalid(payloadTooLong)
+    const decoded = jsonText(payloadSchema).decode(message.payload)
+    // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
+    const payload = Result.flatMap(decoded, jsonText(payloadSchema).encode)
+    if (Result.isFailure(payload)) return yield* invalid(payload.failure)
+    if (intercept === undefined) return jobsOf(definition, payload.success, undefined)
+
+    let jobs: Jobs<Job> | undefined
+    // In the place of the handler, so it has the user that the handler of a call would have.
+    const describe = Effect.map(Effect.context<never>(), (inner) => {
+      const { user } = options
+      const text = user && jsonText(user.schema).encode(Context.getUnsafe(inner, user))
+      jobs = jobsOf(definition, payload.success, text && Result.getOrThrow(text))
+    })
+    const checks = intercept(describe, Result.getOrThrow(decoded), request, identity)
+    yield* middlewares.size === 0
+      ? checks
+      : checks.pipe(Effect.provideService(CurrentRequest, request), Effect.scoped, withinTime)
+    if (jobs !== undefined) return jobs
+    throw new Error("the middleware of a live query must run the effect that it wraps, or fail")
+  })
+}
+
+const decode = (schema: Schema.Top, text: string) =>
+  Result.getOrThrow(jsonText(schema).decode(text))
+
+/** Each run decodes its own payload and user, so no handler or middleware can alter those of another. */
+const jobsOf = (
+  { context, guard, handler, service }: Definition,
+  payload: string,
+  user: string | undefined
+): Jobs<Job> => {
+  const definition = Service.optionsOf(service).user!
+  const jobOf = (body: Handler, isGuard: boolean, seenUser: string | undefined): Job => {
+    const run = Effect.suspend(() => body(decode(service.payloadSchema, payload)))
+    return {
+      // The whole user, and not its id: a result may depend on any field, such as a role.
+      key: JSON.stringify([service._tag, isGuard, seenUser, payload]),
+      service,
+      isGuard,
+      context,
+      effect:
+        seenUser === undefined
+          ? run
+          : Effect.suspend(() =>
+              Effect.provideService(run, definition, decode(definition.schema, seenUser))
+            )
+    }
+  }
+  return guard === undefined
+    ? { guard, handler: jobOf(handler, /* isGuard */ false, user) }
+    : { guard: jobOf(guard, /* isGuard */ true, user), handler: jobOf(handler, false, undefined) }
+}

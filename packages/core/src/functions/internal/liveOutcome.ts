@@ -1,0 +1,53 @@
+/** Encodes how a run or a middleware has ended, for the subscribers of a live query. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import { utf8Bytes } from "@distri/store/value/Canonical"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
+import * as Parts from "../../rpc/codec/Parts.ts"
+import { BodyTooLarge, ServiceFailed } from "../../rpc/RpcError.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { type Outcome, refusal, resultMaxBytes } from "../LiveService.ts"
+
+/** Logs a defect, or an error that the query does not declare, and reports it as `ServiceFailed`. */
+export type OutcomeOf = (service: Service.Any, exit: Exit.Exit<unknown, unknown>) => Outcome
+
+export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  let defects = 0
+  const failed = ({ _tag: service }: Service.Any, cause: Cause.Cause<unknown>) => {
+    const reference = `live-${++defects}`
+    fork(Effect.logError(`${service} failed (${reference})`, cause))
+    return refusal(new ServiceFailed({ service, node, reference }))
+  }
+  const outcomeOf: OutcomeOf = (service, exit) => {
+    const text = encode(service, exit)
+    if (Result.isFailure(text)) return failed(service, text.failure)
+    const json = text.success
+    const bytes = json.length * 3 > resultMaxBytes ? utf8Bytes(json) : 0
+    return bytes > resultMaxBytes
+      ? refusal(new BodyTooLarge({ bytes, maxBytes: resultMaxBytes }))
+      : { kind: Exit.isSuccess(exit) ? "success" : "failure", json, ended: false }
+  }
+  return outcomeOf
+})
+
+const encode = (
+  service: Service.Any,
+  exit: Exit.Exit<unknown, unknown>
+): Result.Result<string, Cause.Cause<unknown>> => {
+  const { error, success } = Parts.of(service)
+  const tryEncode = (): Result.Result<string, Cause.Cause<unknown>> => {
+    if (Exit.isSuccess(exit))
+      return Result.mapError(jsonText(success).encode(exit.value), (issue) =>
+        Cause.die(new Error(`its result does not fit the schema: ${issue}`))
+      )
+    const { cause } = exit
+    const reason = cause.reasons.find(Cause.isFailReason)
+    if (reason === undefined) return Result.fail(cause)
+    return Result.mapError(jsonText(error).encode(reason.error), () => cause)
+  }
+  // A schema's own transformation may throw.
+  return Result.flatMap(Result.try({ try: tryEncode, catch: Cause.die }), (text) => text)
+}

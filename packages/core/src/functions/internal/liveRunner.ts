@@ -1,0 +1,108 @@
+/** Runs the guards and handlers of live queries: in turns by query, and each for at most a second (FN14). */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as FiberSet from "effect/FiberSet"
+import type { State } from "@distri/store/state/State"
+import type { FunctionHost } from "../../database/FunctionHost.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { DbRead } from "../DbRead.ts"
+import { FairQueue } from "../pure/FairQueue.ts"
+import type { Run } from "../pure/Subscribers.ts"
+import { readerOf } from "./reader.ts"
+import { ReadSet } from "./readSet.ts"
+
+/** A guard or a handler with its arguments. Equal keys must mean equal results. */
+export interface Job {
+  readonly key: string
+  readonly service: Service.Any
+  /** The value of a guard is not sent. */
+  readonly isGuard: boolean
+  /** The services of the handler's layer. */
+  readonly context: Context.Context<never>
+  readonly effect: Effect.Effect<unknown, unknown>
+}
+
+export interface Ended {
+  readonly run: Run<Job>
+  readonly exit: Exit.Exit<unknown, unknown>
+  readonly reads: ReadSet
+  readonly ms: number
+}
+
+/** The exit of a run that was stopped. */
+export const tooSlow = Exit.die(
+  new Error(
+    "a live query ran for a second; it must wait for nothing but db, and may need an index or a limit"
+  )
+)
+
+/** A run is stopped after this many ticks of 100 ms. Ticks, so that a paused process stops none. */
+const ticksMax = 10
+/** Runs that pause share the processor. With many at once, all would reach the time limit. */
+const runningMax = 4
+/** The least time charged for a run, so that a slice also ends under a frozen clock. */
+const runMinMs = 0.02
+
+/** `onPausedEnd` is called when a run ends that had paused. `takeEnded` then returns it. */
+export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd: () => void) {
+  const fork = yield* FiberSet.makeRuntime()
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const queue = new FairQueue<readonly [Run<Job>, State]>(runningMax)
+  /** Queued, running or in `ended`; the oldest first. */
+  const open = new Set<Run<Job>>()
+  const ended: Array<Ended> = []
+
+  const close = (result: Ended) => {
+    open.delete(result.run)
+    queue.release(result.run.view.job.service._tag)
+    return result
+  }
+
+  /** Returns `undefined` if the run has paused. */
+  const start = (run: Run<Job>, state: State, startMs: number): Ended | undefined => {
+    const { job, members } = run.view
+    const reads = new ReadSet()
+    const endWith = (exit: Ended["exit"]) => ({ run, exit, reads, ms: nowMs() - startMs })
+    if (members.size === 0) return endWith(Exit.void)
+    const context = Context.add(job.context, DbRead, readerOf(host, state, reads))
+    const fiber = Effect.runForkWith(context)(job.effect)
+    const exit = fiber.pollUnsafe()
+    if (exit !== undefined) return endWith(exit)
+    const timeLimit = Effect.as(Effect.repeat(Effect.sleep(100), { times: ticksMax - 1 }), tooSlow)
+    Effect.raceFirst(Fiber.await(fiber), timeLimit).pipe(
+      Effect.ensuring(Effect.sync(() => fiber.interruptUnsafe())),
+      Effect.map((lateExit) => {
+        ended.push(endWith(lateExit))
+        onPausedEnd()
+      }),
+      fork
+    )
+    return undefined
+  }
+
+  return {
+    add: (run: Run<Job>, state: State) => {
+      open.add(run)
+      queue.push(run.view.job.service._tag, [run, state])
+    },
+    /** Starts queued runs for about `sliceMs`. `onEnd` gets those that end without a pause. */
+    runSlice: (sliceMs: number, onEnd: (ended: Ended) => void) => {
+      for (let usedMs = 0, next; usedMs < sliceMs && (next = queue.take());) {
+        const [run, state] = next
+        const startMs = nowMs()
+        const result = start(run, state, startMs)
+        if (result !== undefined) onEnd(close(result))
+        const ms = Math.max(nowMs() - startMs, runMinMs)
+        queue.charge(run.view.job.service._tag, ms)
+        usedMs += ms
+      }
+    },
+    takeEnded: () => ended.splice(0).map(close),
+    isDue: () => ended.length > 0 || queue.isReady,
+    oldestVersion: () => open.values().next().value?.version ?? Infinity
+  }
+})

@@ -1,0 +1,43 @@
+/**
+ * What the pages of a gateway share for their live queries, over Server-Sent Events and WebSocket alike.
+ *
+ * Each page is one group on a few streams to the nodes, so a node sends a shared result once for each stream.
+ * The gateway sets the user of every subscription (FN11).
+ */
+import { Client } from "@distri/core/client/Client"
+import * as LiveGroups from "@distri/core/client/LiveGroups"
+import type { Outcome } from "@distri/core/functions/LiveService"
+import type * as Query from "@distri/core/functions/Query"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { User } from "../../GatewayOptions.ts"
+import { contextFor } from "../auth.ts"
+import type { Settings } from "../settings.ts"
+import { makeConform } from "./results.ts"
+
+export interface ExposedQuery {
+  readonly query: Query.Any
+  /** The subscription for the nodes. It has nothing from the page but the decoded payload. */
+  readonly messageOf: (payload: unknown, user: User) => ReturnType<typeof LiveGroups.messageOf>
+  readonly conform: (answer: LiveGroups.Answer) => Outcome
+}
+
+export interface Pages {
+  readonly open: LiveGroups.OpenGroup
+  readonly queries: ReadonlyMap<string, ExposedQuery>
+}
+
+export const make = Effect.fnUntraced(function* ({ queries }: Settings) {
+  const pages: Pages = {
+    open: yield* LiveGroups.make(yield* Client, { spread: true }),
+    queries: new Map(queries.map((query) => [query._tag, expose(query)]))
+  }
+  return pages
+})
+
+const expose = (query: Query.Any): ExposedQuery => ({
+  query,
+  messageOf: (payload, user) =>
+    LiveGroups.messageOf(query, payload, contextFor(query, user) ?? Context.empty()),
+  conform: makeConform(query)
+})

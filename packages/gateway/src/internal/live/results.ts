@@ -1,0 +1,47 @@
+/** Prepares the results of live queries for pages: once for each result, however many pages get it. */
+import { ServiceError } from "@distri/core/client/CallError"
+import * as LiveGroups from "@distri/core/client/LiveGroups"
+import { type Outcome, refusal } from "@distri/core/functions/LiveService"
+import { jsonText } from "@distri/core/rpc/codec/jsonText"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import { NotReady, RpcError, ServiceNotFound } from "@distri/core/rpc/RpcError"
+import type * as Service from "@distri/core/rpc/Service"
+import * as Result from "effect/Result"
+import { isCallError } from "../callErrors.ts"
+
+/**
+ * Returns a function that passes an answer through the gateway's schemas, as the result of a call is passed.
+ * So a page gets no field that only the node's schema has.
+ */
+export const makeConform = (query: Service.Any) => {
+  const outcomes = new WeakMap<LiveGroups.Answer, Outcome>()
+  return (answer: LiveGroups.Answer): Outcome =>
+    outcomes.get(answer) ?? outcomes.set(answer, conform(query, answer)).get(answer)!
+}
+
+/** No outcome has `ended`, because the gateway repeats a refused subscription itself. */
+const conform = (query: Service.Any, answer: LiveGroups.Answer): Outcome => {
+  const { error, success } = Parts.of(query)
+  const decoded = LiveGroups.decode(query, answer)
+  if (answer.kind === "failure" && Result.merge(decoded) instanceof ServiceError)
+    return { ...answer, ended: false }
+  if (Result.isFailure(decoded) && isCallError(decoded.failure))
+    return refusal(toRpcError(decoded.failure))
+  const [kind, schema] = Result.isSuccess(decoded)
+    ? (["success", success] as const)
+    : (["failure", error] as const)
+  const text = jsonText(schema).encode(Result.merge(decoded))
+  return Result.isSuccess(text)
+    ? { kind, json: text.success, ended: false }
+    : refusal(notReady(`it cannot encode a result of ${query._tag}: ${text.failure}`))
+}
+
+const notReady = (state: string) => new NotReady({ node: "the gateway", state })
+
+const toRpcError = (error: { readonly message: string }): RpcError => {
+  // Omits the list of the cloud's services, which may include some that the gateway does not expose.
+  if (error instanceof ServiceNotFound)
+    return new ServiceNotFound({ service: error.service, offered: [] })
+  const isRpcError = RpcError.members.some((Class) => error instanceof Class)
+  return isRpcError ? (error as RpcError) : notReady(error.message)
+}
