@@ -12,11 +12,14 @@ import type { OperationRefused } from "../command/Refusal.ts"
 import { invariant } from "../invariant.ts"
 import { count } from "../query/count.ts"
 import * as Selection from "../query/Selection.ts"
-import type { State, Stored } from "../state/State.ts"
+import type { Collection, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
+import { isId } from "../value/Canonical.ts"
+import { isObject } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
+import { isExpired } from "./expiry.ts"
 
 /** If the read only counts, `matches` is empty and `hash` is the count itself. @category models */
 export interface ReadResult {
@@ -26,12 +29,35 @@ export interface ReadResult {
 }
 
 /** Runs a read, which sees the writes that `draft` has made so far. @category getters */
-export const runRead = Work.fn(function* (
+export const runRead = (
   draft: Draft.Draft,
   read: Read
-): Work.Steps<ReadResult | OperationRefused> {
+): Work.Work<ReadResult | OperationRefused> => {
   const collection = Draft.getCollection(draft, read.collection)
   if (collection === undefined) return Draft.collectionNotFound(read.collection)
+  const id = idOf(read)
+  if (id === undefined) return runQuery(draft, collection, read)
+  Work.spend(4 * Work.entryCost)
+  const stored = Tree.get(collection.documents, id)
+  if (stored === undefined || isExpired(stored, draft.state))
+    return { _tag: "ReadResult", matches: [], hash: emptyHash }
+  const hash = addToHash(emptyHash, draft, read.collection, stored)
+  return { _tag: "ReadResult", matches: [stored], hash }
+}
+
+/** The id, if the read only gets one document. Most reads do, and they need no plan. */
+const idOf = ({ count: isCount, cursor, due, filter, limit, sort }: Read): string | undefined => {
+  if ((isCount ?? cursor ?? due ?? limit ?? sort) !== undefined || !isObject(filter))
+    return undefined
+  const { _id: id } = filter
+  return isId(id) && Object.keys(filter).length === 1 ? id : undefined
+}
+
+const runQuery = Work.fn(function* (
+  draft: Draft.Draft,
+  collection: Collection,
+  read: Read
+): Work.Steps<ReadResult | OperationRefused> {
   const selection = Selection.parse(read)
   if (selection._tag !== "Selection") return selection
   if (read.count === true)

@@ -201,6 +201,19 @@ describe("the commit of a transaction", () => {
     const result = run({ ...write, reads: [{ ...read, position: 1, hash }] })
     assert.include(result, isConflict ? conflict : { _tag: "Written" })
   })
+
+  it("[WR8] a read by id has the hash of the query that earlier releases run for it", () => {
+    const { node, run } = start({ expires: "at" })
+    run(update("c", { currentDate: { at: 0 } }))
+    const write = batch(update("b", { set: { x: 1 } }), add("f"), remove("d"))
+    const outcomeOf = (read: object) =>
+      Work.finish(preview(node.state, 77, write as never, { collection: "a", ...read } as never))
+    for (const _id of ["a", "b", "c", "d", "f", "g", ""])
+      assert.deepStrictEqual(
+        outcomeOf({ filter: { _id } }),
+        outcomeOf({ filter: { _id }, sort: [] })
+      )
+  })
 })
 
 describe("AlterCollection", () => {

@@ -1,0 +1,78 @@
+/**
+ * Recognizes the usual commit of a mutation, several times faster than the `Command` schema: a batch under an
+ * idempotency key that reads, and writes by id. It accepts only what the schema accepts, without unknown
+ * fields. The caller checks the language, and lets the schema decide about all other commands.
+ */
+import * as Schema from "effect/Schema"
+import { isObject } from "../value/Compare.ts"
+import { FilterSchema, SortSchema } from "./Command.ts"
+
+type Check = (value: unknown) => boolean
+type Checks = Readonly<Record<string, Check>>
+
+const struct = (required: Checks, optional: Checks = {}): Check => {
+  const checks = new Map(Object.entries({ ...required, ...optional }))
+  const requiredNames = Object.keys(required)
+  return (value) =>
+    isObject(value) &&
+    Object.keys(value).every((name) => checks.get(name)?.(value[name]) === true) &&
+    requiredNames.every((name) => Object.hasOwn(value, name))
+}
+
+const arrayOf =
+  (isItem: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(isItem)
+
+const oneOf =
+  (...literals: ReadonlyArray<unknown>): Check =>
+  (value) =>
+    literals.includes(value)
+
+const isString: Check = (value) => typeof value === "string"
+const isErrorText: Check = (value) => typeof value === "string" && value.length <= 256
+const isBoolean: Check = (value) => typeof value === "boolean"
+const isNatural: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0
+const isFilter: Check = Schema.is(FilterSchema)
+
+const byId = { _tag: isString, collection: isString, id: isString }
+
+const operations = new Map<unknown, Check>([
+  [
+    "AddDocument",
+    struct({ _tag: isString, collection: isString, document: isObject }, { newId: isString })
+  ],
+  [
+    "UpdateDocument",
+    struct(byId, {
+      if: isFilter,
+      replace: isObject,
+      set: isObject,
+      unset: arrayOf(isString),
+      inc: isObject,
+      currentDate: isObject,
+      upsert: isBoolean,
+      returning: oneOf("before", "after"),
+      constraints: arrayOf(struct({ filter: isFilter, path: isErrorText, issue: isErrorText }))
+    })
+  ],
+  ["DeleteDocument", struct(byId, { if: isFilter })]
+])
+
+const isOperation: Check = (value) =>
+  isObject(value) && operations.get(value["_tag"])?.(value) === true
+
+const isRead = struct(
+  { collection: isString, filter: isFilter, position: isNatural, hash: isNatural },
+  { sort: Schema.is(SortSchema), limit: isNatural, count: isBoolean }
+)
+
+/** @category predicates */
+export const isCommonBatch: Check = struct({
+  language: isNatural,
+  sender: struct({ _tag: oneOf("Key"), owner: isString, key: isString, fingerprint: isNatural }),
+  operation: struct(
+    { _tag: oneOf("Batch"), operations: arrayOf(isOperation) },
+    { reads: arrayOf(isRead) }
+  )
+})
