@@ -1,45 +1,115 @@
 /** The writes of `db`, and the service through which they join the transaction of a mutation. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import {
+  type AddDocument,
+  type DeleteDocuments,
+  operatorNames,
+  type UpdateDocuments
+} from "@distri/store/command/Command"
 import type { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
+import type { FilterOf } from "@distri/store/filter/TypedFilter"
 import type { Any, DocumentSchema } from "../database/Collection.ts"
 import type { DocumentInput, NewDocument } from "../database/CollectionClient.ts"
+import type { DeleteAllOptions } from "../database/CollectionWrites.ts"
 import type { DocumentCodec } from "../database/internal/documentCodec.ts"
 import * as TypedOperations from "../database/internal/typedOperations.ts"
 import type { TransactionWrite } from "../database/Transaction.ts"
-import type { Changes, Guard, Upsert } from "../database/TypedUpdate.ts"
+import type {
+  Changes,
+  Guard,
+  SelectOptions,
+  UpdateAllOptions,
+  Upsert
+} from "../database/TypedUpdate.ts"
 
 /**
- * Adds a write to the transaction of a mutation, and returns the id of its document. Whatever else is to
- * commit with a mutation, such as an event of a topic, is a write to a collection too.
+ * Adds a write to the transaction of a mutation. `db` is built on it, and so is whatever else commits with a
+ * mutation, such as a job. Only a write by filter has counts: the commit does not validate those of the others.
  *
  * @category services
  */
 export class DbWrite extends Context.Service<
   DbWrite,
-  (collection: Any, write: TransactionWrite) => Effect.Effect<string, DbError>
+  (collection: Any, operation: DbOperation) => Effect.Effect<Partial<DbWritten>, DbError>
 >()("@distri/core/DbWrite, which only the handler of a Mutation has") {}
+
+/** An operation on the documents of one collection, without `returning`. @category models */
+export type DbOperation =
+  | TransactionWrite
+  | typeof UpdateDocuments.Type
+  | typeof DeleteDocuments.Type
+  | { readonly _tag: "Batch"; readonly operations: ReadonlyArray<typeof AddDocument.Type> }
 
 /** @category models */
 export type DbError = DuplicateKey | DocumentNotFound | ConditionFailed
 
-/** @category models */
+/** What a write by filter did. @category models */
+export interface DbWritten {
+  readonly matched: number
+  /** Includes a document that `upsert` added, and no match that stayed as it was. */
+  readonly modified: number
+  /** The document that `updateOne` matched, or that `upsert` added. */
+  readonly id?: string | undefined
+}
+
+/**
+ * A write by id is not a read, so increments of one document do not conflict. A write by filter reads its
+ * matches, of which it may have 10,000.
+ *
+ * @category models
+ */
 export interface DbWrites<S extends DocumentSchema> {
   /** Returns the id of the document. */
   readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], DuplicateKey, DbWrite>
+  /** Adds all documents or none, and returns their number. Each is one of the mutation's 99 writes. */
+  readonly addAll: (
+    documents: Iterable<NewDocument<S>>
+  ) => Effect.Effect<number, DuplicateKey, DbWrite>
   readonly update: (
     id: S["Type"]["_id"],
     changes: Changes<S["Encoded"]>,
-    options?: Pick<Guard<S["Encoded"]>, "if"> & Upsert
+    options?: Guard<S["Encoded"]> & Upsert
   ) => Effect.Effect<void, DbError, DbWrite>
+  /** Changes the first match, in the order of `sort` (default: `_id`). */
+  readonly updateOne: (
+    filter: FilterOf<S["Encoded"]>,
+    changes: Changes<S["Encoded"]>,
+    options?: SelectOptions<S["Encoded"]> & Upsert
+  ) => Effect.Effect<DbWritten, DuplicateKey, DbWrite>
+  readonly updateAll: (
+    filter: FilterOf<S["Encoded"]>,
+    changes: Changes<S["Encoded"]>,
+    options?: Omit<UpdateAllOptions<S["Encoded"]>, "cursor">
+  ) => Effect.Effect<DbWritten, DuplicateKey, DbWrite>
   readonly replace: (
     document: DocumentInput<S>,
-    options?: Pick<Guard<S["Encoded"]>, "if"> & Upsert
+    options?: Guard<S["Encoded"]> & Upsert
   ) => Effect.Effect<void, DbError, DbWrite>
   readonly delete: (
     id: S["Type"]["_id"],
-    options?: Pick<Guard<S["Encoded"]>, "if">
+    options?: Guard<S["Encoded"]>
   ) => Effect.Effect<void, DocumentNotFound | ConditionFailed, DbWrite>
+  /** Deletes the first match, in the order of `sort` (default: `_id`). */
+  readonly deleteOne: (
+    filter: FilterOf<S["Encoded"]>,
+    options?: SelectOptions<S["Encoded"]>
+  ) => Effect.Effect<DbWritten, never, DbWrite>
+  /** The `deleteAll` of a mutation that has the most matches is one write. In any other, each match is one. */
+  readonly deleteAll: (
+    filter: FilterOf<S["Encoded"]>,
+    options?: DeleteAllOptions & SelectOptions<S["Encoded"]>
+  ) => Effect.Effect<DbWritten, never, DbWrite>
+}
+
+const optionsOf = {
+  update: ["if", "upsert"],
+  updateOne: ["sort", "due", "upsert"],
+  updateAll: ["sort", "due", "limit", "upsert"],
+  replace: ["if", "upsert"],
+  delete: ["if"],
+  deleteOne: ["sort", "due"],
+  deleteAll: ["sort", "due", "limit"]
 }
 
 export const makeWrites = (
@@ -47,14 +117,49 @@ export const makeWrites = (
   codec: DocumentCodec<DocumentSchema["Type"]>
 ): DbWrites<DocumentSchema> => {
   const operations = TypedOperations.make(definition, codec)
-  const write = (operation: Effect.Effect<unknown, unknown>) =>
-    Effect.flatMap(Effect.orDie(operation), (built) =>
-      DbWrite.use((execute) => execute(definition, built as TransactionWrite))
+  // The casts to `never` narrow the result and the errors to those that the operation can have.
+  const write = (build: Effect.Effect<DbOperation, unknown>) =>
+    Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
+      DbWrite.use((execute) => execute(definition, operation))
     )
+  const checkNames = (method: string, names: ReadonlyArray<string>, given: object = {}) => {
+    const unknown = Object.keys(given).find((name) => !names.includes(name))
+    if (unknown !== undefined)
+      throw new TypeError(
+        `"${unknown}" is none of ${names.join(", ")}, in ${method} of ${definition.collection}`
+      )
+  }
+  const update =
+    (method: "update" | "updateOne" | "updateAll") =>
+    (target: unknown, changes: object, options?: object) => {
+      checkNames(method, operatorNames, changes)
+      checkNames(method, optionsOf[method], options)
+      return write(operations[method](target as never, changes, options))
+    }
+  const other =
+    (method: "replace" | "delete" | "deleteOne" | "deleteAll") =>
+    (target: unknown, options?: object) => {
+      checkNames(method, optionsOf[method], options)
+      return write(operations[method](target as never, options))
+    }
+  const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
+
   return {
-    add: (document) => write(operations.add(document)) as never,
-    update: (...args) => Effect.asVoid(write(operations.update(...args))),
-    replace: (...args) => Effect.asVoid(write(operations.replace(...args))),
-    delete: (...args) => Effect.asVoid(write(operations.delete(...args))) as never
+    add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
+    addAll: (documents) => {
+      const all = Array.from(documents)
+      const batch = Effect.map(Effect.forEach(all, operations.add), (adds): DbOperation => ({
+        _tag: "Batch",
+        operations: adds
+      }))
+      return Effect.as(write(batch), all.length) as never
+    },
+    update: (...args) => Effect.asVoid(updateById(...args)),
+    updateOne: update("updateOne") as never,
+    updateAll: update("updateAll") as never,
+    replace: (...args) => Effect.asVoid(replace(...args)),
+    delete: (...args) => Effect.asVoid(deleteById(...args)) as never,
+    deleteOne: other("deleteOne") as never,
+    deleteAll: other("deleteAll") as never
   }
 }

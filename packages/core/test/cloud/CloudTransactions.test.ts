@@ -10,6 +10,7 @@ import * as Collection from "../../src/database/Collection.ts"
 import { Database } from "../../src/database/Database.ts"
 import { Execute } from "../../src/database/DatabaseServices.ts"
 import { Reserve } from "../../src/database/DatabaseServicesV2.ts"
+import { Isolation } from "../../src/database/internal/isolation.ts"
 import type { Transaction } from "../../src/database/Transaction.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, NodeOverrides, Services, startClient, startNode } from "./cloud.ts"
@@ -51,6 +52,9 @@ const inShop = (
 const stockIn = (tx: Transaction) =>
   Effect.map(tx.collection(Products).get("lamp"), (lamp) => Option.getOrThrow(lamp).stock)
 
+/** Runs a write during a transaction, as if another caller made it. */
+const outside = Effect.provideService(Isolation, { kind: undefined })
+
 /** Reads the stock, runs `between`, and writes the stock plus `amount`. */
 const restock = (
   client: Pick<Client["Service"], "transaction">,
@@ -60,7 +64,7 @@ const restock = (
   client.transaction(
     function* (tx) {
       const stock = (yield* stockIn(tx)) + amount
-      yield* between
+      yield* outside(between)
       yield* tx.collection(Products).replace({ _id: "lamp", stock })
     },
     { timeout: "3 seconds" }
@@ -160,7 +164,7 @@ describe("transactions", () => {
       const seen = yield* Effect.flip(
         client.transaction(function* (tx) {
           const before = yield* stockIn(tx)
-          yield* products.update("lamp", { set: { stock: 99 } })
+          yield* outside(products.update("lamp", { set: { stock: 99 } }))
           yield* tx.collection(Products).update("lamp", takeOne)
           yield* tx.collection(Products).add({ stock: 1 })
           const sorted = yield* tx.collection(Products).find({ sort: [["stock", 1]] })

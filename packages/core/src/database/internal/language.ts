@@ -158,7 +158,7 @@ const downgrade = (
 const downgradeProposal = (outdated: ReadonlyArray<OutdatedNode>) => (proposal: Proposal) =>
   Result.map(downgrade(proposal.command.operation, outdated), (operation): Proposal => {
     const command = { ...proposal.command, language: Language.of(operation), operation }
-    return { id: proposal.id, command, data: CommandCodec.encode(command) }
+    return { ...proposal, command, data: CommandCodec.encode(command) }
   })
 
 /** The error for an operation that the `outdated` nodes cannot apply. Each item is a node and a reason. */

@@ -44,9 +44,10 @@ const sessionsMax = 100_000
 export const limitError = (
   state: State,
   command: Command,
-  limits: Limits
+  limits: Limits,
+  grows = mayGrow(command.operation)
 ): Overloaded | DatabaseFull | undefined => {
-  if (isOverloaded(state, command, limits))
+  if (isOverloaded(state, command, limits, grows))
     return new Overloaded({ retryAfterMs: 5000, reason: "memory" })
   const { bytes, documents } = state
   const { operation } = command
@@ -55,14 +56,15 @@ export const limitError = (
     (documents >= maxDocuments && mayAddDocument(state, operation)) ||
     bytes >= maxBytes ||
     heap.isFull(state)
-  return isFull && mayGrow(operation) ? new DatabaseFull({ bytes, documents }) : undefined
+  return isFull && grows ? new DatabaseFull({ bytes, documents }) : undefined
 }
 
 /** Whether there is no room for what the command adds for deduplication: a session, a key or a result. */
 const isOverloaded = (
   state: State,
   { operation, sender }: Command,
-  { heap, maxResultBytes }: Limits
+  { heap, maxResultBytes }: Limits,
+  grows: boolean
 ): boolean => {
   const { keys: idempotencyKeys, resultBytes, sessions } = state
   const areResultsFull = resultBytes >= maxResultBytes
@@ -73,10 +75,7 @@ const isOverloaded = (
   )
     return true
   if (sender._tag === "Key")
-    return (
-      idempotencyKeys.size >= idempotencyKeysMax ||
-      heap.isDeduplicationFull(state, mayGrow(operation))
-    )
+    return idempotencyKeys.size >= idempotencyKeysMax || heap.isDeduplicationFull(state, grows)
   const fairShareBytes = maxResultBytes / Math.max(1, sessions.size)
   return (
     sender._tag === "Session" && areResultsFull && !mayStoreResult(state, sender, fairShareBytes)

@@ -50,6 +50,8 @@ export interface Proposal {
   readonly id: string
   readonly command: Command
   readonly data: Uint8Array
+  /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
+  readonly grows?: boolean
 }
 
 export interface Propose {
@@ -305,15 +307,19 @@ const makeAppender = (
   limits: Limits
 ): Appender => {
   /** Returns the result if it is known without appending. */
-  const knownResult = ({ command }: Proposal): Result.Result<Appended, WriteError> | undefined => {
+  const knownResult = ({
+    command,
+    grows
+  }: Proposal): Result.Result<Appended, WriteError> | undefined => {
     const state = replica.current()
     // A retry of an applied command gets the stored result.
     const known = findStoredResult(state, command.sender)
     if (known !== undefined) return Result.succeed({ indexOrResult: known, mayBeDuplicate: false })
-    const error = limitError(state, command, limits)
-    return error === undefined || isExemptFromLimits(command.operation)
-      ? undefined
-      : Result.fail(error)
+    const error = limitError(state, command, limits, grows)
+    if (error === undefined) return undefined
+    // A mutation that writes only its outcome, to a system collection, still takes a key.
+    const isExempt = grows === undefined && isExemptFromLimits(command.operation)
+    return isExempt ? undefined : Result.fail(error)
   }
 
   const one: Appender["one"] = (proposal, plan) => {

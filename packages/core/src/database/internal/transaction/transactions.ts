@@ -27,6 +27,7 @@ import {
   type TransactionWrite
 } from "../../Transaction.ts"
 import * as DocumentCodec from "../documentCodec.ts"
+import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../pickDefined.ts"
 import { traced } from "../tracedDocuments.ts"
 import * as TypedOperations from "../typedOperations.ts"
@@ -49,9 +50,17 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     preview: Attempts.Preview<E>
   ) {
     const { aborted, end, toBatch, tx } = begin(random, preview)
+    const isolation: { kind: Kind | undefined } = { kind: "transaction" }
     const value = yield* Effect.ensuring(
-      Effect.raceFirst(bodyToEffect(body(tx)), aborted),
-      Effect.sync(end)
+      Effect.provideService(
+        Effect.raceFirst(bodyToEffect(body(tx)), aborted),
+        Isolation,
+        isolation
+      ),
+      Effect.sync(() => {
+        isolation.kind = undefined
+        end()
+      })
     )
     let batch = toBatch()
     // A read-only transaction needs no commit, because all its reads saw one snapshot.
@@ -63,16 +72,21 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       batch = { ...batch, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
-      Effect.as(unwrapBatchError(backend.execute(batch, { timeout })), value)
+      Effect.as(unwrapBatchError(guardWrite(() => backend.execute(batch, { timeout }))), value)
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
-    hasValidator(operation)
-      ? executeValidated(operation, options)
-      : backend.execute(operation, options)
+    guardWrite(() =>
+      hasValidator(operation)
+        ? executeValidated(operation, options)
+        : backend.execute(operation, options)
+    )
   const transaction: RunTransaction<E> = (body, options) =>
     traced(
-      runAttempts((preview) => prepare(body, preview), options?.timeout),
+      guardRead(
+        runAttempts((preview) => prepare(body, preview), options?.timeout),
+        "a transaction"
+      ),
       "Transaction"
     ) as never
   return { execute, transaction }

@@ -1,0 +1,76 @@
+/** Whose an idempotency key is, and the stored format of keys and outcomes. */
+import { assert, it } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Outcomes from "../../src/functions/internal/outcomes.ts"
+import { CloudNode, MemoryTransport, Mutation, User } from "../../src/index.ts"
+import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
+import { address, Base } from "../cloud/cloud.ts"
+import { simulated } from "../simulated.ts"
+
+class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["a", "b"] }) {}
+class Mine extends Mutation.make("Mine", { success: Schema.Int, user: Me }) {}
+class Plain extends Mutation.make("Plain", { success: Schema.Int }) {}
+
+simulated("[FN3] a key belongs to the user, or else to the caller", () =>
+  Effect.gen(function* () {
+    let runs = 0
+    const next = () => Effect.sync(() => ++runs)
+    yield* Layer.build(
+      CloudNode.layer(RpcGroup.make(Mine, Plain), { listen: address(7401) }).pipe(
+        Layer.provide([Mine.toLayer(next), Plain.toLayer(next), MemoryTransport.layerAs(cloudKey)])
+      )
+    )
+    const [a, b] = [yield* clientAs(keyOf("a")), yield* clientAs(keyOf("b"))]
+    const long = "k".repeat(250)
+    const mine = (client: typeof a, id: string, idempotencyKey: string) =>
+      Effect.provideService(client.call(Mine, undefined, { idempotencyKey }), Me, { id })
+    const plain = (client: typeof a) => client.call(Plain, undefined, { idempotencyKey: "k" })
+    const results = yield* Effect.all([
+      mine(a, "ada", "k"),
+      mine(b, "ada", "k"),
+      mine(a, "bob", "k"),
+      mine(a, "ad", "ak"),
+      mine(a, "ada", long),
+      mine(b, "ada", long),
+      mine(a, "bob", long),
+      plain(a),
+      plain(a),
+      plain(b)
+    ])
+    assert.deepEqual(results, [1, 1, 2, 3, 4, 4, 5, 6, 6, 7])
+  }).pipe(Effect.provide(Base))
+)
+
+it("[FN1] keys and outcomes keep their stored format", () => {
+  assert.deepEqual(Outcomes.callIdOf(Plain, undefined, ["ada", "k"]), {
+    key: '["ada","k"]',
+    fingerprint: 197040121978776
+  })
+  assert.equal(
+    Outcomes.callIdOf(Plain, undefined, ["k".repeat(200)]).key,
+    "#OrFdWdOfg/Pa4S+L1B9EmBYeENfiY6Z6Q7lZ/4WuxcA="
+  )
+  const { outcome } = Outcomes.encode(Plain, Exit.succeed(7))
+  assert.deepEqual(Outcomes.addTo({ _tag: "Batch", operations: [] }, outcome).operations, [
+    {
+      _tag: "UpdateDocument",
+      collection: "distri--outcomes",
+      id: "last",
+      upsert: true,
+      replace: { kind: "success", json: "7" },
+      returning: "after"
+    }
+  ])
+})
+
+it.effect("[FN2] a result of another schema is an unknown outcome, and not a defect", () =>
+  Effect.gen(function* () {
+    const replay = Outcomes.replay(Plain, { kind: "success", json: '"seven"' })
+    assert.include(Cause.squash(yield* Effect.flip(Effect.sandbox(replay))), { started: true })
+  })
+)

@@ -1,0 +1,118 @@
+/** A cloud whose mutations run whatever a test gives them. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type { CallOptions } from "../../src/client/Client.ts"
+import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
+import { Collection, db, DuplicateKey, Mutation, Query } from "../../src/index.ts"
+import { Base, NodeServices, Services, startClient } from "../cloud/cloud.ts"
+import { leaderOf, makeNetwork } from "../cloud/network.ts"
+import { simulated } from "../simulated.ts"
+
+const { String: Text } = Schema
+
+export class Items extends Collection.make("items", {
+  document: Schema.Struct({
+    _id: Text,
+    count: Schema.Natural,
+    shelf: Schema.optionalKey(Text),
+    code: Schema.optionalKey(Text),
+    text: Schema.optionalKey(Text)
+  }),
+  indexes: [{ name: "code", keys: ["code"], unique: true }]
+}) {}
+export const items = db(Items)
+
+export class Denied extends Schema.TaggedError<Denied>()("Denied", {}) {}
+
+const definition = {
+  payload: Schema.Int,
+  success: Schema.Json,
+  error: Schema.Union([Denied, DuplicateKey]),
+  concurrency: 1000
+}
+export class Run extends Mutation.make("Run", definition) {}
+export class RunToo extends Mutation.make("RunToo", definition) {}
+export class Look extends Query.make("Look", definition) {}
+
+export type Body = () => Generator<any, unknown, any>
+
+const start = Effect.fnUntraced(function* (
+  size: number,
+  options: Partial<CloudNodeOptions>,
+  logged: Array<string>
+) {
+  const bodies: Array<Body> = []
+  const handler = (at: number) =>
+    Effect.map(Effect.gen(bodies[at]!), (value) => value ?? null) as Effect.Effect<Schema.Json>
+  const handlers = Layer.mergeAll(
+    Run.toLayer(handler),
+    RunToo.toLayer(handler),
+    Look.toLayer(handler)
+  )
+  const ports = [7401, 7402, 7403].slice(0, size)
+  const network = yield* makeNetwork
+  const nodes = yield* network
+    .startAll(ports, options)
+    .pipe(
+      Effect.provideContext(yield* Layer.build(handlers)),
+      Effect.provideService(NodeServices, Services.add(Run, RunToo, Look) as never)
+    )
+  const leader = yield* leaderOf(nodes)
+  const client = yield* startClient(ports, size)
+  const stored = client.collection(Items)
+  yield* stored.create
+  /** The payload that runs `body`. */
+  const payloadOf = (body: Body) =>
+    bodies.includes(body) ? bodies.indexOf(body) : bodies.push(body) - 1
+  return {
+    client,
+    leader,
+    network,
+    nodes,
+    payloadOf,
+    stored,
+    /** Runs `body` as a mutation. Returns its result, or the tag of its error. */
+    run: (body: Body, callOptions?: CallOptions) =>
+      tagOf(client.call(Run, payloadOf(body), callOptions)),
+    countOf: (id: string) =>
+      Effect.map(stored.get(id), (found) => Option.getOrUndefined(found)?.document.count),
+    /** What the nodes have logged since the last call. */
+    takeLog: () => logged.splice(0).join("\n")
+  }
+})
+export type Cloud = Effect.Success<ReturnType<typeof start>>
+
+export const test = (
+  name: string,
+  body: (cloud: Cloud) => Generator<any, void, any>,
+  { size = 1, ...options }: Partial<CloudNodeOptions> & { readonly size?: number } = {}
+) =>
+  simulated(name, () => {
+    const logged: Array<string> = []
+    const logger = Logger.make(({ cause, message }) => {
+      logged.push(`${String(message)} ${Cause.pretty(cause)}`)
+    })
+    return Effect.flatMap(start(size, options, logged), (cloud) =>
+      Effect.gen(() => body(cloud))
+    ).pipe(
+      Effect.scoped,
+      Effect.provide(Logger.layer([logger])),
+      Effect.provide(Base)
+    ) as Effect.Effect<void>
+  })
+
+export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
+  effect.pipe(Effect.catch(({ _tag }) => Effect.succeed(_tag)))
+
+export const many = <A, E, R>(count: number, effect: Effect.Effect<A, E, R>) =>
+  Effect.replicateEffect(effect, count, { concurrency: "unbounded" })
+
+/** Runs `write` outside the mutation, the first time only: a write that comes between its reads and its commit. */
+export const once = (write: Effect.Effect<unknown, unknown>) =>
+  Effect.flatMap(Effect.context<never>(), (outside) =>
+    Effect.cached(Effect.setContext(Effect.orDie(write), outside))
+  )
