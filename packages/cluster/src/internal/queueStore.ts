@@ -47,6 +47,30 @@ const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) 
     (cause) => new PersistedQueue.PersistedQueueError({ message: cause.message, cause })
   )
 
+/** The writes that add a job. They fail with `DuplicateKey` if the queue has a job with this id. */
+export const operationsOfOffer = Effect.fnUntraced(function* (
+  { deduplicate, delay, element, id, name }: Omit<Parameters<Store["offer"]>[0], "isCustomId">,
+  checkQuota: CheckQuota,
+  version: Effect.Effect<number>
+) {
+  const item = yield* toJson(`an element of the queue ${name}`, { id, element })
+  yield* checkQuota
+  const _id = hashOf(name, id)
+  // Jobs with the same due time are ordered by the database version at their offer.
+  const position = yield* version
+  const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
+  const operations: Array<SingleOperation> = [
+    { _tag: "AddDocument", collection, document },
+    // A separate update, so that `at` is based on the log time instead of this node's clock.
+    { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
+  ]
+  const endedJob = { _id, state: { $ne: "pending" } }
+  // With `untilExecuted`, an ended job with this id does not count as a duplicate.
+  if (deduplicate === "untilExecuted")
+    operations.unshift({ _tag: "DeleteDocuments", collection, filter: endedJob })
+  return operations
+})
+
 export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: CheckQuota) {
   const { documents, version } = yield* Database
   const jobs = yield* open(Jobs)
@@ -60,22 +84,8 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
   })
 
   return PersistedQueue.PersistedQueueStore.of({
-    offer: Effect.fnUntraced(function* ({ deduplicate, delay, element, id, name }) {
-      const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-      yield* checkQuota
-      const _id = hashOf(name, id)
-      // Jobs with the same due time are ordered by the database version at their offer.
-      const position = yield* version
-      const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
-      const operations: Array<SingleOperation> = [
-        { _tag: "AddDocument", collection, document },
-        // A separate update, so that `at` is based on the log time instead of this node's clock.
-        { _tag: "UpdateDocument", collection, id: _id, ...dueIn(delay ?? Duration.zero) }
-      ]
-      const endedJob = { _id, state: { $ne: "pending" } }
-      // With `untilExecuted`, an ended job with this id does not count as a duplicate.
-      if (deduplicate === "untilExecuted")
-        operations.unshift({ _tag: "DeleteDocuments", collection, filter: endedJob })
+    offer: Effect.fnUntraced(function* (offer) {
+      const operations = yield* operationsOfOffer(offer, checkQuota, version)
       // If the queue already has a job with this id, the offer has no effect.
       yield* Effect.catchIf(
         documents.execute({ _tag: "Batch", operations }),
