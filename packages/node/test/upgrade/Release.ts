@@ -16,6 +16,8 @@ export interface Release {
   /** The version of Distri, which its nodes must report. */
   readonly version: string
   readonly effectVersion: string
+  /** False for the first release only. */
+  readonly hasLanguage2: boolean
 }
 
 /** The release cannot be run. The message says what to do. */
@@ -45,7 +47,8 @@ const make = (side: Release["side"], folder: string, version: string): Release =
   side,
   programs: folder,
   version,
-  effectVersion: versionOf(folder, "effect") ?? "unknown"
+  effectVersion: versionOf(folder, "effect") ?? "unknown",
+  hasLanguage2: true
 })
 
 export const checkout: Release = make("new", programs, Handshake.release)
@@ -98,7 +101,7 @@ export const install = Effect.fnUntraced(function* (
   const version = single ?? versionOf(copied, "@distri/core")
   if (version === undefined)
     return yield* refuse(`${packages.join(", ")} is not a release of Distri`)
-  return make("old", copied, version)
+  return { ...make("old", copied, version), hasLanguage2: single !== undefined }
 })
 
 const importFromSinglePackage = (folder: string) => {

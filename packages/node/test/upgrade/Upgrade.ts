@@ -140,15 +140,21 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
   yield* tryNewWrites(0)
   done(`for ${seconds} s`, calling.before)
 
+  // They are called while any node is new. A mutation enables language 2, which every node must have.
+  const hasFunctions = earlier?.hasLanguage2 === true
   const replace = Effect.fnUntraced(function* (name: string, release: Release.Release) {
     const { before, beganMs } = begin(
       earlier === undefined ? `restart ${name}` : `${name} becomes ${release.side}`
     )
+    if (hasFunctions && release === earlier && name === nodes.names.at(-1))
+      yield* clients.order("StopFunctions")
     yield* nodes.stop(name)
     const stopped = since(beganMs)
     yield* nodes.start(name, release)
     yield* nodes.whole
     const whole = since(beganMs)
+    if (hasFunctions && release === later && name === nodes.names[0])
+      yield* clients.order("StartFunctions")
     yield* load
     yield* tryNewWrites(nodes.names.indexOf(name) + 1)
     done(

@@ -26,9 +26,9 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
   --help
 
 The nodes of the earlier release start on free ports of 127.0.0.1. A client of each release makes calls of
-every kind all the time. One node after the other is stopped by SIGTERM and started again, at the same
-address and with the same data, by this checkout ("new"), and then in the same way by the earlier release
-("old").
+every kind all the time, and of a mutation and a live query while a node is new. One node after the other is
+stopped by SIGTERM and started again, at the same address and with the same data, by this checkout ("new"),
+and then in the same way by the earlier release ("old").
 
 Judged: every call gets the right answer; no acknowledged write is lost, and none takes effect twice; a watch
 sees each write; all nodes have the same state, and each reports the version of its release. A call that names

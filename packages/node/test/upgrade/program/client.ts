@@ -7,8 +7,9 @@
  */
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Effect, Latch, Layer, Queue, Schedule } from "effect"
+import { Effect, Fiber, Latch, Layer, Queue, Schedule, type Scope } from "effect"
 import { parseArgs } from "node:util"
+import * as Functions from "./functions.ts"
 import * as Language2 from "./language2.ts"
 import * as Load from "./load.ts"
 import { cluster } from "./services.ts"
@@ -17,9 +18,16 @@ import * as Watcher from "./watcher.ts"
 /**
  * - `Pause`: makes no call until `Resume`, and answers once the last one has ended.
  * - `Check`: while all clients pause, compares what is stored with what was acknowledged.
+ * - `StartFunctions`, `StopFunctions`: begins or ends the calls that only new nodes serve.
  * - `older`: with `--language2`, tries writes that these nodes lack.
  */
-export type Order = "Pause" | "Check" | "Resume" | { readonly older: ReadonlyArray<string> }
+export type Order =
+  | "Pause"
+  | "Check"
+  | "Resume"
+  | "StartFunctions"
+  | "StopFunctions"
+  | { readonly older: ReadonlyArray<string> }
 
 export interface Called {
   readonly _tag: "Called"
@@ -70,24 +78,33 @@ const program = Effect.gen(function* () {
 
   const gate = yield* Latch.make(true)
   let underWay = 0
-  yield* Effect.forEach([...load.kinds, ...(language2?.kinds ?? [])], ({ call, everyMs, kind }) => {
-    let number = 0
-    const next = Effect.suspend(() => {
+  const countedAtGate = (kind: string, call: () => Effect.Effect<unknown, Load.Failure>) =>
+    Effect.andThen(gate.await, () => {
       underWay++
       return Effect.ensuring(
-        counted(kind, call(number++)),
+        counted(kind, call()),
         Effect.sync(() => underWay--)
       )
     })
-    return Effect.forkScoped(
-      Effect.repeat(Effect.andThen(gate.await, next), Schedule.spaced(everyMs))
-    )
+  yield* Effect.forEach([...load.kinds, ...(language2?.kinds ?? [])], ({ call, everyMs, kind }) => {
+    let number = 0
+    const next = countedAtGate(kind, () => call(number++))
+    return Effect.forkScoped(Effect.repeat(next, Schedule.spaced(everyMs)))
   })
+
+  let callsFunctions = false
+  let functions: Fiber.Fiber<unknown> | undefined
+  const callFunctions = Effect.flatMap(Functions.makeCall(name, timeoutMs), (call) =>
+    Effect.repeat(
+      countedAtGate("mutation and query", () => call),
+      { schedule: Schedule.spaced(20), while: () => callsFunctions }
+    )
+  ).pipe(Effect.scoped)
 
   const orders = yield* Queue.unbounded<Order>()
   process.on("message", (order: Order) => Queue.offerUnsafe(orders, order))
   process.send?.({ _tag: "Ready" })
-  const obey = (order: Order) => {
+  const obey = (order: Order): Effect.Effect<unknown, never, Client | Scope.Scope> => {
     switch (order) {
       case "Pause":
         return Effect.andThen(
@@ -101,6 +118,12 @@ const program = Effect.gen(function* () {
         )
       case "Resume":
         return gate.open
+      case "StartFunctions":
+        callsFunctions = true
+        return Effect.map(Effect.forkScoped(callFunctions), (fiber) => void (functions = fiber))
+      case "StopFunctions":
+        callsFunctions = false
+        return Fiber.await(functions!)
       default:
         return language2 === undefined
           ? Effect.void

@@ -8,6 +8,7 @@ import { CloudNode, Collection, CurrentRequest, Database, handBack } from "@dist
 import { DistriNode } from "@distri/node"
 import { Effect, Layer, Option, Schedule } from "effect"
 import { parseArgs } from "node:util"
+import { makeServed } from "./functions.ts"
 import {
   advice,
   Book,
@@ -71,13 +72,15 @@ const Handlers = Layer.mergeAll(
   )
 )
 
-const Node = CloudNode.layer(Services, {
+const functions = makeServed()
+
+const Node = CloudNode.layer(Services.add(...functions.services), {
   listen: values.listen,
   seeds: values.seed,
   cluster,
   data: values.data,
   collections: [Marks, Counters, Notes]
-}).pipe(Layer.provide(Handlers), Layer.provide(DistriNode.layer))
+}).pipe(Layer.provide([Handlers, functions.handlers]), Layer.provide(DistriNode.layer))
 
 const starterGone = Effect.callback<void>((resume) => {
   process.once("disconnect", () => resume(Effect.void))
