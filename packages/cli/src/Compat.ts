@@ -1,5 +1,5 @@
 /** `distri compat`: checks whether the clients and nodes of two releases of a program are compatible. */
-import type { Service } from "@distri/core"
+import { Service } from "@distri/core"
 import { compare, type Difference } from "@distri/core/rpc/codec/Compatibility"
 import * as Shape from "@distri/core/rpc/codec/Shape"
 import * as Argument from "effect/cli/Argument"
@@ -11,8 +11,8 @@ import { pathToFileURL } from "node:url"
 import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
-/** The services of a release, by name. A shape describes the types of a payload, a result and errors. */
-type Release = ReadonlyMap<string, Shape.Shape>
+/** The services of a release, by name. */
+type Release = ReadonlyMap<string, Service.Any>
 
 const moduleArgument = (name: string, description: string) =>
   Argument.File(name, { mustExist: true }).pipe(Argument.withDescription(description))
@@ -64,7 +64,7 @@ const loadRelease = Effect.fnUntraced(function* (file: string) {
   const services = findServices(moduleExports)
   if (services.length === 0)
     return yield* failCommand(`${file} exports no service, and no group of services`)
-  return new Map(services.map((service) => [service._tag, Shape.of(service)]))
+  return new Map(services.map((service) => [service._tag, service]))
 })
 
 /** Finds the exported services, including those nested in groups, namespaces, arrays and plain objects. */
@@ -97,13 +97,59 @@ const missingService: Difference = {
   severity: "all"
 }
 
+const compareServices = (caller: Service.Any, node: Service.Any): ReadonlyArray<Difference> => {
+  const [ours, theirs] = [Service.optionsOf(caller), Service.optionsOf(node)]
+  return [
+    ...compare(Shape.of(caller), Shape.of(node)),
+    ...compareKinds(ours, theirs),
+    ...compareUsers(ours, theirs)
+  ]
+}
+
+/**
+ * The kind decides whether a client retries, with which key, and whether it may subscribe. A plain service may
+ * become a query, and a mutation if it was never retried: the keys of a keyed service are not a mutation's.
+ */
+const compareKinds = (
+  caller: Service.ServiceOptions,
+  node: Service.ServiceOptions
+): Array<Difference> => {
+  const isSafe = caller.kind === undefined && (node.kind === "query" || caller.repeat === "once")
+  if (caller.kind === node.kind || isSafe) return []
+  return [
+    { path: "kind", caller: describeKind(caller), node: describeKind(node), severity: "some" }
+  ]
+}
+
+const describeKind = ({ kind, repeat }: Service.ServiceOptions) =>
+  kind === undefined ? `a service with repeat "${repeat}"` : `a ${kind}`
+
+const compareUsers = (
+  { user: sent }: Service.ServiceOptions,
+  { user: needed }: Service.ServiceOptions
+): ReadonlyArray<Difference> => {
+  if (needed === undefined)
+    return sent ? [{ path: "user", caller: "a user", node: "none", severity: "ignored" }] : []
+  if (sent === undefined) return [{ path: "user", caller: "none", node: "a user", severity: "all" }]
+  // A user travels as a payload does: from the caller to the node.
+  const [ours, theirs] = [sent, needed].map(({ schema }) =>
+    Shape.of(Service.make("", { payload: schema }))
+  )
+  return compare(ours!, theirs!).map((difference) => ({
+    ...difference,
+    path: difference.path.replace(/^payload/, "user")
+  }))
+}
+
 /** Checks the calls that clients of one release make to nodes of another. */
 const compareReleases = (clients: Release, nodes: Release) => {
-  const differences = [...clients].flatMap(([name, shape]) =>
-    (nodes.has(name) ? compare(shape, nodes.get(name)!) : [missingService]).map((difference) => ({
-      name,
-      ...difference
-    }))
+  const differences = [...clients].flatMap(([name, service]) =>
+    (nodes.has(name) ? compareServices(service, nodes.get(name)!) : [missingService]).map(
+      (difference) => ({
+        name,
+        ...difference
+      })
+    )
   )
   return { compatible: differences.every(({ severity }) => severity === "ignored"), differences }
 }

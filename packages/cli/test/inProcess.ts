@@ -59,6 +59,7 @@ export const commands = (flags = "") => {
   const succeed = expecting(true)
   return {
     succeed,
+    fail: expecting(false),
     text: (line: string, options?: Options) =>
       Effect.map(succeed(line, options), ({ stdout }) => stdout),
     json: (line: string, options?: Options) =>

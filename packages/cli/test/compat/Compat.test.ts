@@ -21,3 +21,18 @@ it("[SC3] distri compat prints what docs/services.md shows, and fails if old cli
   assert.include(back.stderr, "deploy all clients first")
   assert.strictEqual(back.status, 1)
 })
+
+it("[SC3] distri compat compares kinds and users", () => {
+  const [{ oldClients, newClients }] = compat("kindsBefore.ts", "kindsAfter.ts", "--json")
+    .stdout.split("\n", 1)
+    .map((line) => JSON.parse(line))
+  const lines = [oldClients, newClients].map(({ differences }) =>
+    differences.map(
+      ({ name, path, severity }: Record<string, string>) => `${name} ${path} ${severity}`
+    )
+  )
+  assert.deepEqual(lines, [
+    ["Greet kind some", "Pay user all", "Feed user.org all"],
+    ["Count kind some", "Greet kind some", "Pay user ignored", "Feed user.org ignored"]
+  ])
+})

@@ -1,0 +1,231 @@
+/** `distri call`: calls a service by name, or follows a query. */
+import {
+  type CallError,
+  Client,
+  Query,
+  type SendOptions,
+  type StreamError,
+  User
+} from "@distri/core"
+import { streamKindOf } from "@distri/core/rpc/codec/Parts"
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as RpcClient from "effect/rpc/RpcClient"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { isUtf8 } from "node:buffer"
+import { atNode, withClient } from "./Connection.ts"
+import * as Files from "./Files.ts"
+import {
+  argument,
+  booleanFlag,
+  durationFlag,
+  optionalArgument,
+  optionalFlag,
+  repeatableFlag,
+  textFlag
+} from "./Flags.ts"
+import { stringify } from "./formats/extendedJson.ts"
+import { decode } from "./formats/text.ts"
+import { describe, JsonFlag, note, notFound, formatBytes } from "./Output.ts"
+import { StandardStreams, type UserError, failCommand } from "./Program.ts"
+
+const dataMaxMiB = 256
+
+/** Any user. The node checks it against the schema of the service. */
+const AnyUser = Schema.StructWithRest(Schema.Struct({ id: Schema.String }), [
+  Schema.Record(Schema.String, Schema.Json)
+])
+class Caller extends User.make("Caller", AnyUser) {}
+
+const flags = {
+  service: argument("SERVICE", "A name, as distri services lists it"),
+  data: optionalArgument("DATA", "JSON or bytes: the data itself, @FILE, or - for standard input"),
+  params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
+  user: optionalFlag(
+    Flag.String("user").pipe(
+      Flag.withMetavar("JSON"),
+      Flag.filterMap(
+        (text) => Schema.decodeOption(Schema.fromJsonString(AnyUser))(text),
+        () => `a JSON object with an id, such as '{"id":"ada"}'`
+      )
+    ),
+    "The user, for a service that needs one"
+  ),
+  headers: repeatableFlag("header", "NAME:VALUE", "A header for the service's middleware"),
+  live: booleanFlag("live", "Follows a query: prints its result, and again whenever it changes"),
+  streamMode: optionalFlag(
+    Flag.Literals("stream", ["lines", "bytes"]),
+    "For a service that takes a stream: sends each line of DATA as an item, or its bytes in chunks"
+  ),
+  node: textFlag("node", "NODE", "Calls this node only"),
+  timeout: optionalFlag(
+    durationFlag("timeout"),
+    "How long to wait for the result, or the next item. Default 30s"
+  ),
+  idempotencyKey: textFlag(
+    "idempotency-key",
+    "KEY",
+    "Makes the database writes of repeated calls take effect once"
+  )
+}
+
+export const call = Command.make(
+  "call",
+  flags,
+  Effect.fnUntraced(function* (given) {
+    const {
+      data = "",
+      idempotencyKey,
+      live,
+      node,
+      params,
+      service,
+      streamMode,
+      timeout,
+      user
+    } = given
+    const headers = yield* Effect.forEach(given.headers, parseHeader)
+    const withHeaders = headers.length > 0 ? RpcClient.withHeaders(headers) : identity
+    const chunks = Files.readArgument(data)
+    if (live) {
+      if (params.length > 0 || (streamMode ?? node ?? timeout ?? idempotencyKey) !== undefined)
+        return yield* failCommand(
+          "--live takes only DATA, --user and --header; leave out the other flags"
+        )
+      return yield* withHeaders(follow(service, yield* Files.readAll(chunks, dataMaxMiB), user))
+    }
+    const options = {
+      ...(yield* atNode(node)),
+      ...(timeout && { timeout }),
+      ...(idempotencyKey && { idempotencyKey }),
+      user
+    }
+    const body =
+      streamMode === undefined
+        ? yield* Files.readAll(chunks, dataMaxMiB)
+        : streamMode === "lines"
+          ? linesOf(chunks)
+          : chunks
+    yield* withHeaders(send(service, body, params, options))
+  })
+).pipe(
+  describe(
+    "Calls a service, and prints its result. Data and result are JSON, or bytes if the service is defined so. A stream of JSON items is printed one per line",
+    `distri call Shout '"hello"'`,
+    "distri call Thumbnail @photo.jpg > small.jpg",
+    "seq 100 | distri call Sum - --stream lines",
+    `distri call Feed '{"room":"red"}' --user '{"id":"ada"}' --live`
+  ),
+  withClient
+)
+
+const parseHeader = (text: string): Effect.Effect<readonly [string, string], UserError> => {
+  const [, name, value] = /^([^\s:]+):(.*)$/.exec(text) ?? []
+  return name === undefined
+    ? failCommand(`"${text}" is not a header; write it like --header "x-tenant: acme"`)
+    : Effect.succeed([name, value!.trim()])
+}
+
+const send = Effect.fnUntraced(function* (
+  service: string,
+  body: Uint8Array | Files.Bytes,
+  params: ReadonlyArray<string>,
+  options: SendOptions
+) {
+  const { sendDataWithParams, streamData } = yield* Client
+  // The branches look alike, but select different overloads.
+  const callForOneReply: Effect.Effect<Uint8Array, StreamError | UserError> =
+    body instanceof Uint8Array
+      ? sendDataWithParams(body, service, params, options)
+      : sendDataWithParams(body, service, params, options)
+  const hasInputStream = !(body instanceof Uint8Array)
+  const kindWithOutputStream = streamKindOf(hasInputStream, /* hasOutput */ true)
+  // If the call and the service differ in their streams, the node rejects the call before it runs, with a
+  // `VersionMismatch` about "the kind". `theirs` is the service's kind.
+  yield* Effect.flatMap(callForOneReply, (reply) => printReply(reply, { isItem: false })).pipe(
+    // The call lacked only the output stream, so it is repeated with one. No input stream was read yet.
+    Effect.catchIf(
+      (error) => error._tag === "VersionMismatch" && error.theirs === kindWithOutputStream,
+      () =>
+        Stream.runForEach(streamData(body, service, { ...options, params }), (item) =>
+          printReply(item, { isItem: true })
+        )
+    ),
+    Effect.catchTag("ServiceNotFound", ({ offered }) => notFound("service", service, offered)),
+    Effect.catchIf(lacksUser, () => askForUser(service)),
+    Effect.catchIf(
+      (error) => error._tag === "VersionMismatch" && error.what.startsWith("the kind"),
+      () =>
+        failCommand(
+          hasInputStream
+            ? `${service} takes no stream; leave out --stream`
+            : `${service} takes a stream; add --stream lines or --stream bytes`
+        )
+    )
+  )
+})
+
+/** Payloads and results of live queries are JSON on the wire, so a query of any JSON stands for the real one. */
+const follow = Effect.fnUntraced(function* (
+  service: string,
+  data: Uint8Array,
+  user: typeof AnyUser.Type | undefined
+) {
+  const text = Buffer.from(data).toString().trim() || "null"
+  const payload = Schema.decodeOption(Schema.fromJsonString(Schema.Json))(text)
+  if (Option.isNone(payload))
+    return yield* failCommand(
+      `the payload of a query is JSON, such as '"text"' or '{"room":"red"}'`
+    )
+  const query = Query.make(service, { payload: Schema.Json, success: Schema.Json, user: Caller })
+  const print = Stream.runForEach((yield* Client).live(query, payload.value), ({ value }) =>
+    Files.toStdout(`${JSON.stringify(value)}\n`)
+  )
+  yield* (user === undefined ? print : Caller.as(user)(print)).pipe(
+    Effect.catchIf(lacksUser, () => askForUser(service)),
+    Effect.catchTag("ServiceNotFound", () =>
+      failCommand(`no node has a query ${service}; distri services lists the kind of each service`)
+    )
+  )
+})
+
+const lacksUser = (error: CallError | StreamError | UserError): boolean =>
+  error._tag === "NotAuthorized" && error.reason.startsWith("it needs a user")
+
+const askForUser = (service: string) =>
+  failCommand(`${service} needs a user; add one, as in --user '{"id":"ada"}'`)
+
+const linesOf = (chunks: Files.Bytes): Files.Bytes =>
+  decode(chunks, "utf-8").pipe(
+    Stream.splitLines,
+    Stream.filter((line) => line.trim() !== ""),
+    Stream.map((line) => Buffer.from(line))
+  )
+
+/**
+ * With `--json`, prints one line: the reply if it is a line of JSON, `null` if it is empty, or else its bytes
+ * as Extended JSON. Without it, a terminal gets text only, and a pipe gets the raw bytes, with a newline
+ * after each JSON item of a stream.
+ */
+const printReply = Effect.fnUntraced(function* (
+  reply: Uint8Array,
+  { isItem }: { isItem: boolean }
+) {
+  const { stdout } = yield* StandardStreams
+  const text = isUtf8(reply) ? Buffer.from(reply).toString() : undefined
+  const isJsonLine =
+    text !== undefined &&
+    !text.includes("\n") &&
+    Result.isSuccess(Result.try(() => JSON.parse(text)))
+  if (yield* JsonFlag)
+    return yield* Files.toStdout(`${isJsonLine ? text : stringify(text === "" ? null : reply)}\n`)
+  if (!stdout.isTTY) return yield* Files.toStdout(isJsonLine && isItem ? `${text}\n` : reply)
+  yield* text === undefined
+    ? note(`${formatBytes(reply.length)} of binary data; to keep it, redirect the output to a file`)
+    : Files.toStdout(`${text}\n`)
+})

@@ -1,0 +1,11 @@
+import { Mutation, Query, Service, User } from "@distri/core"
+import * as Schema from "effect/Schema"
+
+class Me extends User.make("Me", Schema.Struct({ id: Schema.String, org: Schema.String })) {}
+
+export const services = [
+  Query.make("Count"),
+  Mutation.make("Greet"),
+  Service.make("Pay", { user: Me }),
+  Query.make("Feed", { user: Me })
+]
