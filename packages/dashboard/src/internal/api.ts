@@ -43,6 +43,9 @@ export interface NodeRow {
 export interface ServiceRow {
   readonly name: string
   readonly isBuiltIn: boolean
+  /** `service`, `query` or `mutation`. */
+  readonly kind: string
+  readonly needsUser: boolean
   /** How many different schemas the nodes have for it. */
   readonly versions: number
   /** Completed calls per second, on all nodes together. */

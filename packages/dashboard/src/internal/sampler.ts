@@ -1,6 +1,7 @@
 /** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
 import type { Client } from "@distri/core/client/Client"
 import { DetailedStats, StatsService } from "@distri/core/cloud/PublicServices"
+import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
 import * as Clock from "effect/Clock"
@@ -69,11 +70,16 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
   if ((yield* readReports).length === 0)
     yield* orUndefined(call(StatsService, undefined, { timeout }))
 
-  const fetchStats = ({ address, services }: UpdateInfo): Effect.Effect<Reply, Error> => {
-    const options = { node: Address.make(address), timeout } as const
-    return services.some(({ name }) => name === DetailedStats._tag)
-      ? call(DetailedStats, undefined, options)
-      : Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
+  const fetchStats = (info: UpdateInfo): Effect.Effect<Reply, Error> => {
+    const options = { node: Address.make(info.address), timeout } as const
+    if (!info.services.some(({ name }) => name === DetailedStats._tag))
+      return Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
+    return Effect.zipWith(
+      call(DetailedStats, undefined, options),
+      fetchKinds(call, info),
+      (detailed, kinds) => ({ ...detailed, kinds }),
+      { concurrent: true }
+    )
   }
   const samples = yield* Effect.forEach(
     yield* readReports,

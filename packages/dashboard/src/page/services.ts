@@ -27,6 +27,11 @@ const readOnlyRow = accordion(() => ({
   ]
 }))
 
+/** A page never chooses its user (FN11). */
+const userRow = accordion((name) => ({
+  view: () => [muted(`This service needs a user. Call it with: distri call ${name} --user JSON`)]
+}))
+
 /** The sparklines' scale reaches at least this many calls per second. */
 const scaleTopMin = 10
 
@@ -44,8 +49,13 @@ export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }:
       cell(millis(p99Ms))
     ]
     if (isBuiltIn) return h("tr", { key: name, class: "built-in" }, cell(name), ...cells)
-    const note = versionCount > 1 && h("small", { class: "over" }, `${versionCount} versions`)
-    return (allowsCalls ? callableRow : readOnlyRow)(name, note, cells)
+    const { kind, needsUser } = service
+    const traits = [kind !== "service" && kind, needsUser && "needs a user"].filter(Boolean)
+    const note =
+      versionCount > 1
+        ? h("small", { class: "over" }, `${versionCount} versions`)
+        : traits.length > 0 && h("small", {}, traits.join(", "))
+    return (needsUser ? userRow : allowsCalls ? callableRow : readOnlyRow)(name, note, cells)
   })
   return section(
     "services",

@@ -1,4 +1,5 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
+import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { duration } from "../../page/format.ts"
@@ -6,7 +7,10 @@ import { append } from "../../page/series.ts"
 import type { Level, Metric, NodeRow } from "../api.ts"
 
 /** A node of an earlier release replies with `stats` only. */
-export type Reply = Partial<Stats.Detailed> & { readonly stats: Stats.Stats }
+export type Reply = Partial<Stats.Detailed> & {
+  readonly stats: Stats.Stats
+  readonly kinds?: ReadonlyArray<ServiceKind> | undefined
+}
 
 export interface Sample {
   readonly info: Pick<UpdateInfo, "address" | "node" | "services">

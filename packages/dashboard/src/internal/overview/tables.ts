@@ -40,9 +40,12 @@ export const serviceRows = (
     const fingerprints = repliedThisPoll.flatMap(
       ({ info }) => findByName(info.services, name)?.fingerprint ?? []
     )
+    const [described] = nodes.flatMap(({ lastReply }) => findByName(lastReply?.kinds, name) ?? [])
     return {
       name,
       isBuiltIn: isBuiltIn(name),
+      kind: described?.kind ?? "service",
+      needsUser: described?.needsUser ?? false,
       versions: new Set(fingerprints).size,
       calls: append(
         findByName(previous?.services, name)?.calls,
