@@ -21,6 +21,7 @@ import type { PeerInfo } from "@distri/core/peer/Records"
 import { signerOf } from "@distri/core/peer/Signed"
 import * as Address from "@distri/core/transport/Address"
 import { Transport } from "@distri/core/transport/Transport"
+import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -110,7 +111,11 @@ export const enrol = Effect.fnUntraced(
  */
 export const layer = <Rpcs extends Rpc.Any = never>(
   options: PeerLocation & PeerOptions & { readonly services?: RpcGroup.RpcGroup<Rpcs> | undefined }
-): Layer.Layer<Peer | Client, PeerStartError | PeerFile.PeerFolderRefused, Rpc.ToHandler<Rpcs>> =>
+): Layer.Layer<
+  Peer | Client,
+  PeerStartError | PeerFile.PeerFolderRefused,
+  Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>
+> =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { ClientLayer, KeysAndTransportsLayer, seeds } = yield* loadPeer(options)

@@ -35,6 +35,7 @@ import {
   DialFailed,
   Transport
 } from "@distri/core/transport/Transport"
+import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -123,7 +124,11 @@ export const layer = <Rpcs extends Rpc.Any = never>(
     readonly cluster?: string
     readonly services?: RpcGroup.RpcGroup<Rpcs>
   }
-): Layer.Layer<Peer | Client, PeerStartError, Rpc.ToHandler<Rpcs> | Services | Disk> =>
+): Layer.Layer<
+  Peer | Client,
+  PeerStartError,
+  Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs> | Services | Disk
+> =>
   Peer.layer({ ...options, folder: options.name, listen: "127.0.0.1:0" }).pipe(
     Layer.provideMerge(Client.layer(options)),
     Layer.provide(layerKeys(options.name, options.cluster))
