@@ -66,6 +66,11 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   /** Returns `true` to allow a request. Default: every user may use all that is exposed. */
   readonly authorize?: (user: U, permission: Permission) => boolean
   /**
+   * The request headers that reach the middleware of services, such as `accept-language`. Default: none, so
+   * that tokens and cookies stay at the gateway. A page can choose their values, unless a proxy sets them.
+   */
+  readonly forwardHeaders?: ReadonlyArray<string>
+  /**
    * The names that a request's `Host` header may have, such as `api.example.com`. Other names get status 421.
    * IP addresses and `localhost` are always accepted.
    */

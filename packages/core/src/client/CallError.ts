@@ -62,7 +62,7 @@ export { ServiceError }
  *
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
  *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
- * - Ran and failed: `ServiceError` for a typed error in a call by name, `ServiceFailed` for a defect.
+ * - Ran and failed: `ServiceError` for a typed error without a schema here, `ServiceFailed` for a defect.
  * - May have run: `UnknownOutcome`.
  * - `DeadlineExceeded` and `VersionMismatch` report in `started` whether the handler may have run.
  *

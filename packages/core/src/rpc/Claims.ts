@@ -1,4 +1,5 @@
 /** What a caller says about a request beside its payload: the end user, and headers. Both ends check the limits. */
+import * as Context from "effect/Context"
 import { InvalidPayload } from "./codec/JsonCodec.ts"
 
 /** @category models */
@@ -8,6 +9,11 @@ export interface Claims {
   /** What the caller set with `RpcClient.withHeaders`. */
   readonly headers?: Readonly<Record<string, string>> | undefined
 }
+
+/** The key of `RpcClient.CurrentHeaders`. Importing that module would load all of Effect's RPC client. */
+export const CurrentHeaders = Context.Service<Claims["headers"]>(
+  "effect/rpc/RpcClient/CurrentHeaders"
+)
 
 /** In UTF-16 units. Together, the two limits keep a head below its 64 KiB. */
 export const userMaxLength = 4096

@@ -58,7 +58,10 @@ export const make = Effect.fnUntraced(function* (
   const byName = new Map<string, Admit>()
   for (const service of queries) {
     const check = checker(service, definitions.get(service.key)!, context)
-    const attributes = { ...Tracing.rpcAttributes(service._tag), "distri.node": node }
+    const attributes = {
+      ...Tracing.rpcAttributes(service._tag, undefined, "query"),
+      "distri.node": node
+    }
     const traced = (message: Subscribe) => {
       const parent = hasTracer && Tracing.fromTraceparent(message.traceparent ?? "")
       return parent

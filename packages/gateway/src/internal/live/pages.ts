@@ -8,28 +8,33 @@ import { Client } from "@distri/core/client/Client"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import type { Outcome } from "@distri/core/functions/LiveService"
 import type * as Query from "@distri/core/functions/Query"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { User } from "../../GatewayOptions.ts"
-import { contextFor } from "../auth.ts"
+import { contextFor, type Forwarded } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeConform } from "./results.ts"
 
 export interface ExposedQuery {
   readonly query: Query.Any
-  /** The subscription for the nodes. It has nothing from the page but the decoded payload. */
-  readonly messageOf: (payload: unknown, user: User) => ReturnType<typeof LiveGroups.messageOf>
+  /** The subscription for the nodes. It has nothing from the page but the decoded payload, and `headers`. */
+  readonly messageOf: (
+    payload: unknown,
+    user: User,
+    headers: Forwarded
+  ) => ReturnType<typeof LiveGroups.messageOf>
   readonly conform: (answer: LiveGroups.Answer) => Outcome
 }
 
 export interface Pages {
   readonly open: LiveGroups.OpenGroup
   readonly queries: ReadonlyMap<string, ExposedQuery>
+  readonly forwardHeaders: Settings["forwardHeaders"]
 }
 
-export const make = Effect.fnUntraced(function* ({ queries }: Settings) {
+export const make = Effect.fnUntraced(function* ({ forwardHeaders, queries }: Settings) {
   const pages: Pages = {
     open: yield* LiveGroups.make(yield* Client, { spread: true }),
+    forwardHeaders,
     queries: new Map(queries.map((query) => [query._tag, expose(query)]))
   }
   return pages
@@ -37,7 +42,7 @@ export const make = Effect.fnUntraced(function* ({ queries }: Settings) {
 
 const expose = (query: Query.Any): ExposedQuery => ({
   query,
-  messageOf: (payload, user) =>
-    LiveGroups.messageOf(query, payload, contextFor(query, user) ?? Context.empty()),
+  messageOf: (payload, user, headers) =>
+    LiveGroups.messageOf(query, payload, contextFor(query, user, headers)),
   conform: makeConform(query)
 })

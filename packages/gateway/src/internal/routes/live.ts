@@ -8,12 +8,12 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { selectHeaders } from "../auth.ts"
 import { event, eventsType, type Exchange } from "../http/exchange.ts"
 import { queryDecoder, stringParameter } from "../http/parameters.ts"
-import { problemMediaType } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
 import type { ExposedQuery, Pages } from "../live/pages.ts"
-import { failureMapper, groupErrorsByStatus } from "./services.ts"
+import { describeHeaders, errorResponses, failureMapper, groupErrorsByStatus } from "./services.ts"
 
 export const liveRoutes = (pages: Pages): ReadonlyArray<ApiRoute> =>
   Array.from(pages.queries.values(), (exposed) => liveRoute(pages, exposed))
@@ -24,8 +24,7 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
   const parameters = { payload: stringParameter("The payload, as JSON.") }
   const decodeQuery = queryDecoder(parameters)
   const { decode } = JsonCodec.fromSchemas(payload, success)
-  const errorGroups = groupErrorsByStatus(error)
-  const onFailure = failureMapper(errorGroups)
+  const onFailure = failureMapper(groupErrorsByStatus(error))
   const result = Schema.Struct({ value: success, version: Schema.Natural })
   return {
     method: "GET",
@@ -50,18 +49,15 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
       tag: "services",
       summary: `Follow ${name}`,
       query: parameters,
-      responses: {
-        200: { type: eventsType, schema: result },
-        ...Object.fromEntries(
-          errorGroups.map(({ schema, status }) => [status, { type: problemMediaType, schema }])
-        )
-      }
+      headers: describeHeaders(pages.forwardHeaders),
+      responses: { 200: { type: eventsType, schema: result }, ...errorResponses(exposed.query) }
     }
   }
 }
 
 /** Subscribes as the user of `exchange`, and anew whenever a repeated login returns a different user. */
 const eventsOf = (pages: Pages, exposed: ExposedQuery, exchange: Exchange, payload: unknown) => {
+  const headers = selectHeaders(pages.forwardHeaders, exchange.request.headers)
   let follow: (() => void) | undefined
   exchange.recheck = Effect.map(exchange.recheck, () => follow?.())
   return LiveGroups.latest<string, unknown, Scope.Scope>((emit) => {
@@ -76,7 +72,7 @@ const eventsOf = (pages: Pages, exposed: ExposedQuery, exchange: Exchange, paylo
     })
     let current: { readonly user: string | undefined; readonly leave: () => void } | undefined
     const subscribe = (traceparent?: string) => {
-      const message = exposed.messageOf(payload, exchange.user)
+      const message = exposed.messageOf(payload, exchange.user, headers)
       if (message instanceof Error) return emit(Result.fail(message))
       if (current !== undefined && current.user === message.user) return
       current?.leave()

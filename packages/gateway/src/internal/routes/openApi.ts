@@ -112,6 +112,7 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
       schema: schemas.add(schema)
     }))
   const jsonSchemaOf = ({ schema, type }: Content) => {
+    if (!schema && type === problemMediaType) return schemas.add(ProblemDetails)
     if (!schema) return { type: "string", ...(type === bytesType && { format: "binary" }) }
     if (type !== problemMediaType) return schemas.add(schema)
     // For a problem, `schema` describes only its `error` field.

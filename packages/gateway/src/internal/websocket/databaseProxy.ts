@@ -29,7 +29,7 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { User } from "../../GatewayOptions.ts"
-import { scopedKey } from "../auth.ts"
+import { type Forwarded, scopedKey } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { type CheckedWrites, make as makeCheckedWrites } from "./checkedWrites.ts"
 import { address as gatewayAddress } from "./wire.ts"
@@ -42,7 +42,9 @@ export interface Forwarder {
     /** Its `idempotencyKey`, if any, is already scoped to `user`. */
     options: CallOptions,
     /** Differs from `user` if the connection has authenticated again since the request arrived. */
-    latestUser: () => User
+    latestUser: () => User,
+    /** Selects the headers to pass on, given those that the page has set for a call or a subscription. */
+    headersOf: (claimed: Forwarded) => Forwarded
   ) => Effect.Effect<unknown, unknown>
 }
 

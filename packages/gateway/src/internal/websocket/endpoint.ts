@@ -22,7 +22,7 @@ import { constUndefined, identity } from "effect/Function"
 import * as Layer from "effect/Layer"
 import type { Socket } from "node:net"
 import type { WebSocket, WebSocketServer } from "ws"
-import type { User } from "../../GatewayOptions.ts"
+import { selectHeaders } from "../auth.ts"
 import type { Exchange } from "../http/exchange.ts"
 import { badRequest, Problem } from "../http/problem.ts"
 import type { Resources } from "../http/resources.ts"
@@ -39,10 +39,10 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   { draining }: Resources,
   pages: Pages
 ) {
-  /** The user of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
-  const users = new Map<string, User>()
+  /** The login of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
+  const logins = new Map<string, Proxy.Login>()
   const upgrader = yield* makeUpgrader
-  const serverContext = yield* startServer(settings, pages, users, draining.await)
+  const serverContext = yield* startServer(settings, pages, logins, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
   const awaitDrained = draining.await.pipe(
     Effect.andThen(serverContext.server.awaitIdle),
@@ -69,14 +69,15 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
       return Effect.fail(upgradeRequired)
     const id = nextConnectionId++
+    const headers = selectHeaders(settings.forwardHeaders, exchange.request.headers)
     const logIn = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
-      users.set(String(id), user)
+      logins.set(String(id), { user, headers })
     )
     // `holdOpen` repeats `recheck` to notice revocation.
     exchange.recheck = logIn
     return Effect.ensuring(
       exchange.holdOpen(serve(exchange, id, logIn)),
-      Effect.sync(() => users.delete(String(id)))
+      Effect.sync(() => logins.delete(String(id)))
     )
   }
   return { method: "GET", path, handle } satisfies Route
@@ -96,13 +97,13 @@ const heartbeatInterval = "2 seconds"
 const startServer = Effect.fnUntraced(function* (
   settings: Settings,
   pages: Pages,
-  users: ReadonlyMap<string, User>,
+  logins: ReadonlyMap<string, Proxy.Login>,
   awaitDraining: Effect.Effect<void>
 ) {
   const { bodyBytesMax, bufferBytesMax } = settings.limits
   // Unique, so that a client does not mistake the next gateway behind its URL for the one that drained.
   const node = NodeId.make(`gateway-${(yield* (yield* SecureRandom).uuidV4()).slice(0, 8)}`)
-  const { group, handlers } = yield* Proxy.make(settings, pages, users)
+  const { group, handlers } = yield* Proxy.make(settings, pages, logins)
   const limits = Layer.succeed(
     ServiceLimits,
     limitsFor(bufferBytesMax, { bodyBytesMax, connectionWaitsMax })

@@ -1,6 +1,7 @@
 /**
  * Serves the live queries of a page over its WebSocket. To the page, the gateway is a node; to the nodes, the
- * page is one group. Of a subscription, only the query and the payload count: never its user or its group.
+ * page is one group. Of a subscription, only the query, the payload and the headers in
+ * `forwardHeaders` count: never its user or its group.
  */
 import type * as LiveGroups from "@distri/core/client/LiveGroups"
 import { LiveOutbox } from "@distri/core/functions/LiveOutbox"
@@ -40,20 +41,21 @@ const pageIsFull: Outcome = {
 
 export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => ({
   service: LiveService,
-  forward: (requests: Stream.Stream<Request>, _user, _options, latestUser) =>
-    Effect.succeed(
-      Stream.unwrap(servePage(pages, (sent) => judge(pages, auth, sent, latestUser()), requests))
-    )
+  forward: (requests: Stream.Stream<Request>, _user, _options, latestUser, headersOf) => {
+    const judgeNow = ({ headers, payload, query }: Asked) =>
+      judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser())
+    return Effect.succeed(Stream.unwrap(servePage(pages, judgeNow, requests)))
+  }
 })
 
-type Asked = Pick<Subscribe, "payload" | "query">
+type Asked = Pick<Subscribe, "headers" | "payload" | "query">
 type Judged = Result.Result<{ exposed: ExposedQuery; message: LiveGroups.Message }, RpcError>
 
 /** Returns the subscription for the nodes, or the reason why this user may not have it. */
 const judge = (
   { queries }: Pages,
   auth: Auth,
-  { payload, query: name }: Asked,
+  { headers, payload, query: name }: Asked,
   user: User
 ): Judged => {
   const exposed = queries.get(name)
@@ -63,7 +65,7 @@ const judge = (
     return Result.fail(new InvalidPayload({ service: name, issue: decoded.failure }))
   const reason = auth.denialReason(user, { action: "call", name, payload: decoded.success })
   if (reason !== undefined) return Result.fail(new NotAuthorized({ service: name, reason }))
-  const message = exposed.messageOf(decoded.success, user)
+  const message = exposed.messageOf(decoded.success, user, headers)
   return message instanceof Error ? Result.fail(message) : Result.succeed({ exposed, message })
 }
 
