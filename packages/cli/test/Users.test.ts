@@ -1,7 +1,7 @@
 import { CloudNode, Collection, db, Mutation, Query, Service, User } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Schema } from "effect"
+import { Context, Effect, Latch, Layer, Logger, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { commands } from "./inProcess.ts"
 
@@ -17,13 +17,13 @@ class Unmarked extends Query.make("Unmarked", {
 class Tenant extends Service.make("Tenant", { success: Schema.String }) {}
 
 const start = Effect.gen(function* () {
-  /** Completes when `Unmarked` has read the database for the first time. */
-  const { promise, resolve } = Promise.withResolvers<void>()
+  /** Opens when `Unmarked` has read the database for the first time. */
+  const hasRun = Latch.makeUnsafe(false)
   const handlers = [
     Mark.toLayer(() => Me.use(({ id }) => db(Marks).add({ _id: id }))),
     Unmarked.toLayer(function* (greeting) {
       if ((yield* db(Marks).count()) > 0) return yield* Effect.fail("marked")
-      resolve()
+      yield* hasRun.open
       return `${greeting} ${(yield* Me).role}`
     }),
     RpcGroup.make(Tenant).toLayer({
@@ -36,7 +36,7 @@ const start = Effect.gen(function* () {
     drainTimeout: 0
   }).pipe(Layer.provide([...handlers, DistriNode.layer, Logger.layer([])]))
   const { address } = Context.get(yield* Layer.build(node), CloudNode)
-  return { ...commands(`--address ${address}`), hasRun: Effect.promise(() => promise) }
+  return { ...commands(`--address ${address}`), hasRun: hasRun.await }
 })
 
 const asAda = `--user {"id":"ada","role":"admin"}`

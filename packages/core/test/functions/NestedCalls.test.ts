@@ -27,7 +27,7 @@ import {
 } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
 import { address } from "../cloud/cloud.ts"
-import { ada, json, Me, myId, parse, startNode, tagOf, test } from "./users.ts"
+import { ada, json, Me, myId, type Needs, parse, startNode, tagOf, test } from "./users.ts"
 
 const text = { success: Schema.String }
 class Inner extends Service.make("Inner", { ...text, callers: "nodes" }) {}
@@ -170,7 +170,8 @@ test("a program's own client keeps its identity, and has the node's rights only 
       ["Client", "ServiceNotFound", "ServiceNotFound"]
     ]
   ] as const) {
-    const { stop } = yield* startNode(all, Layer.provide(Layer.fresh(handlers), client))
+    const provided: Layer.Layer<Client, unknown, Needs> = client
+    const { stop } = yield* startNode(all, Layer.provide(Layer.fresh(handlers), provided))
     const { call } = yield* clientAs(keyOf("page"))
     yield* Effect.sleep("2 seconds")
     const outcomes = yield* Effect.forEach(["Open", "Inner", "by name"], (name) =>

@@ -106,7 +106,7 @@ test("a node refuses a user or headers beyond their limits", function* () {
         body: new Uint8Array(),
         countsTowardLimits: true,
         canRetryElsewhere: undefined,
-        head: () => head,
+        head: () => ({ ...head, idempotencyKey: undefined }),
         onReply: ({ head }) => resume(Effect.succeed(head.refusal?._tag ?? head.outcome)),
         onLost: (lost) => resume(Effect.die(lost))
       })

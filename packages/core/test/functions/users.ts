@@ -30,7 +30,7 @@ export const tenancy = Layer.succeed(Tenancy, (effect, { headers }) =>
     : Effect.provideService(effect, Tenant, headers["tenant"])
 )
 
-type Needs = Scope.Scope | Layer.Success<typeof Base>
+export type Needs = Scope.Scope | Layer.Success<typeof Base>
 
 export const test = (
   name: string,
