@@ -104,7 +104,7 @@ export class LiveGroup<E extends Entry> {
 
   /** Shows the answers that were received, unless they are held back. */
   release(): Release<E> {
-    const changed = Array.from(this.#failed)
+    const changed = this.#failed.size === 0 ? [] : Array.from(this.#failed)
     if (changed.length > 0) this.#failed.clear()
     if (this.#awaited.size > 0) return { changed, version: this.#version, synced: [] }
     for (const [entry, outcome] of this.#held) {
