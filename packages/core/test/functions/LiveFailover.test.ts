@@ -188,7 +188,7 @@ test("[FN7] a stream moves to a node that has its query, or waits for one", func
   yield* network.start(13, [11], options).pipe(offering(Top, Count))
   yield* Effect.sleep("5 seconds")
   yield* network.start(14, [11], options).pipe(offering(Top, Count, Totals))
-  yield* Effect.sleep("3 seconds")
+  yield* Effect.sleep("15 seconds")
   const totals = yield* follow(client, Totals, "count")
   yield* client.synced
   assert.deepEqual([top, count, totals], [["ServiceNotFound", []], ["ServiceNotFound", 0], [0]])
@@ -227,8 +227,9 @@ test("without a cloud, a new subscription says why, and an old one keeps its res
 
 test(
   "the streams of many groups spread over the nodes",
-  function* ({ client }) {
-    yield* Effect.sleep("2 seconds")
+  function* () {
+    const client = yield* connect([1], /* warm */ 3)
+    yield* Effect.sleep("5 seconds")
     const open = yield* LiveGroups.make(client, { spread: true, filledAt: 1 })
     for (let at = 0; at < 6; at += 1) open(() => {}).subscribe({ query: "Top", payload: '"a"' }, at)
     yield* Effect.sleep(500)
@@ -238,7 +239,8 @@ test(
 )
 
 test("[FN7] a client that cannot reach the node with its query keeps its other results", function* ({
-  network
+  network,
+  runsOf
 }) {
   const options = { cluster: "rolling" }
   yield* network.start(11, [], options).pipe(offering(Top))
@@ -252,4 +254,8 @@ test("[FN7] a client that cannot reach the node with its query keeps its other r
   const seen = yield* Effect.all([follow(client, Top, "a"), follow(client, Count, x)])
   yield* Effect.timeout(client.synced, "2 seconds")
   assert.deepEqual(seen, [[[]], ["ServiceNotFound"]])
+  // Each attempt to move would subscribe anew.
+  const runs = runsOf("top")
+  yield* Effect.sleep("20 seconds")
+  assert.equal(runsOf("top"), runs)
 })

@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
+import * as RpcClient from "effect/rpc/RpcClient"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { LiveService } from "../../src/functions/LiveService.ts"
@@ -114,4 +115,17 @@ test("[FN7] a caller that does not read skips versions", function* ({ client, se
   yield* Effect.andThen(isReading.open, settle)
   // The first few had filled the window of the stream.
   assert.match(digits, /^012?3?9$/)
+})
+
+test("[FN7] text that is not Unicode breaks no other subscription of its stream", function* ({
+  client
+}) {
+  const half = "\ud800"
+  const seen = yield* Effect.all([
+    follow(client, Behind, half),
+    follow(client, Behind, "in").pipe(RpcClient.withHeaders({ half })),
+    follow(client, Top, "a")
+  ])
+  yield* Effect.timeout(client.synced, "1 second")
+  assert.deepEqual(seen, [[half], ["in"], [[]]])
 })

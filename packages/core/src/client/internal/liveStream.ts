@@ -230,7 +230,7 @@ export class LiveStream {
 
   readonly #moveIfBetter = Effect.suspend(() =>
     Effect.flatMap(
-      this.#choose((node) => ifUp(node) - (node.info.address === this.address ? large : 0)),
+      this.#choose((node) => (node.info.address === this.address ? -large : preferUp(node))),
       (best) =>
         best !== undefined &&
         best.address !== this.address &&
@@ -322,10 +322,11 @@ const large = 1e6
 
 const ifUp = ({ status }: NodeView) => (status === "up" ? 0 : Infinity)
 
-/** A node that is cut off from the others looks healthy to its clients, and the others look down (FN10). */
-const anyBut =
-  (avoided: string) =>
-  ({ info, status }: NodeView) =>
-    info.node === avoided ? Infinity : status === "up" ? 0 : large
+/** To a client, a node that it has no connection to soon looks down, whether it is or not. */
+const preferUp = ({ status }: NodeView) => (status === "up" ? 0 : large)
+
+/** A node that is cut off from the others looks healthy to its clients (FN10). */
+const anyBut = (avoided: string) => (node: NodeView) =>
+  node.info.node === avoided ? Infinity : preferUp(node)
 
 const isNotFound = (json: string) => json.includes('"_tag":"ServiceNotFound"')

@@ -30,7 +30,9 @@ const conform = (query: Service.Any, answer: LiveGroups.Answer): Outcome => {
   const [kind, schema] = Result.isSuccess(decoded)
     ? (["success", success] as const)
     : (["failure", error] as const)
-  const text = jsonText(schema).encode(Result.merge(decoded))
+  // A schema's own transformation may throw, and this runs in the stream of many pages.
+  const encode = () => jsonText(schema).encode(Result.merge(decoded))
+  const text = Result.flatMap(Result.try({ try: encode, catch: String }), (result) => result)
   return Result.isSuccess(text)
     ? { kind, json: text.success, ended: false }
     : refusal(notReady(`it cannot encode a result of ${query._tag}: ${text.failure}`))
