@@ -7,6 +7,8 @@ import { Client, type FullClient, type LiveQueries, Query } from "../../src/inde
 
 class Ping extends Query.make("Ping") {}
 
+const synced = (client: FullClient) => client.synced
+
 it("a hand-written client needs no members for live queries", () => {
   const earlier = {} as Omit<Client["Service"], keyof LiveQueries>
   const typed: Client["Service"] = earlier
@@ -21,7 +23,6 @@ it("a hand-written client needs no members for live queries", () => {
 })
 
 it("a client from the context has them", () => {
-  const synced = (client: FullClient) => client.synced
   const uses: ReadonlyArray<Effect.Effect<unknown, never, Client>> = [
     Effect.gen(function* () {
       return (yield* Client).live(Ping, undefined)
