@@ -5,6 +5,7 @@
  * document must keep the stored fields that the schema does not declare, so `toFieldUpdate` turns the new
  * document into paths to set and paths to unset.
  */
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { pathMax } from "@distri/store/command/Limits"
@@ -22,8 +23,11 @@ export const schemaAt = (
     current = childSchema(current, name)
     if (current === undefined) return undefined
   }
-  return Schema.make(current)
+  return schemaOf(current)
 }
+
+/** Making a schema costs more than checking a value with it. */
+const schemaOf = memoize((ast: SchemaAST.AST) => Schema.make<Schema.Codec<unknown, unknown>>(ast))
 
 const childSchema = (ast: SchemaAST.AST, name: string): SchemaAST.AST | undefined => {
   // The stored form is the last link of the encoding chain.
