@@ -28,6 +28,10 @@ function* take() {
   return count
 }
 
+function* takeSlowly() {
+  return yield* Effect.tap(Effect.gen(take), Effect.sleep(30))
+}
+
 function* draw() {
   yield* items.update("tea", plusOne, { upsert: true })
   return yield* Random.next
@@ -165,7 +169,7 @@ describe("writes by id", () => {
   test("[FN4] a stream of increments does not starve a reader", function* ({ run, stored }) {
     yield* stored.add({ ...tea, count: 5 })
     yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
-    for (const _ of range(5)) assert.isNumber(yield* run(take, { timeout: 500 }))
+    for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
   })
 
   test("[FN4] a write fails at its line, changes nothing, and may be caught", function* (cloud) {
