@@ -96,10 +96,11 @@ test("guards, writes by filter and transactions work through the WebSocket", fun
     { returning: "after" }
   )
   assert.strictEqual(found[0]?.document.stars, 2)
+  const outside = yield* Effect.context<never>()
   const id = yield* transaction(function* (tx) {
     const { stars } = Option.getOrThrow(yield* tx.collection(Notes).get("a"))
     // Makes the first attempt conflict.
-    yield* client.collection(Notes).update("a", { set: { stars: 4 } })
+    yield* Effect.setContext(client.collection(Notes).update("a", { set: { stars: 4 } }), outside)
     yield* tx.collection(Notes).update("a", { mul: { stars: 0.5 } })
     return yield* tx.collection(Notes).add({ text: "copy", stars })
   })

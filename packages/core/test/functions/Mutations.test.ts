@@ -154,6 +154,29 @@ describe("serializability", () => {
   })
 })
 
+test("a trace has the commits of a mutation, its retries and its replays", function* (cloud) {
+  yield* cloud.stored.add({ ...tea, count: 5 })
+  const rival = yield* once(cloud.stored.update("tea", plusOne))
+  const call = cloud.run(
+    function* () {
+      yield* Effect.andThen(Effect.gen(take), rival)
+    },
+    { idempotencyKey: "k" }
+  )
+  yield* Effect.withSpan(Effect.andThen(call, call), "twice")
+  const events = cloud.spans.flatMap((span) =>
+    span.events.map(([name, , fields]) => [name, fields])
+  )
+  assert.deepEqual(events, [
+    ["distri.mutation.retry", { "distri.reason": "conflict" }],
+    ["distri.mutation.replay", {}]
+  ])
+  assert.lengthOf(
+    cloud.spans.filter(({ name }) => name === "Commit"),
+    2
+  )
+})
+
 describe("writes by id", () => {
   test("[FN4] increments do not conflict", function* ({ countOf, run, stored }) {
     yield* Effect.andThen(stored.add(tea), run(increment))

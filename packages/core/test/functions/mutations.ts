@@ -5,6 +5,7 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Tracer from "effect/Tracer"
 import type { CallOptions } from "../../src/client/Client.ts"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import { Collection, db, DuplicateKey, Mutation, Query } from "../../src/index.ts"
@@ -43,7 +44,8 @@ export type Body = () => Generator<any, unknown, any>
 const start = Effect.fnUntraced(function* (
   size: number,
   options: Partial<CloudNodeOptions>,
-  logged: Array<string>
+  logged: Array<string>,
+  spans: ReadonlyArray<Tracer.NativeSpan>
 ) {
   const bodies: Array<Body> = []
   const handler = (at: number) =>
@@ -74,6 +76,7 @@ const start = Effect.fnUntraced(function* (
     network,
     nodes,
     payloadOf,
+    spans,
     stored,
     /** Runs `body` as a mutation. Returns its result, or the tag of its error. */
     run: (body: Body, callOptions?: CallOptions) =>
@@ -93,13 +96,18 @@ export const test = (
 ) =>
   simulated(name, () => {
     const logged: Array<string> = []
+    const spans: Array<Tracer.NativeSpan> = []
+    const tracer = Tracer.make({
+      span: (fields) => spans[spans.push(new Tracer.NativeSpan(fields)) - 1]!
+    })
     const logger = Logger.make(({ cause, message }) => {
       logged.push(`${String(message)} ${Cause.pretty(cause)}`)
     })
-    return Effect.flatMap(start(size, options, logged), (cloud) =>
+    return Effect.flatMap(start(size, options, logged, spans), (cloud) =>
       Effect.gen(() => body(cloud))
     ).pipe(
       Effect.scoped,
+      Effect.withTracer(tracer),
       Effect.provide(Logger.layer([logger])),
       Effect.provide(Base)
     ) as Effect.Effect<void>
