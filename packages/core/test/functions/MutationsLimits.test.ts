@@ -147,7 +147,7 @@ const waysOf = ({ client, payloadOf, stored }: Cloud, database: Database["Servic
     read: stored.get("tea"),
     localRead: database.documents.count("items"),
     watch: Stream.runHead(stored.watch()),
-    live: Stream.runHead(client.live(Look, nothing)),
+    live: Stream.runHead(client.live!(Look, nothing)),
     mutation: client.call(Run, nothing),
     service: client.call(Deadline, undefined),
     query: client.call(Look, nothing),
