@@ -1,10 +1,17 @@
-/** Runs the application on three simulated nodes, while the network fails. A seed reproduces a run exactly. */
+/** Tests the handlers, first by themselves and then on three simulated nodes while the network fails. */
 import { Client } from "distri"
-import { Sim } from "distri/simulation"
+import { Sim, TestCloud } from "distri/simulation"
 import { Effect } from "effect"
 import { assert, test } from "vitest"
 import { Greet, Visits } from "./api.ts"
 import { app } from "./app.ts"
+
+test("greets a visitor, and counts the visit", () =>
+  Effect.gen(function* () {
+    const client = yield* Client
+    assert.equal(yield* client.call(Greet, { name: "Earth" }), "Hello, Earth!")
+    assert.equal(yield* client.call(Visits, { name: "Earth" }), 1)
+  }).pipe(Effect.provide(TestCloud.layer(app)), Effect.runPromise))
 
 type Visitor = Sim.Client<"greet", string>
 
@@ -24,6 +31,7 @@ const verify = ({ history, nodes }: Visitor) =>
     assert.isAtMost(visits, history().length, "a visit was counted twice")
   }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
 
+// A seed reproduces a run exactly.
 test("counts each visit once", { timeout: 120_000 }, () =>
   Sim.passes({
     seeds: [1, 2],

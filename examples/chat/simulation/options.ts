@@ -19,10 +19,12 @@ const post = Effect.fnUntraced(function* (room: string, text: string, seen: Obse
       .call(Post, { room, text }, { idempotencyKey: text, timeout })
       .pipe(Effect.catchTag("NotInRoom", () => Effect.undefined))
   const untilKnown = Effect.eventually(Effect.tapError(send(10_000), () => Effect.sleep(200)))
-  const number = yield* Effect.catch(send(yield* Random.nextIntBetween(5, 4000)), () => {
-    seen.retries += 1
-    return untilKnown
-  })
+  const number = yield* send(yield* Random.nextIntBetween(5, 4000)).pipe(
+    Effect.catch(() => {
+      seen.retries += 1
+      return untilKnown
+    })
+  )
   seen.posts.set(text, number)
   if ((yield* Random.next) < 0.2) assert.equal(yield* untilKnown, number, `${text}, repeated`)
 })

@@ -55,7 +55,7 @@ const as = (id: string) => Effect.provideService(Me, { id })
 
 /** Starts nodes whose `Read` and `Write` run whatever the test gives to `read` and `write`. */
 const start = Effect.fnUntraced(function* (ports: ReadonlyArray<number> = [7401]) {
-  let body: Body = () => Effect.void
+  let body: Body
   const logged: Array<string> = []
   const handler = () => Effect.map(body(), (value) => value ?? null) as Effect.Effect<never>
   const node = (port: number) =>
@@ -190,9 +190,9 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     yield* fill(4)
     const page = (cursor?: string) =>
       call(() => items.page({ sort: [["count", -1]], limit: 2, cursor }))
-    const first = yield* page()
+    const first: any = yield* page()
     yield* stored.add({ shelf: "a", count: 9 })
-    const second = yield* page(first.next)
+    const second: any = yield* page(first.next)
     const ids = [...first.documents, ...second.documents].map(({ _id }) => _id)
     assert.deepStrictEqual([ids, second.next], [["i3", "i2", "i1", "i0"], undefined])
     assert.instanceOf(yield* Effect.flip(page("made up")), CursorInvalid)
@@ -260,9 +260,9 @@ describe("the reads of a query that a handler runs", () => {
   test("[FN8] keep a live query current", function* ({ client, fill, stored, use }) {
     yield* fill(5)
     yield* use(() => Total.run("a"))
-    const totals = client.live(Read, undefined).pipe(
-      Stream.tap(({ value }) => (value === 6 ? stored.delete("i4") : Effect.void)),
-      Stream.map(({ value }) => value),
+    const totals = client.live!(Read, undefined).pipe(
+      Stream.map(({ value }: { readonly value: unknown }) => value),
+      Stream.tap((value) => Effect.when(stored.delete("i4"), Effect.succeed(value === 6))),
       Stream.take(2)
     )
     assert.deepStrictEqual(yield* Stream.runCollect(totals).pipe(as("ada")), [6, 2])

@@ -15,6 +15,11 @@ import type { ReadSet } from "./readSet.ts"
 /** The reads of one run. A join that gets each document by its id stays below it. */
 const readsMax = 20_000
 
+const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.Effect<A>) => {
+  const selection = Selection.parse(read)
+  return selection._tag === "Selection" ? use(selection) : die(selection)
+}
+
 /** A collection that does not exist is empty, so a query works before the first write creates it. */
 export const readerOf = (
   { groupAt, pace }: FunctionHost,
@@ -25,10 +30,6 @@ export const readerOf = (
   const open = (name: string) => {
     if (++reads > readsMax) throw new Error(`a query may make at most ${readsMax} reads`)
     return Tree.get(state.collections, name)
-  }
-  const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.Effect<A>) => {
-    const selection = Selection.parse(read)
-    return selection._tag === "Selection" ? use(selection) : die(selection)
   }
   return {
     get: ({ collection: name }, id) => {
