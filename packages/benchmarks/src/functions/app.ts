@@ -19,6 +19,8 @@ export class Messages extends Collection.make("messages", {
 
 const text = { payload: Text, success: Text }
 export class Echo extends Service.make("Echo", { ...text, repeat: "pure" }) {}
+/** The processor time that the node has used, in microseconds. */
+export class CpuTime extends Service.make("CpuTime", { success: Int, repeat: "pure" }) {}
 export class Visit extends Mutation.make("Visit", { payload: Text, success: Int }) {}
 export class Name extends Query.make("Name", text) {}
 export class SessionName extends Query.make("SessionName", { ...text, consistency: "session" }) {}
@@ -29,7 +31,7 @@ export class Feed extends Query.make("Feed", {
   success: Schema.Array(Schema.Struct({ number: Int, author: Text, text: Text }))
 }) {}
 
-export class Services extends RpcGroup.make(Echo, Visit, Name, SessionName, Feed) {}
+export class Services extends RpcGroup.make(Echo, CpuTime, Visit, Name, SessionName, Feed) {}
 
 export const makePeople = (length: number) =>
   Array.from({ length }, (_, at) => ({ _id: `p${at}`, name: `Person ${at}`, visits: 0 }))

@@ -5,10 +5,12 @@ import { cpu, p50, p99, perSecond } from "../metrics.ts"
 const tasks = (file: string, names: Readonly<Record<string, string>>): Benchmark["contenders"] =>
   Object.entries(names).map(([task, name]) => [name, contenderUrl(import.meta.url, file, { task })])
 
+/** Without what the nodes use while they wait, which would grow with the time that the subscribers take. */
 const nodesCpu: Metric = {
   name: "nodes' CPU us",
   better: "less",
-  compute: ({ operations, server }) => server.programsCpuUs / operations
+  compute: ({ extraMetrics, operations, seconds, server }) =>
+    (server.programsCpuUs - extraMetrics!["idleUsPerSecond"]! * seconds) / operations
 }
 
 export const subscriptions = 5000
@@ -17,7 +19,7 @@ export const functions: ReadonlyArray<Benchmark> = [
   {
     name: "functions-mutation",
     title: "A mutation that reads and writes one document",
-    warmUpOperations: 30_000,
+    warmUpOperations: 100_000,
     metrics: [perSecond(), p50, p99, cpu],
     loads: [64],
     contenders: tasks("calls", { mutation: "mutation", add: "typed add" })
@@ -37,7 +39,7 @@ export const functions: ReadonlyArray<Benchmark> = [
   {
     name: "functions-live",
     title: `From a write to its live result, with ${subscriptions} subscriptions to distinct rooms`,
-    warmUpOperations: 2000,
+    warmUpOperations: 10_000,
     metrics: [p50, p99, nodesCpu],
     loads: [1],
     contenders: tasks("live", { distinct: "write and result", alone: "the write alone" })
@@ -45,7 +47,7 @@ export const functions: ReadonlyArray<Benchmark> = [
   {
     name: "functions-pages",
     title: `From a write to the last result, with ${subscriptions} users behind the guard of one query`,
-    warmUpOperations: 20,
+    warmUpOperations: 100,
     durationMs: 4000,
     metrics: [nodesCpu, p50],
     loads: [1],

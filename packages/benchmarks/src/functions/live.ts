@@ -1,5 +1,5 @@
 /** The contenders whose operation is a write, and the wait for every live result that it changes. */
-import { Client } from "@distri/core"
+import { type Address, Client } from "@distri/core"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -8,12 +8,13 @@ import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { once } from "node:events"
 import { get, type IncomingMessage } from "node:http"
+import { setTimeout as sleep } from "node:timers/promises"
 import { join } from "node:path"
-import type { Contender } from "../Benchmark.ts"
+import type { Contender, Load } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
-import { Feed, makePeople, Me, Messages, People, startCloud } from "./app.ts"
+import { CpuTime, Feed, makePeople, Me, Messages, People, startCloud } from "./app.ts"
 import { subscriptions } from "./functions.ts"
 
 export const serve = startCloud
@@ -62,22 +63,41 @@ const subscribeOnPages = async (seed: string, onResult: () => void) => {
     await Promise.all(people.slice(at, at + 100).map(open))
 }
 
+/** The processor time that the three nodes use in a second without a write. */
+const measureIdle = async (client: Client["Service"]) => {
+  const nodes = [...(await Effect.runPromise(client.collectStats)).keys()] as Array<Address.Address>
+  const used = Effect.map(
+    Effect.forEach(nodes, (node) => client.call(CpuTime, undefined, { node })),
+    (times) => times.reduce((sum, us) => sum + us)
+  )
+  const before = await Effect.runPromise(used)
+  await sleep(idleSeconds * 1000)
+  return ((await Effect.runPromise(used)) - before) / idleSeconds
+}
+const idleSeconds = 3
+
 export const connect: Contender["connect"] = async (port) => {
   const seed = Cloud.addressOf(port)
-  const { collection } = await Cloud.connect([seed])
-  const [stored, messages] = [collection(People), collection(Messages)]
+  const client = await Cloud.connect([seed])
+  const [stored, messages] = [client.collection(People), client.collection(Messages)]
   let written = 10 * rooms
   const history = Array.from({ length: written }, (_, at) => message(at))
   await Effect.runPromise(
     Effect.all([stored.create, messages.create, stored.addAll(people), messages.addAll(history)])
   )
   const write = () => Effect.runPromise(messages.add(message(written++)))
-  if (task === "alone") return loopPromise(write)
+  const loop = async (operation: () => Promise<unknown>) => {
+    // Until the nodes have collected the garbage of the setup, they are not idle.
+    await sleep(5000)
+    const extraMetrics = { idleUsPerSecond: await measureIdle(client) }
+    return async (load: Load) => ({ ...(await loopPromise(operation)(load)), extraMetrics })
+  }
+  if (task === "alone") return loop(write)
 
   let onResult: () => void
   const results = (count: number) =>
     new Promise<void>((resolve) => (onResult = () => void (--count === 0 && resolve())))
   const subscribe = task === "pages" ? subscribeOnPages : subscribeOnClients
   await Promise.all([results(subscriptions), subscribe(seed, () => onResult())])
-  return loopPromise(() => Promise.all([results(subscriptions / rooms), write()]))
+  return loop(() => Promise.all([results(subscriptions / rooms), write()]))
 }

@@ -3,7 +3,7 @@ import { db } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { runNode } from "../log/runNode.ts"
-import { Echo, Feed, Me, Messages, Name, People, Services, SessionName, Visit } from "./app.ts"
+import { CpuTime, Echo, Feed, Me, Messages, Name, People, Services, SessionName, Visit } from "./app.ts"
 
 const nameOf = (id: string) => Effect.map(db(People).getOrFail(id), ({ name }) => name)
 
@@ -28,6 +28,7 @@ runNode(
   Services,
   Layer.mergeAll(
     Echo.toLayer(Effect.succeed),
+    CpuTime.toLayer(() => Effect.succeed(process.cpuUsage().user + process.cpuUsage().system)),
     Name.toLayer(nameOf),
     SessionName.toLayer(nameOf),
     visit,
