@@ -11,6 +11,7 @@ import { CloudNode, MemoryTransport, Mutation, User } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
 import { address, Base } from "../cloud/cloud.ts"
 import { simulated } from "../simulated.ts"
+import { startNode } from "./users.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["a", "b"] }) {}
 class Mine extends Mutation.make("Mine", { success: Schema.Int, user: Me }) {}
@@ -43,6 +44,22 @@ simulated("[FN3] a key belongs to the user, or else to the caller", () =>
       plain(b)
     ])
     assert.deepEqual(results, [1, 1, 2, 3, 4, 4, 5, 6, 6, 7])
+  }).pipe(Effect.provide(Base))
+)
+
+simulated("[FN3] users of two kinds have separate keys, also with equal ids", () =>
+  Effect.gen(function* () {
+    class Staff extends User.make("Staff", Me.schema) {}
+    class Theirs extends Mutation.make("Theirs", { success: Schema.Int, user: Staff }) {}
+    const handlers = Layer.merge(
+      Mine.toLayer(() => Effect.succeed(1)),
+      Theirs.toLayer(() => Effect.succeed(2))
+    )
+    yield* startNode(RpcGroup.make(Mine, Theirs), handlers)
+    const { call } = yield* clientAs(cloudKey)
+    const options = { idempotencyKey: "k" }
+    assert.equal(yield* call(Mine, undefined, options).pipe(Me.as({ id: "7" })), 1)
+    assert.equal(yield* call(Theirs, undefined, options).pipe(Staff.as({ id: "7" })), 2)
   }).pipe(Effect.provide(Base))
 )
 

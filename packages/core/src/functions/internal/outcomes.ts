@@ -79,7 +79,7 @@ export const addTo = (batch: typeof Batch.Type, outcome: Outcome): typeof Batch.
 export const fromResult = ({ found }: Written): Outcome =>
   (found?.[0]?.document as Outcome | undefined) ?? nothing
 
-/** `scopedKey` is the idempotency key, after the id of the user if the key belongs to one (FN3). */
+/** `scopedKey` is the idempotency key, after the name and the id of the user if the key belongs to one (FN3). */
 export const callIdOf = (
   { _tag: name, payloadSchema }: Service.Any,
   payload: unknown,
