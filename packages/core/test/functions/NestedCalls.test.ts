@@ -23,7 +23,8 @@ import {
   redirect,
   Service,
   timeLeft,
-  Transport
+  Transport,
+  User
 } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
 import { address } from "../cloud/cloud.ts"
@@ -159,6 +160,46 @@ test("a retried keyed call repeats none of its nested mutations, in whatever ord
   assert.deepEqual([yield* call(Both, undefined), runs], [[2, 1], 2])
   assert.deepEqual(yield* call(Both, undefined), [4, 0], "another call has other keys")
   assert.equal(yield* Context.get(context, Database).documents.count("counters"), 2)
+})
+
+test("[FN3] a retry repeats no nested mutation if only the role of its user has changed", function* () {
+  class Member extends User.make(
+    "Member",
+    Schema.Struct({ id: Schema.String, role: Schema.String })
+  ) {}
+  class Record extends Mutation.make("Record", { success: Schema.Int, user: Member }) {}
+  class Pay extends Service.make("Pay", { success: Schema.Int, user: Member, repeat: "keyed" }) {}
+  let records = 0
+  const layer = Layer.merge(
+    Record.toLayer(() => Effect.sync(() => ++records)),
+    Pay.toLayer(() => Client.use(({ call }) => Effect.orDie(call(Record, undefined))))
+  )
+  yield* startNode(RpcGroup.make(Record, Pay), layer)
+  const { call } = yield* clientAs(cloudKey)
+  const pay = (id: string, role: string) =>
+    call(Pay, undefined, { idempotencyKey: "k" }).pipe(Member.as({ id, role }))
+  const outcomes = yield* Effect.all([
+    pay("ada", "admin"),
+    pay("ada", "guest"),
+    pay("bob", "guest")
+  ])
+  assert.deepEqual(outcomes, [1, 1, 2])
+})
+
+test("[FN3] two services that are called with one key do not share their nested mutations", function* () {
+  class Ticket extends Mutation.make("Ticket", { success: Schema.Int }) {}
+  class Reserve extends Service.make("Reserve", { success: Schema.Int, repeat: "keyed" }) {}
+  class Ship extends Service.make("Ship", { success: Schema.Int, repeat: "keyed" }) {}
+  let tickets = 0
+  const draw = () => Client.use(({ call }) => Effect.orDie(call(Ticket, undefined)))
+  const ticket = Ticket.toLayer(() => Effect.sync(() => ++tickets))
+  const layer = Layer.mergeAll(ticket, Reserve.toLayer(draw), Ship.toLayer(draw))
+  yield* startNode(RpcGroup.make(Ticket, Reserve, Ship), layer)
+  const { call } = yield* clientAs(cloudKey)
+  const outcomes = yield* Effect.forEach([Reserve, Ship, Reserve], (service) =>
+    call(service, undefined, { idempotencyKey: "order-1" })
+  )
+  assert.deepEqual(outcomes, [1, 2, 1])
 })
 
 test("a program's own client keeps its identity, and has the node's rights only with the node's key", function* () {

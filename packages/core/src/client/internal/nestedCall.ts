@@ -1,8 +1,11 @@
 /** What a call inherits from the request whose handler makes it, beside the deadline, the user and the trace. */
 import * as Context from "effect/Context"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { DatabaseServices } from "../../database/DatabaseServices.ts"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import * as Sha256 from "../../sha256.ts"
 import { type CallSpec, repeatOf, type RunCall } from "./call.ts"
@@ -37,7 +40,8 @@ const callCounts = new WeakMap<Request, Map<string, number>>()
  * call says, and not on its position, because concurrent calls may start in another order.
  */
 const deriveKey = (outer: Request, { caller, request: { body, target } }: CallSpec): string => {
-  const identity = [outer.idempotencyKey, outer.user, target.service, target.params, caller?.user]
+  const origin = [outer.service, outer.idempotencyKey, idOf(outer.user)]
+  const identity = [origin, target.service, target.params, idOf(caller?.user)]
   const hash = Sha256.make()
   hash.update(new TextEncoder().encode(JSON.stringify(identity)))
   hash.update(body)
@@ -48,3 +52,8 @@ const deriveKey = (outer: Request, { caller, request: { body, target } }: CallSp
   callCounts.set(outer, counts.set(text, count))
   return `nested-${text}-${count}`
 }
+
+const withId = jsonText(Schema.Struct({ id: Schema.String }))
+
+/** A retry may follow a new login, which can change any other field of the user, such as a role. */
+const idOf = (user: string | undefined) => user && Result.getOrElse(withId.decode(user), () => user)
