@@ -5,6 +5,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -27,7 +28,8 @@ import {
   User
 } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
-import { address } from "../cloud/cloud.ts"
+import { address, NodeServices, Services, startClient } from "../cloud/cloud.ts"
+import { leaderOf, makeNetwork } from "../cloud/network.ts"
 import { ada, json, Me, myId, type Needs, parse, startNode, tagOf, test } from "./users.ts"
 
 const text = { success: Schema.String }
@@ -107,6 +109,40 @@ test("[FN11] a nested call carries the user, the deadline, the trace and the ver
     const [report, trace] = yield* Effect.withSpan(ask, "test")
     assert.deepEqual(report, ["ada", true, trace, version])
   }).pipe(Effect.withTracer(Tracer.make({ span: (options) => new Tracer.NativeSpan(options) })))
+})
+
+test("[DB10] a session read of a handler has what its caller has seen, on a node that lags", function* () {
+  class Peek extends Service.make("Peek", { success: Schema.Boolean, repeat: "read" }) {}
+  const peek = Peek.toLayer(() =>
+    Client.use(({ collection }) =>
+      collection(Counters)
+        .get("a", { consistency: "session" })
+        .pipe(Effect.map(Option.isSome), Effect.orDie)
+    )
+  )
+  const ports = [7401, 7402, 7403]
+  const network = yield* makeNetwork
+  const nodes = yield* network
+    .startAll(ports, { collections: [Counters] })
+    .pipe(
+      Effect.provideContext(yield* Layer.build(peek)),
+      Effect.provideService(NodeServices, Services.add(Peek) as never)
+    )
+  const leader = yield* leaderOf(nodes)
+  const { port } = nodes.find((node) => node !== leader)!
+  const [writer, other] = [yield* startClient([leader.port], 1), yield* startClient([port], 1)]
+  const peekOf = ({ call }: typeof writer) => call(Peek, undefined, { node: address(port) })
+  assert.isFalse(yield* Effect.delay(peekOf(other), "1 second"))
+  yield* network.block((from, to) => (from === port) !== (to === port))
+  yield* writer.collection(Counters).add({ _id: "a", count: 0 })
+  yield* Effect.forkScoped(
+    Effect.delay(
+      network.block(() => false),
+      "1 second"
+    )
+  )
+  const [, found] = yield* Effect.all([peekOf(other), peekOf(writer)], { concurrency: 2 })
+  assert.isTrue(found)
 })
 
 test("a draining node serves the calls of its own handlers, and no others", function* () {

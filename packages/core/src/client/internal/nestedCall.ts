@@ -13,12 +13,13 @@ import { type CallSpec, repeatOf, type RunCall } from "./call.ts"
 export const asNestedCall =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
   (context, given, options, decode) => {
+    const outer = Context.get(context, CurrentRequest)
+    const seen = { log: outer.log, version: outer.seen }
     // Handlers that wait for a call could otherwise fill the connection which that call needs.
-    const spec = { ...given, countsTowardLimits: false }
+    const spec = { ...given, countsTowardLimits: false, seen }
     const { service } = spec.request.target
     // A request to the database may combine the work of several handlers, and has its session.
     if (DatabaseServices.requests.has(service)) return runCall(context, spec, options, decode)
-    const outer = Context.get(context, CurrentRequest)
     const repeat = spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)
     const needsKey =
       repeat === "keyed" &&
@@ -26,7 +27,7 @@ export const asNestedCall =
       outer.idempotencyKey !== undefined
     return runCall(
       context,
-      { ...spec, seen: { log: outer.log, version: outer.seen } },
+      spec,
       needsKey ? { ...options, idempotencyKey: deriveKey(outer, spec) } : options,
       decode
     )

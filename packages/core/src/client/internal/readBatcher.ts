@@ -33,7 +33,7 @@ interface Read extends Operation<ReadExit> {
   readonly id: string
 }
 
-/** Reads with the same collection, options and deadline. */
+/** Reads with the same collection, options, deadline and `seen`. */
 interface Batch {
   readonly collection: string
   readonly options: ReadOptions
@@ -41,6 +41,8 @@ interface Batch {
   readonly context: Context.Context<never>
   /** If the reads were started inside a handler, the deadline of its request. Otherwise `Infinity`. */
   readonly deadlineMs: number
+  /** If the reads were started inside a handler, the version that its caller has seen. Otherwise 0. */
+  readonly seen: number
   /** When `options.timeout` expires, counted from the start of the first read. */
   readonly timeoutAtMs: number
   readonly reads: Array<Read>
@@ -86,12 +88,13 @@ class ReadBatcher {
     options: ReadOptions,
     read: Read
   ): void {
-    const { deadlineMs } = fiber.getRef(CurrentRequest)
+    const { deadlineMs, seen } = fiber.getRef(CurrentRequest)
     const openBatch = this.#openBatches.get(collection)
     const canJoin =
       openBatch !== undefined &&
       openBatch.reads.length < batchMax &&
       openBatch.deadlineMs === deadlineMs &&
+      openBatch.seen === seen &&
       openBatch.options.consistency === options.consistency &&
       openBatch.options.maxLag === options.maxLag &&
       openBatch.options.timeout === options.timeout
@@ -101,7 +104,7 @@ class ReadBatcher {
     if (this.#pending.length === 0)
       this.#scheduler.scheduleFlush((task) => currentDispatcher.scheduleTask(task, 0))
     const timeoutAtMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)
-    const batch = { collection, options, context, deadlineMs, timeoutAtMs, reads: [read] }
+    const batch = { collection, options, context, deadlineMs, seen, timeoutAtMs, reads: [read] }
     this.#pending.push(batch)
     this.#openBatches.set(collection, batch)
   }
