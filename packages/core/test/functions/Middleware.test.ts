@@ -179,3 +179,32 @@ it("a service keeps its kind, its methods and their types with a middleware", ()
   const error: Denied extends Service.Error<typeof Where> ? true : false = true
   assert.isTrue(error)
 })
+
+test("[FN12] a handler runs a query of a group with middleware only if its request has passed that", function* () {
+  class Secret extends Query.make("Secret", text) {}
+  class Relay extends Query.make("Relay", text) {}
+  const outer = [
+    Query.make("InsideQuery", text),
+    Mutation.make("InsideMutation", text),
+    Query.make("OutsideQuery", text),
+    Mutation.make("OutsideMutation", text)
+  ] as const
+  const [a, b, c, d] = outer
+  const group = RpcGroup.make(Secret, a, b).middleware(Tenancy).merge(RpcGroup.make(c, d))
+  const relay = () => Relay.run()
+  const layer = Layer.mergeAll(
+    tenancy,
+    Secret.toLayer(() => Effect.succeed("secret")),
+    Relay.toLayer(() => Secret.run()),
+    a.toLayer(relay),
+    b.toLayer(relay),
+    c.toLayer(relay),
+    d.toLayer(relay)
+  )
+  yield* startNode(group, layer)
+  const { call } = yield* clientAs(cloudKey)
+  const outcomes = yield* Effect.forEach(outer, (service) =>
+    tagOf(inAcme(call(service, undefined)))
+  )
+  assert.deepEqual(outcomes, ["secret", "secret", "ServiceFailed", "ServiceFailed"])
+})
