@@ -13,6 +13,7 @@ import {
   streamSubscriptionsMax,
   type Subscribe
 } from "@distri/core/functions/LiveService"
+import { type Identity, PeerIdentity } from "@distri/core/rpc/Access"
 import { InvalidPayload } from "@distri/core/rpc/codec/JsonCodec"
 import { jsonText } from "@distri/core/rpc/codec/jsonText"
 import { redirect } from "@distri/core/rpc/RequestContext"
@@ -39,14 +40,25 @@ const pageIsFull: Outcome = {
   ended: true
 }
 
-export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => ({
-  service: LiveService,
-  forward: (requests: Stream.Stream<Request>, _user, _options, latestUser, headersOf) => {
-    const judgeNow = ({ headers, payload, query }: Asked) =>
-      judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser())
-    return Effect.succeed(Stream.unwrap(servePage(pages, judgeNow, requests)))
+/** Of one connection, which may open many streams. */
+interface Usage {
+  subscriptions: number
+}
+
+export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => {
+  const usages = new WeakMap<Identity, Usage>()
+  return {
+    service: LiveService,
+    forward: (requests: Stream.Stream<Request>, _user, _options, latestUser, headersOf) =>
+      PeerIdentity.useSync((connection) => {
+        const usage = usages.get(connection) ?? { subscriptions: 0 }
+        usages.set(connection, usage)
+        const judgeNow = ({ headers, payload, query }: Asked) =>
+          judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser())
+        return Stream.unwrap(servePage(pages, usage, judgeNow, requests))
+      })
   }
-})
+}
 
 type Asked = Pick<Subscribe, "headers" | "payload" | "query">
 type Judged = Result.Result<{ exposed: ExposedQuery; message: LiveGroups.Message }, RpcError>
@@ -71,6 +83,7 @@ const judge = (
 
 const servePage = Effect.fnUntraced(function* (
   pages: Pages,
+  usage: Usage,
   judgeNow: (asked: Asked) => Judged,
   requests: Stream.Stream<Request>
 ) {
@@ -85,16 +98,17 @@ const servePage = Effect.fnUntraced(function* (
 
   const unsubscribe = (id: number) => {
     open.get(id)?.leave()
-    open.delete(id)
+    if (open.delete(id)) usage.subscriptions -= 1
     outbox.delete(id)
   }
   const subscribe = (sent: Subscribe) => {
     const { id } = sent
     unsubscribe(id)
-    if (open.size >= subscriptionsMax) return outbox.end(id, pageIsFull)
+    if (usage.subscriptions >= subscriptionsMax) return outbox.end(id, pageIsFull)
     const judged = judgeNow(sent)
     if (Result.isFailure(judged)) return outbox.end(id, refusal(judged.failure))
     const { exposed, message } = judged.success
+    usage.subscriptions += 1
     open.set(id, { message, leave: page.subscribe(message, [id, exposed]) })
   }
   const onRequest = (request: Request) => {
