@@ -96,6 +96,19 @@ test(
   { limits: { viewsMaxBytes: 1_000_000 } }
 )
 
+test(
+  "[FN7] the payloads of a node's subscriptions stay within their budget",
+  function* ({ client }) {
+    const first = yield* Scope.make()
+    yield* Scope.provide(follow(client, Top, "a".repeat(1000)), first)
+    const second = yield* follow(client, Top, "b".repeat(1000))
+    yield* client.synced
+    yield* Effect.andThen(Scope.close(first, Exit.void), Effect.sleep("3 seconds"))
+    assert.deepEqual(second, ["Overloaded", []])
+  },
+  { limits: { argumentsMaxBytes: 5000 } }
+)
+
 test("[FN7] a caller that does not read skips versions", function* ({ client, set }) {
   const subscribe = [{ id: 1, group: 1, query: "Odd", payload: '"wide"' }]
   const requests = Stream.concat(

@@ -8,6 +8,8 @@ export interface LiveLimits {
   readonly changesMax: number
   /** For the results of all views, and what they have read. Default: a part of the heap. */
   readonly viewsMaxBytes?: number
+  /** For the payloads and users of all subscriptions. Default: half of that part. */
+  readonly argumentsMaxBytes?: number
 }
 
 /** The limits of one node's live queries. Tests lower them. */

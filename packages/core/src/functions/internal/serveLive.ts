@@ -4,7 +4,9 @@ import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
+import { memoryBudgets } from "../../memoryBudgets.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
+import { Load } from "../../rpc/Load.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -27,6 +29,8 @@ interface Shared {
   /** Completing one ends its stream, with that reason. */
   readonly streams: Set<Deferred.Deferred<string>>
   subscriptions: number
+  /** What is left of the budget for the payloads and users of the subscriptions. */
+  freeBytes: number
 }
 
 export const serveLive = Effect.fnUntraced(function* (
@@ -36,13 +40,16 @@ export const serveLive = Effect.fnUntraced(function* (
   const { host } = yield* Queries
   const instruments = yield* Instruments.make(node)
   const outcomeOf = yield* makeOutcomeOf(node)
+  const limits = yield* LiveLimits
+  const { memory } = yield* Load
   const shared: Shared = {
     host,
-    limits: yield* LiveLimits,
+    limits,
     admit: yield* AdmitLive.make(queries, node, outcomeOf),
     runs: yield* LiveRuns.make(host, outcomeOf, instruments),
     streams: new Set(),
-    subscriptions: 0
+    subscriptions: 0,
+    freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
   }
   instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams.size)
   instruments.gauge("distri.live.subscriptions", "Live queries.", () => shared.subscriptions)
@@ -98,6 +105,7 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
 })
 
 interface Subscription {
+  readonly bytes: number
   /** While its middleware runs. */
   admission: Fiber.Fiber<void> | undefined
   member: Member<Job> | undefined
@@ -119,7 +127,8 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
 
   const unsubscribe = (id: number) => {
     outbox.delete(id)
-    const { admission, member } = subscriptions.get(id) ?? {}
+    const { admission, bytes = 0, member } = subscriptions.get(id) ?? {}
+    shared.freeBytes += bytes
     if (subscriptions.delete(id)) shared.subscriptions -= 1
     admission?.interruptUnsafe()
     if (member === undefined) return
@@ -133,7 +142,11 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
     const isStreamFull = subscriptions.size >= limits.streamSubscriptionsMax
     if (isStreamFull || shared.subscriptions >= limits.nodeSubscriptionsMax)
       return Effect.sync(() => outbox.end(id, isStreamFull ? streamIsFull : nodeIsFull))
-    const subscription: Subscription = { admission: undefined, member: undefined }
+    // Its guard and its handler each have the text in their key, and they share a third copy.
+    const bytes = 3 * (message.payload.length + (message.user?.length ?? 0))
+    if (bytes > shared.freeBytes) return Effect.sync(() => outbox.end(id, overloaded("memory")))
+    shared.freeBytes -= bytes
+    const subscription: Subscription = { bytes, admission: undefined, member: undefined }
     subscriptions.set(id, subscription)
     shared.subscriptions += 1
     const admission = Effect.map(Effect.result(admit(message)), (jobs) => {
