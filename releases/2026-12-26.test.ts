@@ -1,6 +1,6 @@
 /**
- * The quick checks of the second release. `scripts/release/checkReleases.ts` also runs its programs and checks
- * its types, against the packed package.
+ * The quick checks of the second release. `scripts/release/checkReleases.ts` also runs its programs, opens
+ * its archives and checks its types, against the packed package.
  */
 import { execFile } from "node:child_process"
 import { readFileSync } from "node:fs"
@@ -8,17 +8,10 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { assert, it } from "vitest"
-import * as NatsCluster from "../packages/jetstream/test/NatsCluster.ts"
-import { skipOrFail } from "../packages/node/test/missingProgram.ts"
-
-/** The nodes would read `DISTRI_DATA` as their data folder. */
-const env = { ...process.env, DISTRI_DATA: undefined, NATS_SERVER: NatsCluster.installed?.command }
 
 /** The last line that a program prints. One that fails throws with all of them. */
-const lastLine = (file: string, ...args: ReadonlyArray<string>) =>
-  promisify(execFile)(process.execPath, [join(import.meta.dirname, "2026-12-26", file), ...args], {
-    env
-  }).then(
+const lastLine = (file: string) =>
+  promisify(execFile)(process.execPath, [join(import.meta.dirname, "2026-12-26", file)]).then(
     ({ stdout }) => stdout.trimEnd().split("\n").at(-1)!,
     ({ message, stdout }) => assert.fail(`${message}${stdout}`)
   )
@@ -34,17 +27,7 @@ const resolves = (subpath: string) => {
   }
 }
 
-it.concurrent("the archives open, with every document as it was", async () => {
-  const archives = ["keys", "three", "backup", "export", "peers", "workflows"]
-  assert.match(await lastLine("format/open.ts", ...archives), /^ok /)
-}, 180_000)
-
-it.concurrent("the archive of a nats-server opens", async (context) => {
-  if (NatsCluster.installed === undefined) skipOrFail(context, NatsCluster.notInstalled)
-  assert.match(await lastLine("format/open.ts", "jetstream"), /^ok jetstream/)
-}, 180_000)
-
-it.concurrent("every name is still exported", async () => {
+it("every name is still exported", async () => {
   assert.match(await lastLine("api/names.ts"), /^ok /)
 })
 

@@ -151,7 +151,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("loses nothing when a server is killed in the middle", () =>
+  runs("loses nothing when a server is killed in the middle @long", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGKILL")
       assert.match(ended.stderr, /Server \S+ \(pid \d+\) was killed; the run goes on/)
@@ -171,7 +171,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("stops its servers when the user interrupts it, or when it is killed", () =>
+  runs("stops its servers when the user interrupts it, or when it is killed @long", () =>
     Effect.forEach(
       ["SIGINT", "SIGKILL"] as const,
       Effect.fnUntraced(function* (signal) {

@@ -3,7 +3,18 @@ import { db } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { runNode } from "../log/runNode.ts"
-import { CpuTime, Echo, Feed, Me, Messages, Name, People, Services, SessionName, Visit } from "./app.ts"
+import {
+  CpuTime,
+  Echo,
+  Feed,
+  Me,
+  Messages,
+  Name,
+  People,
+  Services,
+  SessionName,
+  Visit
+} from "./app.ts"
 
 const nameOf = (id: string) => Effect.map(db(People).getOrFail(id), ({ name }) => name)
 
