@@ -12,7 +12,8 @@
  *   long          the tests marked @long
  *   conformance   the traces of etcd, the histories of Porcupine and MongoDB's CRUD tests, if DISTRI_DATA has them
  */
-import { spawnSync } from "node:child_process"
+import { spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -23,8 +24,10 @@ answerHelp()
 const folder = mkdtempSync(join(tmpdir(), "distri-release-"))
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }))
 
-const passes = (command: string, ...args: ReadonlyArray<string>) =>
-  spawnSync(command, args, { stdio: "inherit" }).status === 0
+const passes = async (command: string, ...args: ReadonlyArray<string>) => {
+  const [status] = await once(spawn(command, args, { stdio: "inherit" }), "close")
+  return status === 0
+}
 
 const withTarball = (script: string) => {
   const tarball = join(folder, "distri.tgz")
@@ -34,23 +37,23 @@ const withTarball = (script: string) => {
 }
 
 /** Third-party data is not in this repository. Without it, the check is left out, and says so. */
-const withData = (name: string, check: (path: string) => boolean) => {
+const withData = async (name: string, check: (path: string) => Promise<boolean>) => {
   const path = join(process.env["DISTRI_DATA"] ?? folder, name)
   if (existsSync(path)) return check(path)
   console.log(`left out: DISTRI_DATA names no folder that has ${name}`)
   return true
 }
 
-const checks: Record<string, () => boolean> = {
+const checks: Record<string, () => Promise<boolean>> = {
   commands: () => passes("node", "scripts/release/checkCommands.ts"),
   packages: () => passes("pnpm", "check-packages"),
   runtimes: () => withTarball("scripts/release/checkRuntimes.ts"),
   releases: () => withTarball("scripts/release/checkReleases.ts"),
   upgrade: () => passes("node", "scripts/release/checkUpgrade.ts"),
   long: () => passes("pnpm", "test-long"),
-  conformance: () =>
-    withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path)) &&
-    withData("porcupine", () => passes("pnpm", "unit", "Porcupine")) &&
+  conformance: async () =>
+    (await withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path))) &&
+    (await withData("porcupine", () => passes("pnpm", "unit", "Porcupine"))) &&
     withData("mongodb-crud", (path) => passes("pnpm", "conformance:crud", path))
 }
 
@@ -61,12 +64,20 @@ if (unknown !== undefined) {
   process.exit(2)
 }
 
-const summary = names.map((name) => {
-  console.log(`\n== ${name}`)
-  const startMs = performance.now()
-  const hasPassed = checks[name]!()
-  if (!hasPassed) process.exitCode = 1
-  const seconds = Math.round((performance.now() - startMs) / 1000)
-  return `${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`
-})
+const summary: Array<string> = []
+const runInTurn = async (selected: ReadonlyArray<string>) => {
+  for (const name of selected.filter((each) => names.includes(each))) {
+    console.log(`\n== ${name}`)
+    const startMs = performance.now()
+    const hasPassed = await checks[name]!()
+    if (!hasPassed) process.exitCode = 1
+    const seconds = Math.round((performance.now() - startMs) / 1000)
+    summary.push(`${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`)
+  }
+}
+
+// These spend most of their time in npm, on one core. The others load real clouds, and need the machine.
+const installing = [["commands"], ["packages", "runtimes"]]
+await Promise.all(installing.map(runInTurn))
+await runInTurn(Object.keys(checks).filter((name) => !installing.flat().includes(name)))
 console.log(`\n${summary.join("\n")}`)
