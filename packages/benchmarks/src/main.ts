@@ -24,7 +24,7 @@ const usage = (benchmarkList: string) =>
 
   pnpm bench [options]
 
-  --only NAME     benchmarks whose name starts with NAME; default: all, about 50 minutes
+  --only NAME     benchmarks whose name starts with NAME; default: all, about an hour
   --rounds N      measured rounds (3)
   --ms N          length of one run (1500)
   --warm-up N     seconds that one contender may take to warm up for one load (20)
