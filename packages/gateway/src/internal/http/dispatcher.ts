@@ -8,9 +8,10 @@ import * as Effect from "effect/Effect"
 import type { Auth } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
-import { failAtLimit, type Exchange } from "./exchange.ts"
+import type { Exchange } from "./exchange.ts"
 import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
+import { failAtLimit } from "./resources.ts"
 import type { Route } from "./route.ts"
 
 /** Answers a request, whatever goes wrong. `isOverLimit`: the request exceeds `limits.requestsMax`. */
@@ -90,7 +91,7 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
   const authenticate = Effect.suspend(() => auth.authenticate(exchange.request.headers))
   return Effect.flatMap(authenticate, (user) => {
     const readPayload = decode
-      ? Effect.flatMap(exchange.readBody(), (body) => decode(body, exchange))
+      ? Effect.flatMap(exchange.body.read(), (body) => decode(body, exchange))
       : Effect.void
     return Effect.flatMap(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {

@@ -1,10 +1,11 @@
-/** One HTTP request and its response: reads the body and writes the reply, within the gateway's limits. */
+/** One HTTP request and its response: writes the reply, within the gateway's limits. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { anonymous, untilRevoked } from "../auth.ts"
 import { type Headers, Problem, problemMediaType } from "./problem.ts"
-import type { Resources } from "./resources.ts"
+import { RequestBody } from "./requestBody.ts"
+import { failAtLimit, type Resources } from "./resources.ts"
 
 export const jsonType = "application/json"
 export const bytesType = "application/octet-stream"
@@ -29,6 +30,7 @@ const shuttingDown = new Problem(503, "the gateway is shutting down; connect aga
 export class Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
+  readonly body: RequestBody
   /** The path and the query string (with its `?`) as they were sent, still percent-encoded. */
   readonly path: string
   readonly search: string
@@ -38,7 +40,6 @@ export class Exchange {
   recheck: Effect.Effect<unknown, Problem> = Effect.void
 
   readonly #resources: Resources
-  #bodyBytes = 0
   /** The content type that was passed to `sendStream`, if that was called. */
   #streamType: string | undefined
 
@@ -47,6 +48,7 @@ export class Exchange {
     const queryStart = url.indexOf("?")
     this.request = request
     this.response = response
+    this.body = new RequestBody(request, response, resources)
     this.path = queryStart < 0 ? url : url.slice(0, queryStart)
     this.search = queryStart < 0 ? "" : url.slice(queryStart)
     this.#resources = resources
@@ -54,47 +56,6 @@ export class Exchange {
 
   header(name: string): string | undefined {
     return this.request.headers[name] as string | undefined
-  }
-
-  /**
-   * Reads the whole request body, which counts towards `bufferBytesMax` until `release` is called. If the
-   * body exceeds a limit, Node.js discards the rest of it.
-   */
-  readBody(): Effect.Effect<Uint8Array, Problem> {
-    const { request, response } = this
-    const resources = this.#resources
-    const { bodyBytesMax, bufferBytesMax } = resources.limits
-    if ((this.header("content-encoding") ?? "identity") !== "identity")
-      return Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
-    if (Number(this.header("content-length")) > bodyBytesMax) return failTooLarge(bodyBytesMax)
-    return Effect.callback((resume) => {
-      const chunks: Array<Buffer> = []
-      const onEnd = () =>
-        resume(Effect.succeed(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
-      const onData = (chunk: Buffer) => {
-        if (request.socket.destroyed) return
-        chunks.push(chunk)
-        // Merge the chunks, because even a one-byte chunk has about 100 bytes of overhead.
-        if (chunks.length > 1024) chunks.push(Buffer.concat(chunks.splice(0)))
-        this.#bodyBytes += chunk.length
-        resources.bodyBytes += chunk.length
-        if (this.#bodyBytes <= bodyBytesMax && resources.bodyBytes <= bufferBytesMax) return
-        request.off("data", onData).off("end", onEnd)
-        resume(
-          this.#bodyBytes > bodyBytesMax
-            ? failTooLarge(bodyBytesMax)
-            : failAtLimit("bufferBytesMax")
-        )
-      }
-      request.on("data", onData).on("end", onEnd)
-      // A client that sent `Expect: 100-continue` waits for this before it sends the body.
-      if (request.headers.expect !== undefined) response.writeContinue()
-    })
-  }
-
-  /** Stops counting the request body towards `bufferBytesMax`. The server calls it after the request. */
-  release(): void {
-    this.#resources.bodyBytes -= this.#bodyBytes
   }
 
   sendJson(json: string, headers?: Headers): Effect.Effect<void> {
@@ -211,21 +172,3 @@ export class Exchange {
     )
   }
 }
-
-export const failTooLarge = (bytesMax: number) =>
-  Effect.fail(
-    new Problem(
-      413,
-      `the body is over the gateway's limit of ${bytesMax} bytes (limits.bodyBytesMax)`,
-      {
-        code: "BodyTooLarge"
-      }
-    )
-  )
-
-export const failAtLimit = (limit: keyof Resources["limits"]) =>
-  Effect.fail(
-    new Problem(503, `the gateway has reached limits.${limit}; try again later`, {
-      code: "Overloaded"
-    })
-  )

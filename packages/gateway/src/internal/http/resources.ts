@@ -1,7 +1,9 @@
 /** Tracks the buffers and streams of one gateway, so that its memory is bounded whatever clients do (GW7). */
+import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Semaphore from "effect/Semaphore"
 import type { GatewayLimits } from "../../GatewayOptions.ts"
+import { Problem } from "./problem.ts"
 
 export interface Resources {
   readonly limits: GatewayLimits
@@ -21,6 +23,13 @@ export const makeResources = (limits: GatewayLimits): Resources => ({
   streams: Semaphore.makeUnsafe(limits.streamsMax),
   draining: Latch.makeUnsafe(false)
 })
+
+export const failAtLimit = (limit: keyof GatewayLimits) =>
+  Effect.fail(
+    new Problem(503, `the gateway has reached limits.${limit}; try again later`, {
+      code: "Overloaded"
+    })
+  )
 
 interface UnsentResponse {
   readonly bytes: number

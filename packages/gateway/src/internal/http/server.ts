@@ -58,7 +58,7 @@ export const listen = Effect.fnUntraced(function* (
     fiber.addObserver(() => {
       runningCount--
       fibers.splice(fibers.indexOf(fiber), 1)
-      exchange.release()
+      exchange.body.release()
     })
   }
 

@@ -9,8 +9,9 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import type { GatewayLimits } from "../../GatewayOptions.ts"
 import { notFound } from "../http/dispatcher.ts"
-import { type Exchange, failTooLarge } from "../http/exchange.ts"
+import type { Exchange } from "../http/exchange.ts"
 import { type Problem, problemMediaType } from "../http/problem.ts"
+import { failTooLarge } from "../http/requestBody.ts"
 import { importCommonJs } from "../importCommonJs.ts"
 
 /** The services that a layer of routes requires, and that the gateway does not provide. */
