@@ -1,0 +1,83 @@
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import * as Options from "../src/Options.ts"
+
+interface Sample {
+  readonly name?: string
+  readonly data?: string
+  readonly database?: string
+  readonly indexes?: ReadonlyArray<string>
+  readonly bodyBytesMax?: number
+  readonly timeout?: number
+  readonly always?: boolean
+  readonly limits?: { readonly queueMax?: number }
+}
+
+const table: Options.Table<Sample> = {
+  name: Options.text,
+  data: true,
+  database: Options.oneOf("clients", "nodes"),
+  indexes: Options.list,
+  bodyBytesMax: Options.positive,
+  timeout: Options.duration,
+  always: Options.boolean,
+  limits: { queueMax: Options.positive }
+}
+const synonyms = { dataDir: "data", key: "provide a key layer" }
+const makeCheck = (strict = false) => Options.checker("Sample.make", table, { synonyms, strict })
+
+// @ts-expect-error A table must list every option.
+Options.checker<Sample>("Sample.make", { name: true })
+
+it.each([
+  [{ databse: "nodes" }, `Sample.make has no option "databse"; did you mean "database"?`],
+  [{ dtaabse: "nodes" }, `"database"?`],
+  [{ nmae: "a" }, `"name"?`],
+  [{ DATA: "a" }, `"data"?`],
+  [{ index: [] }, `"indexes"?`],
+  [{ maxBodyBytes: 1 }, `"bodyBytesMax"?`],
+  [{ body_bytes_max: 1 }, `"bodyBytesMax"?`],
+  [{ timeoutMs: 1 }, `"timeout"?`],
+  [{ data_dir: "a" }, `"data"?`],
+  [{ key: "a" }, `"key"; provide a key layer`],
+  [{ queueMax: 1 }, `"limits: { queueMax }"?`],
+  [{ limits: { queuMax: 1 } }, `the option limits of Sample.make has no option "queuMax"`],
+  [{ limits: { queueMax: Number.NaN } }, "must be a number above 0, and not NaN"],
+  [{ limits: 5 }, "must be an object"],
+  [{ database: "node" }, `must be one of "clients", "nodes", and not "node"`],
+  [{ always: "false" }, "must be true or false"],
+  [{ timeout: "5s" }, "must be a duration"],
+  ["nodes", "takes its options as an object"]
+])("[OP1] refuses %j", (options, message) => {
+  assert.throws(() => makeCheck()(options), TypeError, message)
+})
+
+it("[OP1] refuses any unknown name in a write", () => {
+  assert.throws(() => makeCheck(true)({ colour: 1 }), `no option "colour"; it has name, data`)
+})
+
+it.effect("[OP1] warns once about any other name, with the logger of the fiber", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel} ${message}`))
+    const check = makeCheck()
+    const config = { game: 1, databaseUrl: "a", dataDir: "a", data: "a" }
+    yield* Effect.sync(() => [config, config].forEach(check)).pipe(
+      Effect.provide(Logger.layer([logger]))
+    )
+    assert.deepStrictEqual(
+      lines.map((line) => line.split(",")[0]),
+      ["game", "databaseUrl", "dataDir"].map((name) => `Warn Sample.make has no option "${name}"`)
+    )
+    assert.throws(() => check({ dataDir: "a" }), `did you mean "data"?`)
+  })
+)
+
+it("[OP2] takes undefined for the default", () => {
+  makeCheck(true)({ always: undefined, colour: undefined, limits: { queueMax: undefined } })
+  assert.deepStrictEqual(Options.withDefaults({ a: 1, b: 2 }, { a: undefined, b: 0 }), {
+    a: 1,
+    b: 0
+  })
+})
