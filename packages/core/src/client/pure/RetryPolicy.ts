@@ -31,12 +31,14 @@ export type Outcome =
   | NodeOutcome
   /**
    * No node was left to try. `permanent`: waiting cannot help. `retryAfterMs`: if nodes were skipped
-   * because they are overloaded, the time until the first accepts requests again.
+   * because they are overloaded, the time until the first accepts requests again. `awaitsNode`: an absent
+   * node may serve the call when it is back (`AbsentNode.ts`).
    */
   | {
       readonly _tag: "NoNodeAvailable"
       readonly permanent: boolean
       readonly retryAfterMs?: number
+      readonly awaitsNode?: boolean
     }
 
 export type Decision =
@@ -135,11 +137,12 @@ export const step = (
       return [next, isFirstResend || context.tryWithdraw() ? tryAnother : { _tag: "Ambiguous" }]
     }
     case "NoNodeAvailable": {
-      // If every rejection was permanent, waiting cannot help, unless a node was skipped as overloaded.
+      // If every rejection was permanent, waiting cannot help, unless a node is overloaded or absent.
       const allIncompatible =
         state.incompatible.size > 0 &&
         state.incompatible.size === state.exclude.size &&
-        outcome.retryAfterMs === undefined
+        outcome.retryAfterMs === undefined &&
+        outcome.awaitsNode !== true
       const isPermanent = allIncompatible || outcome.permanent
       const retryAfterMs = shorterDelay(state.retryAfterMs, outcome.retryAfterMs ?? 0)
       const ms = waitMs(retryAfterMs, state.backoffs, context.random)
