@@ -3,7 +3,7 @@
  * calls them as plain services of the same schemas.
  */
 import * as Distri from "@distri/core"
-import { Effect, Layer, Result, Schema } from "effect"
+import { Effect, Layer, Result, Schedule, Schema } from "effect"
 import { wrong } from "./load.ts"
 import { Counters } from "./services.ts"
 
@@ -33,6 +33,13 @@ export const makeCall = (name: string, timeout: number) => {
   const Current = Distri.Service.make("Current", { ...schemas, repeat: "read" })
   return Effect.gen(function* () {
     const client = yield* Distri.Client
+    // The first new node has only just started. This client may not have heard of it, or, if it is of an
+    // earlier release, does not wait until it is connected.
+    yield* Effect.retry(client.call(Current, id, { timeout }), {
+      while: ({ _tag }) => _tag === "ServiceNotFound",
+      schedule: Schedule.spaced(100),
+      times: 100
+    })
     const live = hasFunctions
       ? yield* client.subscribe(Distri.Query.make("Current", schemas), id, () => {})
       : undefined
