@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { withIsoDates } from "./isoDates.ts"
 import { largeNumbers, roundingIssue, type Steps, syntaxIssue } from "./jsonDiagnostics.ts"
 
 /**
@@ -118,7 +119,10 @@ export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
 
 /** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
 const makeJsonDecoder = (schema: Schema.Top) => {
-  const codec = Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
+  const codec = withIsoDates(Schema.toCodecJson(schema)) as unknown as Schema.Codec<
+    unknown,
+    unknown
+  >
   const decode = Schema.decodeEffect(codec)
   const encode = Schema.encodeEffect(codec)
   return Effect.fnUntraced(function* (data: Uint8Array) {
