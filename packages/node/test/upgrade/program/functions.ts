@@ -34,12 +34,12 @@ export const makeCall = (name: string, timeout: number) => {
   return Effect.gen(function* () {
     const client = yield* Distri.Client
     // The first new node has only just started. This client may not have heard of it, or, if it is of an
-    // earlier release, does not wait until it is connected.
+    // earlier release, does not wait until it is connected. The counted calls report a lasting failure.
     yield* Effect.retry(client.call(Current, id, { timeout }), {
       while: ({ _tag }) => _tag === "ServiceNotFound",
       schedule: Schedule.spaced(100),
       times: 100
-    })
+    }).pipe(Effect.ignore)
     const live = hasFunctions
       ? yield* client.subscribe(Distri.Query.make("Current", schemas), id, () => {})
       : undefined
