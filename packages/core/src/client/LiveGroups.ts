@@ -28,6 +28,7 @@ import * as Tracing from "../rpc/Tracing.ts"
 import { ServiceError } from "./CallError.ts"
 import { callerOf } from "./internal/caller.ts"
 import * as Wire from "./internal/liveStream.ts"
+import { makeOutageLog } from "./internal/outages.ts"
 import { type Answer, LiveGroup } from "./pure/LiveGroup.ts"
 
 export type { Answer }
@@ -53,6 +54,8 @@ export type OnChange<A> = (
 export type OpenGroup = <A>(onChange: OnChange<A>) => Group<A>
 
 export interface Options {
+  /** Connects to further nodes, for a stream that knows of none to move to. Default: asks all for stats. */
+  readonly discover?: Effect.Effect<unknown>
   /** For many groups: spreads the streams over the nodes. */
   readonly spread?: boolean
   /** A stream with this many subscriptions gets no further group. The rest is for its groups to grow. */
@@ -62,8 +65,13 @@ export interface Options {
 }
 
 export const make = Effect.fnUntraced(function* (
-  client: Wire.Options["client"],
-  { filledAt = 2000, fullAt = streamSubscriptionsMax, spread = false }: Options = {}
+  client: Wire.Options["client"] & { readonly collectStats?: Effect.Effect<unknown> },
+  {
+    discover = client.collectStats ?? Effect.void,
+    filledAt = 2000,
+    fullAt = streamSubscriptionsMax,
+    spread = false
+  }: Options = {}
 ) {
   // The streams run in this context, so they have no subscriber's deadline, user or span.
   const fork = yield* FiberSet.makeRuntime()
@@ -74,6 +82,8 @@ export const make = Effect.fnUntraced(function* (
     Array.from(streams.keys()).filter((stream) => stream.address === address).length
   const options: Wire.Options = {
     client,
+    discover,
+    logIfLong: makeOutageLog("live results"),
     nowMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
     random: () => random.nextDoubleUnsafe(),
     streamsAt: spread ? streamsAt : undefined

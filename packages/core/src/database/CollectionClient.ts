@@ -11,6 +11,7 @@ import type { CollectionWrites } from "./CollectionWrites.ts"
 import type { ReadError, WatchError, WriteError } from "./DatabaseError.ts"
 import type {
   ChangeEvent,
+  FollowOptions,
   Found,
   Page,
   PageOptions,
@@ -81,7 +82,7 @@ export interface DecodeOptions {
 }
 
 /** @category models @since 0.1.0 */
-export interface WatchOptions<Encoded> extends DecodeOptions {
+export interface WatchOptions<Encoded> extends DecodeOptions, FollowOptions {
   /** Default: all documents. */
   readonly filter?: FilterOf<Encoded>
   /**

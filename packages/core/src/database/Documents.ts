@@ -116,7 +116,7 @@ export type ResumeToken = typeof ResumeToken.Type
  * - `initial`: the document existed when the watch began (`from: "start"`).
  * - `entered`: the document now matches the filter and did not before; `changed`: it still matches; `left`:
  *   it no longer matches. `cause` is what happened to the document itself.
- * - `ready`: all `initial` events were delivered, and changes follow.
+ * - `ready`: all `initial` events were delivered, and changes follow. With `progress`, it is repeated.
  *
  * `token` resumes after this event. A resumed watch repeats at most the events after the last token that
  * the consumer saved.
@@ -149,8 +149,26 @@ export const Description = Schema.Struct({
 /** @category models */
 export type Description = typeof Description.Type
 
+/** For watches and live queries. @category models */
+export interface OutageOptions {
+  /**
+   * How long to wait for a node that is in contact with a majority, once the present one has lost it. Then
+   * the stream fails with `Unavailable`. Default: it waits, and a warning is logged.
+   */
+  readonly outageTimeout?: Duration.Input | undefined
+}
+
+/** @category models */
+export interface FollowOptions extends OutageOptions {
+  /**
+   * Repeats `ready` with a newer token after every 20 s without a matching change, so that a consumer with a
+   * rare filter always has a token that it can resume from. Default false.
+   */
+  readonly progress?: boolean | undefined
+}
+
 /** @category models @since 0.1.0 */
-export interface WatchSpec {
+export interface WatchSpec extends FollowOptions {
   readonly collection: string
   /** Default: all documents. */
   readonly filter?: Fields | undefined

@@ -6,7 +6,7 @@ import type { Query } from "@distri/store/query/Query"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { ReadError, WatchError } from "./DatabaseError.ts"
-import type { Found, ReadOptions } from "./Documents.ts"
+import type { Found, OutageOptions, ReadOptions } from "./Documents.ts"
 
 /** Selects a part of a sorted result. @category models */
 export interface WindowOptions extends ReadOptions {
@@ -15,6 +15,9 @@ export interface WindowOptions extends ReadOptions {
   /** The most results to return. Default: all. */
   readonly limit?: number | undefined
 }
+
+/** @category models */
+export interface LiveOptions extends WindowOptions, OutageOptions {}
 
 /** The result of `aggregate`. @category models */
 export interface Aggregated<G = Fields> {
@@ -62,5 +65,5 @@ export interface Queries<E = never> {
    * `consistency` applies to the first result. Fails with `InvalidQuery` if the result, with the skipped
    * documents, exceeds 10,000 documents.
    */
-  readonly live: (query: Query, options?: WindowOptions) => Stream.Stream<LiveResult, LiveError | E>
+  readonly live: (query: Query, options?: LiveOptions) => Stream.Stream<LiveResult, LiveError | E>
 }

@@ -12,7 +12,7 @@ import type { DecodedPage, DecodeOptions, QueryOf } from "./CollectionClient.ts"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { ReadError } from "./DatabaseError.ts"
 import type { ReadOptions } from "./Documents.ts"
-import type { Aggregated, LiveError, WindowOptions } from "./Queries.ts"
+import type { Aggregated, LiveError, LiveOptions, WindowOptions } from "./Queries.ts"
 import type { FieldPath, FieldValue, PathTo } from "./TypedPath.ts"
 
 /** An implementation adds the errors `E`, such as a client's `CallError`. @category models */
@@ -46,7 +46,7 @@ export interface TypedQueries<S extends DocumentSchema, E = never> {
    */
   readonly live: (
     query?: QueryOf<S["Encoded"]>,
-    options?: WindowOptions & DecodeOptions
+    options?: LiveOptions & DecodeOptions
   ) => Stream.Stream<Omit<DecodedPage<S["Type"]>, "next">, LiveError | DocumentDecodeError | E>
 }
 

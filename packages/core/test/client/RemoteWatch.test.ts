@@ -256,6 +256,19 @@ describe("a client's watch", () => {
     }).pipe(Effect.scoped)
   )
 
+  it.effect(
+    "[DB32] passes on the token of an empty long poll, if the watch asks for progress",
+    () =>
+      Effect.gen(function* () {
+        const { applyAll, log, nodes, watched } = yield* cloud([10, 10, 10])
+        const { events } = yield* watched({ collection: "a", filter: { n: 99 }, progress: true })
+        log.append(put("1", 1))
+        yield* Effect.andThen(applyAll, TestClock.adjust("60 seconds"))
+        const { token } = yield* nodes[0]!.poll({ collection: "a" })
+        assert.deepStrictEqual(events.slice(1), [{ kind: "ready", token }])
+      }).pipe(Effect.scoped)
+  )
+
   it.effect("backs off from a node that keeps failing", () =>
     Effect.gen(function* () {
       const { asked, watched } = yield* cloud([10, 10, 10], { fate: () => "full" })

@@ -3,9 +3,10 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import * as TestClock from "effect/testing/TestClock"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { ResumeToken, type ChangeEvent } from "../../src/database/Documents.ts"
-import { batch, brief, create, drop, node, put, remove, type Node } from "./watchNode.ts"
+import { batch, brief, create, drop, makeNode, node, put, remove, type Node } from "./watchNode.ts"
 
 const tokens = (events: ReadonlyArray<ChangeEvent>) =>
   events.flatMap((event) => ("token" in event ? [event.token] : []))
@@ -20,7 +21,7 @@ const watched = Effect.fnUntraced(function* (node: Node, spec: Parameters<Node["
   )
   const settle = Effect.repeat(Effect.yieldNow, { times: 20 })
   yield* settle
-  return { events, end: Fiber.join(fiber), settle }
+  return { events, fiber, end: Fiber.join(fiber), settle }
 })
 
 describe("a watch on a node", () => {
@@ -189,3 +190,71 @@ describe("a watch on a node", () => {
     }).pipe(Effect.scoped)
   )
 })
+
+describe("a quiet watch", () => {
+  const busy = Array.from({ length: 10 }, (_, n) => put("other", n, "b"))
+
+  it.effect("[DB32] resumes after the eviction of other collections, or after a snapshot", () =>
+    Effect.gen(function* () {
+      const {
+        log,
+        node: here,
+        write
+      } = yield* node([create("a"), create("b"), put("0", 0)], { changesMax: 3 })
+      const { token: after } = yield* here.poll({ collection: "a" })
+      yield* write(...busy)
+      const restored = yield* makeNode(log)
+      yield* restored.jump(Infinity)
+      yield* Effect.andThen(write(put("1", 1)), restored.apply())
+      for (const { poll } of [here, restored])
+        assert.deepStrictEqual(brief((yield* poll({ collection: "a", after })).events), [
+          "entered 1"
+        ])
+      yield* write(...busy)
+      const expired = yield* Effect.flip(here.poll({ collection: "a", after }))
+      assert.strictEqual(expired._tag, "ResumeExpired")
+    }).pipe(Effect.scoped)
+  )
+
+  it.effect("[DB32] repeats ready with a newer token, if it asks for progress", () =>
+    Effect.gen(function* () {
+      const { node: here, write } = yield* node([create("b")], { changesMax: 3 })
+      const spec = { collection: "b", filter: { n: 99 } }
+      const [plain, asking] = [
+        yield* watched(here, spec),
+        yield* watched(here, { ...spec, progress: true })
+      ]
+      for (const operation of busy) yield* write(operation)
+      yield* TestClock.adjust("60 seconds")
+      assert.deepStrictEqual(
+        [brief(plain.events), brief(asking.events)],
+        [["ready"], ["ready", "ready"]]
+      )
+      yield* write(put("rare", 99, "b"))
+      const { token: after } = asking.events[1] as { readonly token: ResumeToken }
+      assert.deepStrictEqual(brief((yield* here.poll({ ...spec, after })).events), ["entered rare"])
+    }).pipe(Effect.scoped)
+  )
+})
+
+const passSeconds = (seconds: number) => Effect.replicateEffect(TestClock.adjust(200), 5 * seconds)
+
+it.effect("[DB31] on a node that is behind, a watch waits for as long as its outageTimeout", () =>
+  Effect.gen(function* () {
+    const { node: here, write } = yield* node([create("a")])
+    const patient = yield* watched(here, { collection: "a" })
+    const { fiber } = yield* watched(here, { collection: "a", outageTimeout: "10 seconds" })
+    // Two short outages do not add up.
+    for (const isCutOff of [true, false, true]) {
+      here.setCutOff(isCutOff)
+      yield* passSeconds(8)
+    }
+    assert.isUndefined(fiber.pollUnsafe())
+    yield* passSeconds(4)
+    assert.isDefined(fiber.pollUnsafe())
+    assert.deepInclude(yield* Fiber.join(fiber), { reason: "NoLeader" })
+    yield* write(put("1", 1))
+    yield* TestClock.adjust(0)
+    assert.deepStrictEqual(brief(patient.events), ["ready", "entered 1"])
+  }).pipe(Effect.scoped)
+)

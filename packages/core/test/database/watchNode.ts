@@ -14,6 +14,7 @@ import type { WatchedChange } from "../../src/database/WatchPoll.ts"
 import * as Changes from "../../src/database/internal/changes.ts"
 import { makeAppliedState } from "../../src/database/internal/replica.ts"
 import * as Watch from "../../src/database/internal/watch.ts"
+import { Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 
 /** The state and the changes after an entry. */
@@ -73,11 +74,16 @@ export const makeNode = Effect.fnUntraced(function* (
   const replica = yield* makeAppliedState()
   const changes = yield* Changes.make(limits)
   const read = reader(log, replica.state)
+  let isCutOff = false
   const watching = yield* Watch.make({
     changes,
     replica,
     read,
     home,
+    stateFor: () =>
+      Effect.suspend(() =>
+        isCutOff ? Effect.fail(new Unavailable({ reason: "NoLeader" })) : replica.state
+      ),
     confirmLog: replica.ensureRunning,
     sessionPosition: Effect.map(
       Effect.andThen(replica.ensureRunning, CurrentRequest),
@@ -90,6 +96,7 @@ export const makeNode = Effect.fnUntraced(function* (
   return {
     ...watching,
     read,
+    setCutOff: (value: boolean) => void (isCutOff = value),
     ring: changes.ring,
     state: replica.state,
     stop: Effect.ignore(replica.stop("LogRegressed")),
@@ -108,7 +115,7 @@ export const makeNode = Effect.fnUntraced(function* (
       const { index } = yield* replica.state
       const { state } = log.moments[Math.min(index + count, log.moments.length - 1)]!
       if (state.index === index) return
-      changes.reset(state.index)
+      changes.reset(state.index, state.collections)
       yield* Effect.yieldNow
       replica.publish(state)
     })

@@ -2,13 +2,16 @@
  * Buffers a node's most recent changes for all of its watchers.
  *
  * A watcher is only a position in the ring, so a stalled watcher costs nothing. When the ring is full it
- * evicts the oldest changes, and a watcher that has not read them gets `Forgotten` from `WatchFilter.read`.
- * Eviction can stop in the middle of a log entry, because one command can make more changes than fit.
+ * evicts the oldest changes, and a watcher that has not read those of its collection gets `Forgotten` from
+ * `WatchFilter.read`. Eviction can stop in the middle of a log entry, because one command can make more
+ * changes than fit.
  *
  * Changes reference immutable documents, so the ring copies nothing. The ring is not replicated: after a
  * node loads a snapshot, its ring starts at the snapshot's index.
  */
 import { invariant } from "../invariant.ts"
+import type { State } from "../state/State.ts"
+import * as Tree from "../tree/Tree.ts"
 import { start as logStart, type LogIndex } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "./Change.ts"
 import * as WatchPosition from "./WatchPosition.ts"
@@ -36,6 +39,10 @@ export class ChangeRing {
   #footprint = 0
   #oldest = WatchPosition.after(logStart)
   #end = WatchPosition.after(logStart)
+  /** By collection, the position after its last change that the ring lacks. */
+  #oldestByCollection = new Map<string, WatchPosition.WatchPosition>()
+  /** The same for any other collection. */
+  #oldestOfOthers = this.#oldest
 
   constructor(limits: RingLimits = defaultLimits) {
     this.#limits = limits
@@ -54,6 +61,11 @@ export class ChangeRing {
   /** The ring holds every change from this position on. */
   get oldest(): WatchPosition.WatchPosition {
     return this.#oldest
+  }
+
+  /** The ring holds every change of an existing collection from this position on, at most `oldest`. */
+  oldestOf(collection: string): WatchPosition.WatchPosition {
+    return this.#oldestByCollection.get(collection) ?? this.#oldestOfOthers
   }
 
   /** The position after the last pushed entry. */
@@ -82,14 +94,21 @@ export class ChangeRing {
     }
   }
 
-  /** Empties the ring and restarts it after `index`, for when a snapshot has skipped entries. */
-  reset(index: LogIndex): void {
+  /**
+   * Empties the ring and restarts it after `index`, for when a snapshot has skipped entries. The snapshot's
+   * `collections` tell it since when each has been unchanged.
+   */
+  reset(index: LogIndex, collections?: State["collections"]): void {
     this.#changes = []
     this.#evictedSlots = 0
     this.#bytes = 0
     this.#footprint = 0
     this.#end = WatchPosition.after(index)
     this.#oldest = this.#end
+    this.#oldestOfOthers = this.#end
+    this.#oldestByCollection.clear()
+    for (const [name, { version }] of collections === undefined ? [] : Tree.entries(collections))
+      this.#oldestByCollection.set(name, WatchPosition.after(version))
   }
 
   /** Returns the offset of the first change at or after `position`. The oldest change has offset 0. */
@@ -117,6 +136,8 @@ export class ChangeRing {
     this.#footprint -= footprintOf(change)
     // `op` numbers the changes within one log entry.
     this.#oldest = { index: change.index, op: change.op + 1 }
+    if (change.kind === "dropped") this.#oldestByCollection.delete(change.collection)
+    else this.#oldestByCollection.set(change.collection, this.#oldest)
   }
 }
 

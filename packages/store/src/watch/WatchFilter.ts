@@ -44,7 +44,7 @@ export interface WatchEvent {
  * - `Seen`: zero or more events, in order, and the position to resume from (`next`). `done` means that the
  *   watcher has caught up with the state.
  * - `Dropped`: the collection was dropped. `seen` holds the events before that.
- * - `Forgotten`: the ring has evicted changes that the watcher has not read.
+ * - `Forgotten`: the ring has evicted changes of the collection that the watcher has not read.
  *
  * @category models
  */
@@ -128,10 +128,10 @@ export const readInSteps = Work.fn(function* (
   const end = WatchPosition.later(from, WatchPosition.after(state.index))
   if (WatchPosition.isBefore(from, ring.oldest)) {
     if (watched === undefined) return { _tag: "Dropped", seen: [] }
-    // If the collection has not changed since `from`, the evicted changes were in other collections.
-    return watched.version < from.index
-      ? { _tag: "Seen", seen: [], next: end, done: true }
-      : { _tag: "Forgotten" }
+    // The evicted changes do not matter if they were in other collections (DB32).
+    if (watched.version < from.index) return { _tag: "Seen", seen: [], next: end, done: true }
+    if (WatchPosition.isBefore(from, ring.oldestOf(watcher.collection)))
+      return { _tag: "Forgotten" }
   }
   const seen: Array<WatchEvent> = []
   let bytes = 0

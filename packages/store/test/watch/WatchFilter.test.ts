@@ -300,6 +300,7 @@ describe("WatchFilter", () => {
     assert.deepStrictEqual(seenFrom(node, watcher, place), { end: "Now", seen: [] })
     const { seen } = seenFrom(node.apply(1), watcher, WatchPosition.after(node.moment.index))
     assert.strictEqual(seen.length, 0)
-    assert.strictEqual(seenFrom(node, watcher, place).end, "Forgotten")
+    const late = seenFrom(node, watcher, place)
+    assert.deepStrictEqual([late.end, late.seen.length], ["Now", 1])
   })
 })

@@ -1,8 +1,8 @@
 /**
  * One stream of live queries to a node (`functions/LiveService.ts`), with the groups that it carries.
  *
- * It opens again, on any node, for as long as it has a group. It moves if another node has a query that this
- * one lacks, and repeats the subscriptions that the node has refused.
+ * It opens again, on any node, for as long as it has a group. It moves if another node has a query or the
+ * room that this one lacks, and repeats the subscriptions that the node has refused.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -11,7 +11,9 @@ import * as Stream from "effect/Stream"
 import {
   type Frame,
   LiveService,
+  type Outcome,
   type Request,
+  streamSubscriptionsMax,
   type Subscribe
 } from "../../functions/LiveService.ts"
 import type { NodeView } from "../../nodes/NodeTable.ts"
@@ -21,6 +23,7 @@ import type { StreamError } from "../CallError.ts"
 import type { Client } from "../Client.ts"
 import type { Entry, LiveGroup } from "../pure/LiveGroup.ts"
 import * as LiveNode from "../pure/LiveNode.ts"
+import type { OutageLog } from "./outages.ts"
 
 export type Message = Omit<Subscribe, "group" | "id">
 
@@ -44,6 +47,9 @@ export interface Group {
 
 export interface Options {
   readonly client: Pick<Client["Service"], "nodes" | "stream">
+  /** Connects to one more node, if the client has an address that it has not used. */
+  readonly discover: Effect.Effect<unknown>
+  readonly logIfLong: OutageLog
   readonly nowMs: () => number
   readonly random: () => number
   /** How many streams are at this address. Without it, `Placement` chooses the first node. */
@@ -63,7 +69,6 @@ const requestMaxLength = 128 * 1024
 /** Below the idle timeout of a stream. */
 const keepAliveMs = 10_000
 const refusedWaitMaxMs = 10_000
-const shunMs = 60_000
 
 /** Ends a stream, to open the next one at `address`. */
 interface Move {
@@ -88,11 +93,15 @@ export class LiveStream {
   readonly #refused = new Map<Subscription, number>()
   /** The queries that the present node lacks. */
   readonly #missing = new Set<string>()
+  /** The subscriptions for which the present node has no room. */
+  readonly #noRoom = new Set<Subscription>()
   /** Frames that the next one continues. */
   #partial: Array<Frame> = []
   #failures = 0
-  /** Until when each address is not chosen again, because the stream could not be opened there. */
-  readonly #shunned = new Map<string, number>()
+  readonly #setbacks = new LiveNode.Setbacks()
+  /** One is open while the present stream has had a frame, the other while it has not. */
+  readonly #isServed = Latch.makeUnsafe(false)
+  readonly #isUnserved = Latch.makeUnsafe(true)
 
   constructor(options: Options) {
     this.#options = options
@@ -125,6 +134,7 @@ export class LiveStream {
   unsubscribe(subscription: Subscription): void {
     this.#subscriptions.delete(subscription.id)
     this.#refused.delete(subscription)
+    this.#noRoom.delete(subscription)
     if (this.#toSubscribe.delete(subscription)) return
     this.#toUnsubscribe.push(subscription.id)
     this.#hasRequest.openUnsafe()
@@ -137,31 +147,66 @@ export class LiveStream {
 
   /** Runs until it is interrupted. */
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
-    const { nowMs, random, streamsAt } = this.#options
+    const { logIfLong, nowMs, random, streamsAt } = this.#options
     const connect = Effect.suspend(() => this.#connect())
     yield* Effect.forkChild(Effect.forever(Effect.delay(this.#tick, "1 second")))
-    if (streamsAt !== undefined) this.address = (yield* this.#choose(ifUp))?.address
+    const logOutage = Effect.andThen(this.#isUnserved.await, logIfLong(this.#isServed.await))
+    yield* Effect.forkChild(Effect.forever(logOutage))
+    if (streamsAt !== undefined) this.address = (yield* this.#choose(this.#ifUp))?.address
     for (;;) {
       const end = yield* connect
+      this.#isServed.closeUnsafe()
+      this.#isUnserved.openUnsafe()
       if (end?._tag !== "Move" && end !== undefined) this.#report(end)
       if (this.address !== undefined && end?._tag !== "Move" && end?._tag !== "StreamBroken")
-        this.#shunned.set(this.address, nowMs() + shunMs)
+        this.#setbacks.record(this.address, /* held */ 0, nowMs())
       // With jitter, because all clients of a lost node arrive at once.
       yield* Effect.sleep(Math.min(2000, 50 * 2 ** this.#failures++) * (0.5 + random()))
       this.address = undefined
       if (end?._tag === "Move") this.address = end.address
       else if (end?._tag === "StreamBroken" && end.reason !== "Lost")
-        this.address = (yield* this.#choose(anyBut(end.node)))?.address
+        this.address = yield* this.#leave(end.node)
       else if (end?._tag === "StreamBroken" && streamsAt !== undefined)
-        this.address = (yield* this.#choose(ifUp))?.address
+        this.address = (yield* this.#choose(this.#ifUp))?.address
     }
   })
+
+  /** A node that is cut off from the others looks healthy to its clients (FN10), and so may the next. */
+  #leave(name: string) {
+    const { discover, nowMs } = this.#options
+    const next = this.#choose((node) => {
+      const { address, node: each } = node.info
+      if (each !== name) return preferUp(node) + large * this.#setbacks.recency(address, nowMs())
+      this.#setbacks.record(address, /* held */ Infinity, nowMs())
+      return Infinity
+    })
+    return Effect.gen({ self: this }, function* () {
+      const known = (yield* next)?.address
+      if (known !== undefined && this.#setbacks.recency(known, nowMs()) === 0) return known
+      // The node may have been cut off for so long that it has not told the client of the others.
+      yield* Effect.timeoutOption(discover, "2 seconds")
+      return (yield* next)?.address
+    })
+  }
+
+  readonly #ifUp = ({ info, status }: NodeView) =>
+    status === "up" && this.#roomAt(info.address) > 0 ? 0 : Infinity
+
+  #roomAt(address: string): number {
+    return this.#setbacks.room(address, this.#options.nowMs())
+  }
 
   /** Opens the stream, and returns why it has ended. */
   #connect() {
     this.#toUnsubscribe = []
     this.#partial = []
-    for (const pending of [this.#toSubscribe, this.#toSync, this.#refused, this.#missing])
+    for (const pending of [
+      this.#toSubscribe,
+      this.#toSync,
+      this.#refused,
+      this.#missing,
+      this.#noRoom
+    ])
       pending.clear()
     for (const { results } of this.#groups.values()) results.restart()
     for (const subscription of this.#subscriptions.values()) this.#toSubscribe.add(subscription)
@@ -210,38 +255,48 @@ export class LiveStream {
     if (frame.more) return Effect.void
     const frames = this.#partial.splice(0)
     const apply = Effect.sync(() => this.#apply(frames))
-    return this.#recordMissing(frames) ? Effect.andThen(this.#moveIfBetter, apply) : apply
+    return this.#recordLacks(frames) ? Effect.andThen(this.#moveIfBetter, apply) : apply
   }
 
-  /** Returns whether the node lacks a query that these frames answer. */
-  #recordMissing(frames: ReadonlyArray<Frame>): boolean {
-    const ids = frames
-      .flatMap(({ updates }) => updates)
-      .filter(
-        ({ outcome: { ended, json, kind } }) => ended && kind === "refused" && isNotFound(json)
-      )
-      .flatMap((update) => update.ids)
-    for (const id of ids) {
-      const subscription = this.#subscriptions.get(id)
-      if (subscription !== undefined) this.#missing.add(subscription.message.query)
+  /** Returns whether the node lacks a query that these frames answer, or the room for one. */
+  #recordLacks(frames: ReadonlyArray<Frame>): boolean {
+    let lacks = false
+    for (const { ids, outcome } of frames.flatMap(({ updates }) => updates)) {
+      const isMissing = isRefusal(outcome, "ServiceNotFound")
+      const isFull = isRefusal(outcome, "Overloaded") && this.size <= streamSubscriptionsMax
+      for (const id of ids) {
+        const subscription = this.#subscriptions.get(id)
+        if (subscription === undefined) continue
+        if (isMissing) this.#missing.add(subscription.message.query)
+        if (isFull) this.#noRoom.add(subscription)
+        else this.#noRoom.delete(subscription)
+        lacks ||= isMissing || isFull
+      }
     }
-    return ids.length > 0
+    return lacks
   }
 
-  readonly #moveIfBetter = Effect.suspend(() =>
-    Effect.flatMap(
-      this.#choose((node) => (node.info.address === this.address ? -large : preferUp(node))),
-      (best) =>
-        best !== undefined &&
-        best.address !== this.address &&
-        best.offered > [...this.#queries()].filter((query) => !this.#missing.has(query)).length
-          ? Effect.fail<Move>({ _tag: "Move", address: best.address })
-          : Effect.void
-    )
-  )
+  /** Moves to a node with more of the queries, or with as many and perhaps more room (FN16). */
+  readonly #moveIfBetter = Effect.gen({ self: this }, function* () {
+    const isFull = this.#noRoom.size > 0
+    const held = isFull ? this.size - this.#noRoom.size : 0
+    if (isFull && this.address !== undefined)
+      this.#setbacks.record(this.address, held, this.#options.nowMs())
+    const best = yield* this.#choose((node) => {
+      const { address } = node.info
+      if (address === this.address) return isFull ? Infinity : -large
+      return this.#roomAt(address) > held ? preferUp(node) : Infinity
+    })
+    if (best === undefined || best.address === this.address) return
+    const offered = [...this.#queries()].filter((query) => !this.#missing.has(query)).length
+    if (best.offered > offered || (isFull && best.offered === offered))
+      return yield* Effect.fail<Move>({ _tag: "Move", address: best.address })
+  })
 
   #apply(frames: ReadonlyArray<Frame>): void {
     this.#failures = 0
+    this.#isUnserved.closeUnsafe()
+    this.#isServed.openUnsafe()
     const touched = new Set<Group>()
     for (const { synced, updates, version } of frames) {
       for (const { ids, outcome } of updates)
@@ -301,17 +356,12 @@ export class LiveStream {
   }
 
   #choose(penaltyOf: (node: NodeView) => number) {
-    const { client, nowMs, random, streamsAt } = this.#options
-    for (const [address, untilMs] of this.#shunned)
-      if (untilMs <= nowMs()) this.#shunned.delete(address)
+    const { client, random, streamsAt } = this.#options
     return Effect.map(Stream.runHead(client.nodes), (nodes) =>
       LiveNode.choose(Option.getOrUndefined(nodes)?.values() ?? [], {
         service: LiveService._tag,
         queries: this.#queries(),
-        costOf: (node) =>
-          this.#shunned.has(node.info.address)
-            ? Infinity
-            : penaltyOf(node) + (streamsAt?.(node.info.address) ?? 0) + random()
+        costOf: (node) => penaltyOf(node) + (streamsAt?.(node.info.address) ?? 0) + random()
       })
     )
   }
@@ -320,13 +370,8 @@ export class LiveStream {
 /** More than any number of streams. */
 const large = 1e6
 
-const ifUp = ({ status }: NodeView) => (status === "up" ? 0 : Infinity)
-
 /** To a client, a node that it has no connection to soon looks down, whether it is or not. */
 const preferUp = ({ status }: NodeView) => (status === "up" ? 0 : large)
 
-/** A node that is cut off from the others looks healthy to its clients (FN10). */
-const anyBut = (avoided: string) => (node: NodeView) =>
-  node.info.node === avoided ? Infinity : preferUp(node)
-
-const isNotFound = (json: string) => json.includes('"_tag":"ServiceNotFound"')
+const isRefusal = ({ ended, json, kind }: Outcome, tag: string) =>
+  ended && kind === "refused" && json.includes(`"_tag":"${tag}"`)

@@ -1,22 +1,27 @@
 /**
  * Implements `Documents.watch` for a client by long polling. Each poll carries a resume token (the position
  * after the last change that was read), so any node can serve it, and a watch survives the loss of a node.
+ *
+ * A node that is cut off from the majority refuses the polls that wait. The watch then moves (DB30), or waits
+ * until some node accepts one (DB31).
  */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
+import type * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
-import type { ChangeEvent, Documents, WatchSpec } from "../../database/Documents.ts"
+import type { Documents, WatchSpec } from "../../database/Documents.ts"
+import { graceMsOf } from "../../database/internal/freshness.ts"
 import type { OpenChanges } from "../../database/internal/liveQuery.ts"
-import { fromStart } from "../../database/internal/watchStart.ts"
+import { makeToEvents, startWatch } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
-import type { Unavailable } from "../../log/ReplicatedLog.ts"
+import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { serviceFor as watchServiceFor } from "../../database/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"
+import { makeOutageLog } from "./outages.ts"
 import type { Call } from "./remoteDocuments.ts"
 
 type Failure = WatchError | CallError
@@ -34,6 +39,13 @@ interface PollState {
   readonly failures: number
 }
 
+/** `initialToken` is the token from which the consumer resumed the watch, if any. */
+interface Watcher extends Pick<WatchSpec, "collection" | "filter"> {
+  readonly initialToken: string | undefined
+  /** How long it looks for a node after a failed poll. */
+  readonly graceMs: number
+}
+
 /**
  * `read` fetches the existing documents for `from: "start"`. `table` lists the nodes to fall back to, since
  * some may retain older changes than others.
@@ -43,31 +55,24 @@ export const watch = (
   read: Documents<CallError>["read"],
   table: Pick<NodeTable["Service"], "nodes">
 ): Documents<CallError>["watch"] => {
-  const nextReply = makePoller(call, table)
+  const nextReply = makePoller(call, table, "watches")
 
-  const changesAfter = (spec: WatchSpec, after: WatchPoll["after"]) => {
-    // A watch that resumes from a token emits no `ready` event.
-    const initialToken = typeof after === "string" ? after : undefined
-    const initial: PollState = { after, pinnedNode: undefined, failures: 0 }
-    return Stream.paginate(
-      { ...initial, hasEmittedReady: initialToken !== undefined },
-      ({ hasEmittedReady, ...state }) =>
-        Effect.map(nextReply(spec, state, initialToken), ([{ events, start }, nextState]) => {
-          const emitted: ReadonlyArray<ChangeEvent> = hasEmittedReady
-            ? events
-            : [{ kind: "ready", token: start }, ...events]
-          return [emitted, Option.some({ ...nextState, hasEmittedReady: true })] as const
-        })
-    )
-  }
+  const changesAfter = (spec: WatchSpec, after: WatchPoll["after"]) =>
+    Stream.suspend(() => {
+      const initialToken = typeof after === "string" ? after : undefined
+      const watcher = { ...spec, initialToken, graceMs: graceMsOf(spec) }
+      const toEvents = makeToEvents(spec, after)
+      let state: PollState = { after, pinnedNode: undefined, failures: 0 }
+      const nextEvents = Effect.gen(function* () {
+        const hasWaited = state.pinnedNode !== undefined
+        const [reply, nextState] = yield* nextReply(watcher, state)
+        state = nextState
+        return toEvents(reply, hasWaited)
+      })
+      return Stream.fromIterableEffectRepeat(nextEvents)
+    })
 
-  return (spec) => {
-    const { from = "now" } = spec
-    if (from === "now") return changesAfter(spec, undefined)
-    return from === "start"
-      ? fromStart<CallError>(read, spec, (after) => changesAfter(spec, after))
-      : changesAfter(spec, from)
-  }
+  return (spec) => startWatch<CallError>(read, spec, (after) => changesAfter(spec, after))
 }
 
 /** The changes for a live query, with the same failover as a watch. */
@@ -75,24 +80,22 @@ export const openChanges = (
   call: Call,
   table: Pick<NodeTable["Service"], "nodes">
 ): OpenChanges<CallError> => {
-  const nextReply = makePoller(call, table)
-  return (query, version) => {
+  const nextReply = makePoller(call, table, "live queries")
+  return (query, version, graceMs) => {
+    const watcher = { ...query, initialToken: undefined, graceMs }
     let state: PollState = { after: { version }, pinnedNode: undefined, failures: 0 }
     return Effect.fnUntraced(function* (wait) {
       // A poll without a pinned node does not wait.
       const pinnedNode = wait ? state.pinnedNode : undefined
-      const [reply, nextState] = yield* nextReply(query, { ...state, pinnedNode }, undefined)
+      const [reply, nextState] = yield* nextReply(watcher, { ...state, pinnedNode })
       state = nextState
       return reply
     })
   }
 }
 
-/**
- * Builds the function that polls until a node replies, and returns the reply with the state for the next
- * poll. `initialToken` is the token from which the consumer resumed the watch, if any.
- */
-const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
+/** Builds the function that sends one poll, and tries each node if the first lacks the changes. */
+const makeSend = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
   /** After a poll has failed with `failure`, sends it to each ready node in turn, as an immediate poll. */
   const tryEachNode = Effect.fnUntraced(function* (
     poll: WatchPoll,
@@ -119,54 +122,99 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">) => {
     return yield* fellBehind ? new SlowConsumer({ resume: after }) : failureToReport
   })
 
-  return Effect.fnUntraced(function* (
-    { collection, filter }: WatchSpec,
-    { after, ...state }: PollState,
-    initialToken: string | undefined
+  return (poll: WatchPoll, { initialToken }: Watcher, waitMs = 0, options?: CallOptions) =>
+    Effect.catchTag(
+      call(watchServiceFor(poll), waitMs === 0 ? poll : { ...poll, waitMs }, options),
+      ["ResumeExpired", "Unavailable"],
+      (failure) =>
+        // An immediate reply of a stale node must not end the search for a current one.
+        failure._tag === "Unavailable" && options === searchOptions
+          ? Effect.fail(failure)
+          : tryEachNode(poll, failure, initialToken)
+    )
+}
+
+/** Builds the function that polls until a node replies. It returns the reply, and the next poll's state. */
+const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">, what: string) => {
+  const send = makeSend(call, table)
+  const logIfLong = makeOutageLog(what)
+
+  /** Polls until a node replies that is not known to be behind. */
+  const leaveStaleNode = Effect.fnUntraced(function* (poll: WatchPoll, watcher: Watcher) {
+    for (;;) {
+      // Such a node refuses a poll that waits, however briefly. `call` then tries or dials another.
+      const current = yield* Effect.result(send(poll, watcher, /* waitMs */ 1, searchOptions))
+      if (current._tag === "Success") return current.success
+      if (permanentErrors.has(current.failure._tag)) return yield* Effect.fail(current.failure)
+      // The watch goes on waiting as long as any node answers.
+      const stale = yield* send(poll, watcher)
+      if (stale.events.length > 0) return stale
+      yield* Effect.sleep("1 second")
+    }
+  })
+
+  const recover = Effect.fnUntraced(function* (
+    poll: WatchPoll,
+    watcher: Watcher,
+    state: PollState,
+    firstFailure: Failure
   ): Effect.fn.Return<readonly [WatchReply, PollState], Failure> {
+    let { failures } = state
+    let wasPinned = state.pinnedNode !== undefined
+    for (let failure = firstFailure; ; wasPinned = false) {
+      // `Unavailable` is retried up to `failuresMax` times. Another error is retried only if the poll was
+      // pinned: `call` has already retried an unpinned poll on other nodes.
+      const isExhausted = failure._tag === "Unavailable" ? failures >= failuresMax : !wasPinned
+      if (isExhausted || permanentErrors.has(failure._tag)) return yield* Effect.fail(failure)
+      yield* Effect.sleep(backoffMs(failures++))
+      const result: Result.Result<WatchReply, Failure> = yield* Effect.result(
+        failure._tag === "NotReady" ? leaveStaleNode(poll, watcher) : send(poll, watcher)
+      )
+      if (result._tag === "Success")
+        return advance({ pinnedNode: undefined, failures }, result.success)
+      failure = result.failure
+    }
+  })
+
+  return (watcher: Watcher, state: PollState) => {
+    const { collection, filter, graceMs } = watcher
+    const { after, pinnedNode: node } = state
     const poll: WatchPoll = {
       collection,
       ...(filter !== undefined && { filter }),
       ...(after !== undefined && { after })
     }
-    let { failures, pinnedNode } = state
-    for (;;) {
-      const request: Effect.Effect<WatchReply, Failure> =
-        pinnedNode === undefined
-          ? call(watchServiceFor(poll), poll)
-          : call(
-              watchServiceFor(poll),
-              { ...poll, waitMs: waitMaxMs },
-              { ...longPollOptions, node: pinnedNode }
-            )
-      const result = yield* Effect.result(
-        Effect.catchTag(request, ["ResumeExpired", "Unavailable"], (failure) =>
-          tryEachNode(poll, failure, initialToken)
-        )
-      )
-      if (result._tag === "Success") {
-        const { events, node, token } = result.success
-        const isEmptyLongPoll = pinnedNode !== undefined && events.length === 0
-        // An empty immediate reply does not reset the backoff, since the long polls may still be failing.
-        if (pinnedNode !== undefined || events.length > 0) failures = 0
-        return [
-          result.success,
-          { after: token, pinnedNode: isEmptyLongPoll ? undefined : addressOf(node), failures }
-        ]
-      }
-      const { failure } = result
-      // `Unavailable` is retried up to `failuresMax` times. Another error is retried only if the poll was
-      // pinned: `call` has already retried an unpinned poll on other nodes.
-      const isExhausted =
-        failure._tag === "Unavailable" ? failures >= failuresMax : pinnedNode === undefined
-      if (isExhausted || permanentErrors.has(failure._tag)) return yield* Effect.fail(failure)
-      pinnedNode = undefined
-      yield* Effect.sleep(backoffMs(failures))
-      failures++
-    }
-  })
+    const reply =
+      node === undefined
+        ? send(poll, watcher)
+        : send(poll, watcher, waitMaxMs, { ...longPollOptions, node })
+    return Effect.matchEffect(reply, {
+      onSuccess: (success) => Effect.succeed(advance(state, success)),
+      onFailure: (failure) =>
+        Effect.timeoutOrElse(logIfLong(recover(poll, watcher, state, failure)), {
+          duration: graceMs,
+          orElse: () => Effect.fail(new Unavailable({ reason: "NoLeader" }))
+        })
+    })
+  }
 }
 
+const advance = (
+  { failures, pinnedNode }: Omit<PollState, "after">,
+  reply: WatchReply
+): readonly [WatchReply, PollState] => {
+  const [wasLong, isEmpty] = [pinnedNode !== undefined, reply.events.length === 0]
+  const state = {
+    after: reply.token,
+    pinnedNode: wasLong && isEmpty ? undefined : addressOf(reply.node),
+    // An empty immediate reply does not reset the backoff, since the long polls may still be failing.
+    failures: isEmpty && !wasLong ? failures : 0
+  }
+  return [reply, state]
+}
+
+/** Leaves time to pass over a node that is silent (CL26). */
+const searchOptions: CallOptions = { timeout: "10 seconds" }
 /** The longest time that a node holds a poll, plus a margin for the call itself. */
 const longPollOptions: CallOptions = { timeout: waitMaxMs + 10_000 }
 /** The timeout of each poll in `tryEachNode`. */

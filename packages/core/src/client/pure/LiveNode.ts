@@ -31,3 +31,34 @@ export const choose = (
   }
   return best
 }
+
+/** How long a setback is remembered. */
+const setbackMs = 60_000
+
+interface Setback {
+  readonly atMs: number
+  /** How many subscriptions the node took: 0 if it could not be reached, `Infinity` if it refused none. */
+  readonly held: number
+}
+
+/** The nodes, by address, that have recently failed a stream or had no room for all its subscriptions. */
+export class Setbacks {
+  readonly #byAddress = new Map<string, Setback>()
+
+  /** `held` only falls while it is remembered, so a stream cannot go back and forth between full nodes. */
+  record(address: string, held: number, nowMs: number): void {
+    for (const [each, { atMs }] of this.#byAddress)
+      if (nowMs - atMs >= setbackMs) this.#byAddress.delete(each)
+    this.#byAddress.set(address, { atMs: nowMs, held: Math.min(held, this.room(address, nowMs)) })
+  }
+
+  /** How many subscriptions the node is expected to take. */
+  room(address: string, nowMs: number): number {
+    return this.recency(address, nowMs) > 0 ? this.#byAddress.get(address)!.held : Infinity
+  }
+
+  /** The ms until the node's setback is forgotten; 0 if it has none. */
+  recency(address: string, nowMs: number): number {
+    return Math.max(0, (this.#byAddress.get(address)?.atMs ?? -Infinity) + setbackMs - nowMs)
+  }
+}

@@ -52,7 +52,7 @@ export interface Changes {
   /** Adds all changes of the entry at `index`, in order. */
   readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
   /** Empties the buffer when the replica is restored from the snapshot at `index`. */
-  readonly reset: (index: LogIndex) => void
+  readonly reset: ChangeRing["reset"]
   /** Waits for a change that may match `watch`, and advances the watch up to that change. */
   readonly awaitChange: (watch: Subscription) => Effect.Effect<void, Unavailable>
   /** Fails all present and future waits. */
@@ -105,13 +105,13 @@ export const make = Effect.fnUntraced(function* ({
       }
       forkMatching(groupsToCheck)
     },
-    reset: (index: LogIndex) => {
+    reset: (index, collections) => {
       const groupsToCheck = Array.from(groups.values()).filter(
         ({ unchecked }) => unchecked === undefined
       )
       // After the reset, the old end counts as evicted, which wakes the watches behind the snapshot.
       for (const group of groupsToCheck) group.unchecked = ring.end
-      ring.reset(index)
+      ring.reset(index, collections)
       forkMatching(groupsToCheck)
     },
     awaitChange: (watch: Subscription): Effect.Effect<void, Unavailable> =>

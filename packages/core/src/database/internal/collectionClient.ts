@@ -75,9 +75,9 @@ export const make = <S extends DocumentSchema, E>(
       ),
     count: (filter, options) => documents.count(collection, asFilter(filter), options),
     explain: (query, options) => documents.explain(untypedQuery(collection, query), options),
-    watch: ({ filter, from, onUndecodable = defaultPolicy } = {}) =>
+    watch: ({ filter, onUndecodable = defaultPolicy, ...options } = {}) =>
       documents
-        .watch({ collection, filter: asFilter(filter), from })
+        .watch({ ...options, collection, filter: asFilter(filter) })
         .pipe(
           Stream.mapEffect(decodeOrReport(decodeEvent(codec), onUndecodable)),
           Stream.filter(Predicate.isNotUndefined)

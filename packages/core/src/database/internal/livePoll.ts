@@ -48,7 +48,7 @@ export const livePoll = Effect.fnUntraced(function* (
   })
 
   const awaitChange = (version: Page["version"], boundary: Fields | undefined) => {
-    const pollChanges = openChanges(query, version)
+    const pollChanges = openChanges(query, version, /* graceMs */ 0)
     return pollChanges(/* wait */ true).pipe(
       Effect.repeat({
         until: ({ events }) => pacer.run(() => touchesPage(sort, boundary, events))

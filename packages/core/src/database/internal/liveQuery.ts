@@ -24,17 +24,20 @@ import type { WatchError } from "../DatabaseError.ts"
 import type { Documents, Found, ReadOptions } from "../Documents.ts"
 import type { LiveError, LiveResult, Queries } from "../Queries.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
+import { graceMsOf } from "./freshness.ts"
 import type { Pacer } from "./pacer.ts"
 import { reject } from "./reads.ts"
 import type { Watches } from "./watch.ts"
 
 /**
  * Watches a query's matches for changes after `version`. Each call of the returned function continues after
- * the previous one. With `wait`, the call waits for a change, but may still return none.
+ * the previous one. With `wait`, the call waits for a change, but may still return none. It fails once
+ * no node has been in contact with a majority for `graceMs`.
  */
 export type OpenChanges<E> = (
   query: Pick<Query, "collection" | "filter">,
-  version: LogIndex
+  version: LogIndex,
+  graceMs: number
 ) => (wait: boolean) => Effect.Effect<Pick<WatchReply, "events" | "token">, WatchError | E>
 
 export interface Source<E> {
@@ -46,11 +49,11 @@ export interface Source<E> {
 /** The changes of this node's own copy of the database. */
 export const localChanges =
   (poll: Watches["poll"]): OpenChanges<never> =>
-  ({ collection, filter }, version) => {
+  ({ collection, filter }, version, graceMs) => {
     const watched = { collection, ...(filter !== undefined && { filter }) }
     let after: NonNullable<WatchPoll["after"]> = { version }
     return (wait) =>
-      Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 })).pipe(
+      Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 }, graceMs)).pipe(
         Effect.tap(({ token }) => Effect.sync(() => (after = token))),
         // Ignore the request's deadline. Near it a poll returns at once, so the caller would spin.
         Effect.updateService(CurrentRequest, (request) => ({ ...request, deadlineMs: Infinity }))
@@ -66,15 +69,16 @@ const backOff = Effect.sleep("20 millis")
 
 export const make =
   <E>(source: Source<E>): Queries<E>["live"] =>
-  (query, { limit, skip = 0, ...options } = {}) =>
+  (query, { limit, outageTimeout, skip = 0, ...options } = {}) =>
     Stream.suspend(() => {
       const prepared = checkSkipAndLimit(skip, limit) ?? prepare(query)
       if (prepared._tag !== "Prepared") return Stream.fromEffect(reject(prepared))
       if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLargeError())
       // Without a limit, one more than the maximum reveals a result that is too large.
       const resultSize = limit === undefined ? documentsMax + 1 : skip + limit
+      const graceMs = graceMsOf({ outageTimeout })
       const follow = (readOptions: ReadOptions) =>
-        Stream.unwrap(followView(source, query, prepared, resultSize, readOptions))
+        Stream.unwrap(followView(source, query, prepared, resultSize, readOptions, graceMs))
       return follow(options).pipe(
         // Each time `follow` ends, read again. With `session` consistency, that read is never older than a
         // result that was already emitted.
@@ -93,11 +97,12 @@ const followView = Effect.fnUntraced(function* <E>(
   query: Query,
   prepared: Prepared,
   resultSize: number,
-  options: ReadOptions
+  options: ReadOptions,
+  graceMs: number
 ) {
   const view = new LiveView(prepared, resultSize + spareDocuments)
   const [firstPageVersion, lastPageVersion] = yield* fill(source, view, query, options)
-  const poll = source.openChanges(query, firstPageVersion)
+  const poll = source.openChanges(query, firstPageVersion, graceMs)
   let version = firstPageVersion
   let isConsistent = firstPageVersion === lastPageVersion
 

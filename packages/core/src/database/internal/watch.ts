@@ -31,17 +31,19 @@ import {
   SlowConsumer,
   type WatchError
 } from "../DatabaseError.ts"
-import { ResumeToken, type ChangeEvent, type Documents, type WatchSpec } from "../Documents.ts"
+import { ResumeToken, type Documents, type WatchSpec } from "../Documents.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
 import type { Changes, Subscription } from "./changes.ts"
-import type { SessionPosition } from "./readConsistency.ts"
+import * as Freshness from "./freshness.ts"
+import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
 import type { AppliedState } from "./replica.ts"
-import { fromStart } from "./watchStart.ts"
+import { makeToEvents, startWatch } from "./watchStart.ts"
 
 export interface Options {
   readonly changes: Changes
   readonly replica: AppliedState
   readonly read: Documents["read"]
+  readonly stateFor: ReadConsistency["stateFor"]
   /** This node's address. Each reply to a poll includes it, so that the client can poll here again. */
   readonly home: string
   /** The log that this node follows, and the highest version of it that the caller has seen. */
@@ -62,15 +64,32 @@ interface Watch extends Subscription {
 
 export interface Watches {
   readonly watch: Documents["watch"]
-  readonly poll: (request: WatchPoll) => Effect.Effect<WatchReply, WatchError>
+  /**
+   * A poll that waits fails once this node has been behind for `graceMs`: by default at once, so that the
+   * caller moves (DB30). One that does not wait always gets what the node has, so that a client of an earlier
+   * release waits out an outage of the whole cloud.
+   */
+  readonly poll: (request: WatchPoll, graceMs?: number) => Effect.Effect<WatchReply, WatchError>
 }
 
 export const make = Effect.fnUntraced(function* (
   options: Options
 ): Effect.fn.Return<Watches, never, Scope.Scope> {
   const { changes, replica, home, read } = options
-  const open = makeOpen(options)
+  const failWhenBehind = yield* Freshness.make(
+    options.stateFor,
+    "its own watches stand still, and those of clients move to another node"
+  )
+  const open = makeOpen(options, failWhenBehind)
   const nextEvents = makeNextEvents(changes, replica)
+  /** Returns no events if none has matched within `waitMs`. */
+  const awaitEvents = Effect.fnUntraced(function* (watch: Watch, waitMs: number, graceMs: number) {
+    const buffered = yield* nextEvents(watch, /* wait */ false)
+    if (buffered.length > 0 || waitMs === 0) return buffered
+    const next = Effect.raceFirst(nextEvents(watch, /* wait */ true), failWhenBehind(graceMs))
+    if (waitMs === Infinity) return yield* next
+    return Option.getOrElse(yield* Effect.timeoutOption(next, waitMs), () => buffered)
+  })
   // A wait for `Infinity` ends only when the replica stops.
   yield* replica.awaitApplied(Infinity).pipe(
     Effect.tapError((error) => Effect.sync(() => changes.stop(error))),
@@ -81,68 +100,66 @@ export const make = Effect.fnUntraced(function* (
     Effect.sync(() => changes.stop(new Unavailable({ reason: "Stopping" })))
   )
 
-  const follow = (
-    { collection, filter }: WatchSpec,
-    after: WatchPoll["after"]
-  ): Stream.Stream<ChangeEvent, WatchError> =>
-    Stream.unwrap(
-      Effect.map(open(collection, filter, after), (watch) => {
+  const follow = (spec: WatchSpec, after: WatchPoll["after"]) =>
+    Effect.map(
+      open(spec.collection, spec.filter, after, chunkEventsMax, Freshness.graceMsOf(spec)),
+      (watch) => {
         const resumedFrom = typeof after === "string" ? watch.position : undefined
-        const nextChunk = Effect.mapError(nextEvents(watch, /* wait */ true), (error) =>
-          // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
-          // consumer fell behind.
-          error._tag === "ResumeExpired" && watch.position !== resumedFrom
-            ? new SlowConsumer({ resume: currentToken(watch) })
-            : error
+        const waitMs = spec.progress === true ? waitMaxMs : Infinity
+        const toEvents = makeToEvents(spec, after)
+        const nextChunk = awaitEvents(watch, waitMs, Freshness.graceMsOf(spec)).pipe(
+          Effect.mapError((error) =>
+            // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
+            // consumer fell behind.
+            error._tag === "ResumeExpired" && watch.position !== resumedFrom
+              ? new SlowConsumer({ resume: currentToken(watch) })
+              : error
+          ),
+          Effect.map((events) => toEvents({ start, events, token: currentToken(watch) }, true))
         )
-        // A watch that resumes from a token emits no `ready`.
-        const ready: ChangeEvent = { kind: "ready", token: currentToken(watch) }
+        const start = currentToken(watch)
         return Stream.concat(
-          resumedFrom === undefined ? Stream.succeed(ready) : Stream.empty,
-          Stream.paginate(undefined, () =>
-            Effect.map(nextChunk, (chunk) => [chunk, Option.some(undefined)])
-          )
+          Stream.fromArray(toEvents({ start, events: [], token: start }, /* hasWaited */ false)),
+          Stream.fromIterableEffectRepeat(nextChunk)
         )
-      })
-    )
+      }
+    ).pipe(Stream.unwrap)
 
   return {
-    watch: (spec: WatchSpec): Stream.Stream<ChangeEvent, WatchError> => {
-      const { from = "now" } = spec
-      if (from === "now") return follow(spec, undefined)
-      return from === "start"
-        ? fromStart<never>(read, spec, (after) => follow(spec, after))
-        : follow(spec, from)
-    },
-    poll: Effect.fnUntraced(function* ({
-      after,
-      collection,
-      filter,
-      limit = WatchFilter.defaultLimits.seenMax,
-      waitMs = 0
-    }: WatchPoll): Effect.fn.Return<WatchReply, WatchError> {
-      const watch = yield* open(collection, filter, after, limit)
-      const start = currentToken(watch)
-      const buffered = yield* nextEvents(watch, /* wait */ false)
-      if (buffered.length > 0 || waitMs === 0)
-        return { node: home, start, events: buffered, token: currentToken(watch) }
-      const awaited = yield* Effect.timeoutOption(
-        nextEvents(watch, /* wait */ true),
-        yield* capWaitMs(waitMs)
+    watch: (spec) => startWatch<never>(read, spec, (after) => follow(spec, after)),
+    poll: Effect.fnUntraced(function* (
+      { after, collection, filter, limit, waitMs = 0 },
+      graceMs = 0
+    ) {
+      const watch = yield* open(
+        collection,
+        filter,
+        after,
+        limit ?? WatchFilter.defaultLimits.seenMax,
+        graceMs
       )
-      const events = Option.getOrElse(awaited, () => buffered) // Empty after a timeout.
+      const start = currentToken(watch)
+      const events = yield* awaitEvents(watch, yield* capWaitMs(waitMs), graceMs)
       return { node: home, start, events, token: currentToken(watch) }
     })
   }
 })
 
 /** Opens a watch: resolves its start position, and waits until this node has applied the log that far. */
-const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) => {
-  const catchUpTo = (index: number) =>
-    Effect.timeoutOrElse(replica.awaitApplied(index), {
-      duration: catchUpTimeout,
-      orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
-    })
+const makeOpen = (
+  { changes, confirmLog, replica, sessionPosition }: Options,
+  failWhenBehind: Freshness.FailWhenBehind
+) => {
+  const catchUpTo = (index: number, graceMs: number) =>
+    replica.current().index >= index
+      ? replica.awaitApplied(index)
+      : Effect.timeoutOrElse(
+          Effect.raceFirst(replica.awaitApplied(index), failWhenBehind(graceMs)),
+          {
+            duration: catchUpTimeout,
+            orElse: () => Effect.fail(new Unavailable({ reason: "Behind" }))
+          }
+        )
 
   // A position in another log is invalid. But this node's own log may be the outdated one, so the node
   // confirms its log before it rejects the position.
@@ -152,14 +169,15 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
   const startPosition = Effect.fnUntraced(function* (
     collection: string,
     after: WatchPoll["after"],
-    { log, seen }: SessionPosition
+    { log, seen }: SessionPosition,
+    graceMs: number
   ) {
     if (typeof after === "string") {
       const token = Token.decode(after)
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
       if (token.log !== log) return yield* rejectOtherLog
       // A position names the next change to read, so its entry may not be written yet.
-      yield* catchUpTo(token.place.index - 1)
+      yield* catchUpTo(token.place.index - 1, graceMs)
       return token
     }
     if (after !== undefined) {
@@ -168,7 +186,7 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
       const logOfVersion = after.log ?? (callerLog || log)
       if (logOfVersion !== log) return yield* rejectOtherLog
     }
-    const { collections, index } = yield* catchUpTo(Math.max(after?.version ?? 0, seen))
+    const { collections, index } = yield* catchUpTo(Math.max(after?.version ?? 0, seen), graceMs)
     const version = after?.version ?? index
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
@@ -182,11 +200,12 @@ const makeOpen = ({ changes, confirmLog, replica, sessionPosition }: Options) =>
     collection: string,
     filter: Fields | undefined,
     after: WatchPoll["after"],
-    eventsMax: number = chunkEventsMax
+    eventsMax: number,
+    graceMs: number
   ): Effect.fn.Return<Watch, WatchError> {
     const { keys, matcher } = yield* Effect.flatten(changes.pacer.run(() => parseFilter(filter)))
     const session = yield* sessionPosition
-    const { place: position, uid } = yield* startPosition(collection, after, session)
+    const { place: position, uid } = yield* startPosition(collection, after, session, graceMs)
     const limits = { ...WatchFilter.defaultLimits, seenMax: eventsMax }
     return {
       watchFilter: { collection, uid, ...matcher },

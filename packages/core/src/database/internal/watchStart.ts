@@ -1,6 +1,8 @@
 /**
- * Implements `watch({ from: "start" })` for nodes and clients: reads all matching documents from one version
- * of the database (a snapshot), then streams the changes after it.
+ * What the watches of nodes and clients share: where they begin, and when they emit `ready`.
+ *
+ * `from: "start"` reads all matching documents from one version of the database (a snapshot), then streams
+ * the changes after it.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -8,7 +10,7 @@ import * as Stream from "effect/Stream"
 import { pageMax } from "@distri/store/command/Limits"
 import { CursorExpired, type ReadError, type WatchError } from "../DatabaseError.ts"
 import type { ChangeEvent, Documents, Page, ResumeToken, WatchSpec } from "../Documents.ts"
-import type { WatchPoll } from "../WatchPoll.ts"
+import type { WatchPoll, WatchReply } from "../WatchPoll.ts"
 
 export interface SnapshotPage extends Page {
   /** The id of the log that `version` refers to. A node sets it in snapshot mode, once it knows the id. */
@@ -21,6 +23,34 @@ type Read<E> = (
 
 /** The version of a snapshot, with its log id if known. The changes begin after it. */
 type StartPosition = Exclude<WatchPoll["after"], ResumeToken | undefined>
+
+/** `changesAfter` gets `undefined` for a watch that begins now. */
+export const startWatch = <E>(
+  read: Read<E>,
+  spec: WatchSpec,
+  changesAfter: (after: WatchPoll["after"]) => Stream.Stream<ChangeEvent, WatchError | E>
+): Stream.Stream<ChangeEvent, WatchError | E> => {
+  const { from = "now" } = spec
+  if (from === "start") return fromStart(read, spec, changesAfter)
+  return changesAfter(from === "now" ? undefined : from)
+}
+
+/**
+ * Turns the replies of one run of a watch into its events. `ready` comes first, unless the watch resumes from
+ * a token. With `progress`, it is repeated after a wait in which only the position has advanced (DB32).
+ */
+export const makeToEvents = ({ progress = false }: WatchSpec, after: WatchPoll["after"]) => {
+  /** The consumer's newest token. */
+  let known = typeof after === "string" ? after : undefined
+  return ({ events, start, token }: Omit<WatchReply, "node">, hasWaited: boolean) => {
+    const hasProgressed = progress && hasWaited && events.length === 0 && token !== known
+    const ready = known === undefined ? start : hasProgressed ? token : undefined
+    known = events.at(-1)?.token ?? ready ?? known
+    const emitted: ReadonlyArray<ChangeEvent> =
+      ready === undefined ? events : [{ kind: "ready", token: ready }, ...events]
+    return emitted
+  }
+}
 
 /**
  * Emits the current documents, then the changes after their version.

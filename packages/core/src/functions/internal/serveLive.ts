@@ -1,9 +1,9 @@
 /** Serves the streams of live queries: takes their requests, and ends them if this node falls behind. */
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
+import * as Freshness from "../../database/internal/freshness.ts"
 import { memoryBudgets } from "../../memoryBudgets.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import { Load } from "../../rpc/Load.ts"
@@ -26,8 +26,8 @@ interface Shared {
   readonly limits: LiveLimits
   readonly admit: AdmitLive.Admit
   readonly runs: LiveRuns.LiveRuns
-  /** Completing one ends its stream, with that reason. */
-  readonly streams: Set<Deferred.Deferred<string>>
+  readonly failWhenBehind: Freshness.FailWhenBehind
+  streams: number
   subscriptions: number
   /** What is left of the budget for the payloads and users of the subscriptions. */
   freeBytes: number
@@ -47,40 +47,25 @@ export const serveLive = Effect.fnUntraced(function* (
     limits,
     admit: yield* AdmitLive.make(queries, node, outcomeOf),
     runs: yield* LiveRuns.make(host, outcomeOf, instruments),
-    streams: new Set(),
+    failWhenBehind: yield* Freshness.make(host.stateFor, "its live queries move to another node"),
+    streams: 0,
     subscriptions: 0,
     freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
   }
-  instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams.size)
+  instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams)
   instruments.gauge("distri.live.subscriptions", "Live queries.", () => shared.subscriptions)
-  yield* Effect.forkScoped(endStreamsWhenBehind(shared))
   return LiveService.toLayer((requests) => Stream.unwrap(serveStream(shared, requests)))
 })
 
-/** A node that is cut off sees no changes, which its subscribers could not tell from a quiet database (FN10). */
-const endStreamsWhenBehind = ({ host, streams }: Shared) =>
-  Effect.suspend(() =>
-    streams.size === 0
-      ? Effect.void
-      : host
-          .stateFor({ consistency: "bounded", maxLag: "2 seconds", timeout: "3 seconds" })
-          .pipe(
-            Effect.catch(({ message }) =>
-              Effect.forEach([...streams], (end) => Deferred.succeed(end, message))
-            )
-          )
-  ).pipe(Effect.delay("1 second"), Effect.forever({ disableYield: true }))
-
 const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
-  const { host, limits, runs, streams } = shared
+  const { failWhenBehind, host, limits, runs } = shared
   const outbox = new LiveOutbox()
   const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(shared, outbox)
-  const end = Deferred.makeUnsafe<string>()
   yield* Effect.acquireRelease(
-    Effect.sync(() => streams.add(end)),
+    Effect.sync(() => (shared.streams += 1)),
     () =>
       Effect.sync(() => {
-        streams.delete(end)
+        shared.streams -= 1
         unsubscribeAll()
       })
   )
@@ -99,7 +84,7 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
     outbox.frames,
     Effect.raceFirst(
       Stream.runForEach(requests, onRequest),
-      Effect.flatMap(Deferred.await(end), redirect)
+      failWhenBehind(/* graceMs */ 0).pipe(Effect.catch(({ message }) => redirect(message)))
     )
   )
 })
