@@ -28,6 +28,8 @@ export const memoryBudgets = (heapBytes = Infinity) => {
     results: heapDividedBy(16, { capMiB: 64 }),
     /** Request bodies that one database service processes at once. Decoding can expand them 50-fold. */
     decoding: heapDividedBy(256),
+    /** The decoded payloads of the running requests, together (`rpc/codec/DecodeBudget.ts`). */
+    decoded: heapDividedBy(6),
     /**
      * The default size of the retained Raft log, and of one segment file. The log gets a larger fraction of
      * a small heap, so that a follower can catch up after a short pause without a snapshot.

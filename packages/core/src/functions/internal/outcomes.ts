@@ -157,7 +157,7 @@ export const replay = (
         `an earlier call of ${name} with this idempotency key ended with a defect, and wrote nothing; call it with a new key`
       )
     )
-  const value = jsonText(kind === "success" ? successSchema : errorSchema).decode(json)
+  const value = jsonText(kind === "success" ? successSchema : errorSchema).decodeStored(json)
   if (Result.isSuccess(value))
     return kind === "success" ? Effect.succeed(value.success) : Effect.fail(value.success)
   // Not a defect, which would tell the caller that nothing was written. Another node may have that schema.

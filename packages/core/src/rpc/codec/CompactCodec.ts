@@ -11,10 +11,13 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
+import { measurerOf } from "./binaryScan.ts"
 import { Reader, Writer } from "./compactBytes.ts"
 import * as CompactLayout from "./compactLayout.ts"
+import { hold, smallBytesMax, withLease } from "./DecodeBudget.ts"
 import type { Layout } from "./layouts.ts"
 import { interpreted, type StructLayoutFactory, structLayout } from "./structLayout.ts"
+import * as ValueLimits from "./ValueLimits.ts"
 
 /**
  * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
@@ -28,8 +31,8 @@ export interface Codec<E = Schema.SchemaError> {
   /** The result may be a view of a larger buffer. Copy it to keep it for long. */
   readonly encode: (value: unknown) => Effect.Effect<Uint8Array, Schema.SchemaError>
   /**
-   * Safe for untrusted bytes: returns a valid value or fails. Only `ZeroCopyBytes` in the value may share
-   * memory with `bytes`.
+   * Safe for untrusted bytes: returns a valid value within `ValueLimits.ts` and `DecodeBudget.ts`, or fails.
+   * Only `ZeroCopyBytes` in the value may share memory with `bytes`.
    */
   readonly decode: (bytes: Uint8Array) => Effect.Effect<unknown, E>
 }
@@ -53,8 +56,30 @@ const { toCodecDirect } = SchemaBinary as unknown as {
  */
 export const schemaBinary = (schema: Schema.Top): Codec => {
   const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as UntypedCodec<Uint8Array>
-  return { encode: Schema.encodeEffect(codec), decode: Schema.decodeEffect(codec) }
+  const decode = Schema.decodeEffect(codec)
+  const measure = measurerOf(schema.ast)
+  return withValueChecks(schema, {
+    encode: Schema.encodeEffect(codec),
+    decode: (bytes) => {
+      const measured = measure(bytes, smallBytesMax)
+      if (typeof measured === "number" && measured <= smallBytesMax) return decode(bytes)
+      const held = hold((sizeMax) => measure(bytes, sizeMax))
+      return Effect.flatMap(Effect.mapError(held, excessError), () => decode(bytes))
+    }
+  })
 }
+
+export const excessError = (message: ValueLimits.Excess): Schema.SchemaError =>
+  new Schema.SchemaError(new SchemaIssue.InvalidValue({ message }))
+
+/** Adds the checks of `ValueLimits.ts` that `schema` can fail. */
+export const withValueChecks = <E>(
+  { ast }: Schema.Top,
+  { decode, encode }: Codec<E>
+): Codec<E | Schema.SchemaError> => ({
+  encode: ValueLimits.checkingInput(ast, encode, excessError),
+  decode: ValueLimits.checkingOutput<Uint8Array, E | Schema.SchemaError>(ast, decode, excessError)
+})
 
 /**
  * The compact codec, or `undefined` if the schema has an unsupported part.
@@ -100,8 +125,8 @@ export const compactWith = (
     )
   }
   return {
-    encode: (value) => (codec ??= build()).encode(value),
-    decode: (bytes) => (codec ??= build()).decode(bytes)
+    encode: (value) => (codec ??= withValueChecks(schema, build())).encode(value),
+    decode: (bytes) => (codec ??= withValueChecks(schema, build())).decode(bytes)
   }
 }
 
@@ -117,7 +142,7 @@ const onePassCodec = (
   const fallback = twoPassCodec(schema, fallbackLayout)
   return {
     encode: (value) => write(checkingLayout, value) ?? fallback.encode(value),
-    decode: (bytes) => read(checkingLayout, bytes) ?? fallback.decode(bytes)
+    decode: decoderOf(schema, checkingLayout, (result, bytes) => result ?? fallback.decode(bytes))
   }
 }
 
@@ -125,14 +150,37 @@ const onePassCodec = (
 const twoPassCodec = (schema: Schema.Top, layout: Layout): Codec => {
   const toEncoded = Schema.encodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
   const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
+  const { hasBigNumbers } = ValueLimits.profileOf(schema.ast)
   const writeEncoded = (encoded: unknown) =>
     write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or mutated meanwhile"))
   return {
     encode: (value) => Effect.flatMapEager(toEncoded(value), writeEncoded),
-    decode: (bytes) => {
-      const encoded = read(layout, bytes)
-      return encoded === undefined ? Exit.fail(malformedError(bytes)) : fromEncoded(encoded.value)
-    }
+    decode: decoderOf(schema, layout, (encoded, bytes) => {
+      if (encoded === undefined) return Exit.fail(malformedError(bytes))
+      const excess = hasBigNumbers ? ValueLimits.excessOfEncoded(encoded.value) : undefined
+      return excess === undefined ? fromEncoded(encoded.value) : Exit.fail(excessError(excess))
+    })
+  }
+}
+
+/** Reads within the budget, and passes the result of `read` to `next`. */
+const decoderOf = (
+  { ast }: Schema.Top,
+  layout: Layout,
+  next: (result: ReturnType<typeof read>, bytes: Uint8Array) => ReturnType<Codec["decode"]>
+): Codec["decode"] => {
+  const { itemBytes } = ValueLimits.profileOf(ast)
+  return (bytes) => {
+    const first = new Reader(bytes, itemBytes, smallBytesMax)
+    const firstResult = read(layout, first)
+    if (first.size <= smallBytesMax) return next(firstResult, bytes)
+    return withLease((lease) => {
+      // The first reader has stopped early, unless only its texts were long.
+      const reader = firstResult ? first : new Reader(bytes, itemBytes, lease.availableBytes)
+      const result = firstResult ?? read(layout, reader)
+      const excess = lease.hold(Math.max(first.size, reader.size))
+      return excess === undefined ? next(result, bytes) : Exit.fail(excessError(excess))
+    })
   }
 }
 
@@ -155,8 +203,7 @@ const write = (layout: Layout, value: unknown): Exit.Success<Uint8Array> | undef
 }
 
 /** Returns `undefined` if the bytes do not match the layout. */
-const read = (layout: Layout, bytes: Uint8Array): Exit.Success<unknown> | undefined => {
-  const reader = new Reader(bytes)
+const read = (layout: Layout, reader: Reader): Exit.Success<unknown> | undefined => {
   try {
     const value = layout.read(reader)
     reader.end()

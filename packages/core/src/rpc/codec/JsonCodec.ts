@@ -5,9 +5,12 @@
  * without its types. The default codec (`fromSchemas`) ignores the parameters.
  */
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import * as Schema from "effect/Schema"
+import { hold } from "./DecodeBudget.ts"
 import { withIsoDates } from "./isoDates.ts"
 import { largeNumbers, roundingIssue, type Steps, syntaxIssue } from "./jsonDiagnostics.ts"
+import * as ValueLimits from "./ValueLimits.ts"
 
 /**
  * The payload is invalid for the service, and the handler did not run. `issue` has the path and the cause.
@@ -69,11 +72,12 @@ const makeEncoder = (schema: Schema.Top): AnyBytesCodec["encode"] => {
   const encode = Schema.encodeEffect(
     Schema.fromJsonString(Schema.toCodecJson(schema)) as unknown as Schema.Codec<unknown, string>
   )
-  return (success) =>
+  const toBytes = (success: unknown) =>
     Effect.mapBoth(encode(success), {
       onSuccess: (text) => new TextEncoder().encode(text),
       onFailure: (error) => error.message
     })
+  return ValueLimits.checkingInput(schema.ast, toBytes, identity)
 }
 
 // Without `fatal`, invalid UTF-8 would be replaced silently.
@@ -99,10 +103,21 @@ const runSteps = <A>(steps: Steps<A>): Effect.Effect<A> => {
     : Effect.flatMap(Effect.yieldNow, () => runSteps(steps))
 }
 
-const parseAllowingRounding = (text: string): Effect.Effect<unknown, string> =>
-  Effect.try(() => JSON.parse(text)).pipe(
+/** Up to this length, parsing is cheap whatever the text holds. It comes first, for its more precise errors. */
+const parseFirstLengthMax = 64 * 1024
+
+const parseAllowingRounding = (
+  text: string,
+  profile = ValueLimits.plainJson
+): Effect.Effect<unknown, string> => {
+  const check = hold(() => ValueLimits.measureJson(text, profile))
+  const parse = Effect.try(() => JSON.parse(text)).pipe(
     Effect.catch(() => Effect.flip(runSteps(syntaxIssue(text))))
   )
+  return text.length <= parseFirstLengthMax
+    ? Effect.tap(parse, check)
+    : Effect.andThen(check, parse)
+}
 
 const findRoundingIssue = (text: string, json: unknown) =>
   runSteps(roundingIssue(text, largeNumbers(json)))
@@ -113,7 +128,7 @@ const rejectIfRounded = (text: string, json: unknown): Effect.Effect<unknown, st
     issue === undefined ? Effect.succeed(json) : Effect.fail(issue)
   )
 
-/** Parses JSON. Fails on a syntax error, or on an integer that a JavaScript number would round. */
+/** Parses JSON. Fails on a syntax error, past a limit, or on an integer that a JavaScript number would round. */
 export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parseAllowingRounding(text), (json) => rejectIfRounded(text, json))
 
@@ -125,9 +140,12 @@ const makeJsonDecoder = (schema: Schema.Top) => {
   >
   const decode = Schema.decodeEffect(codec)
   const encode = Schema.encodeEffect(codec)
-  return Effect.fnUntraced(function* (data: Uint8Array) {
+  const decodeData = Effect.fnUntraced(function* (data: Uint8Array) {
+    const profile = ValueLimits.profileOf(schema.ast)
     const text = yield* decodeUtf8(data)
-    const json = yield* parseAllowingRounding(text)
+    const json = yield* parseAllowingRounding(text, profile)
+    const excess = profile.hasBigNumbers ? ValueLimits.excessOfEncoded(json) : undefined
+    if (excess !== undefined) return yield* Effect.fail(excess)
     const rounding = yield* findRoundingIssue(text, json)
     const payload = yield* Effect.mapError(decode(json), ({ message }) =>
       rounding === undefined ? message : `${message}\n${rounding}`
@@ -137,4 +155,5 @@ const makeJsonDecoder = (schema: Schema.Top) => {
       yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
     return payload
   })
+  return ValueLimits.checkingOutput(schema.ast, decodeData, identity)
 }

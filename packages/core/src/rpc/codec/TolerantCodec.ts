@@ -13,9 +13,10 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { declarationName } from "./Shape.ts"
-import { type Codec, schemaBinary } from "./CompactCodec.ts"
+import { type Codec, excessError, schemaBinary, withValueChecks } from "./CompactCodec.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
+import { excessOfEncoded, profileOf } from "./ValueLimits.ts"
 
 /** Every value that the encoding can represent. The `SchemaBinary` of this schema is a wire format. */
 const Value: Schema.Codec<unknown> = Schema.Union([
@@ -42,13 +43,19 @@ export const tolerant = (
   const valueCodec = schemaBinary(Value)
   const valueSchema = toValueSchema(schema.ast)
   const [toValue, fromValue] = [Schema.encodeEffect(valueSchema), Schema.decodeEffect(valueSchema)]
-  return {
+  const { parsesNumbers } = profileOf(schema.ast)
+  return withValueChecks(schema, {
     encode: (value) => Effect.flatMap(toValue(value), valueCodec.encode),
     decode: (bytes) =>
-      Effect.flatMap(valueCodec.decode(bytes), (value) =>
-        Effect.mapError(fromValue(value), (error) => mismatchOf(part, error, value))
+      Effect.flatMap(
+        valueCodec.decode(bytes),
+        (value): Effect.Effect<unknown, Schema.SchemaError | ValueMismatch> => {
+          const excess = parsesNumbers ? excessOfEncoded(value) : undefined
+          if (excess !== undefined) return Effect.fail(excessError(excess))
+          return Effect.mapError(fromValue(value), (error) => mismatchOf(part, error, value))
+        }
       )
-  }
+  })
 }
 
 const schemaOf = (ast: SchemaAST.AST) => Schema.make<Schema.Codec<unknown>>(ast)

@@ -17,6 +17,7 @@
  * reads blocks from the end of the message: they are stored in reverse order, and each is followed by its
  * byte length, encoded as above but always unsigned, and with the tag last.
  */
+import { byteArrayBytes, containerBytes, memberBytes } from "./ValueLimits.ts"
 
 const uint16Tag = 253
 const int32Tag = 254
@@ -238,10 +239,29 @@ export class Reader {
   #end: number
   #block = ""
   #blockPosition = 0
+  readonly #itemBytes: number
+  readonly #sizeMax: number
+  /** The estimated heap of what was read. Once it exceeds `sizeMax`, the next object or array fails. */
+  size = 0
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, itemBytes = memberBytes, sizeMax = Infinity) {
     this.#bytes = bytes
     this.#end = bytes.length
+    this.#itemBytes = itemBytes
+    this.#sizeMax = sizeMax
+  }
+
+  /** Counts an object or array, before it is created. */
+  container(members: number, items: number): void {
+    this.size += containerBytes + members * memberBytes + items * this.#itemBytes
+    if (this.size > this.#sizeMax) fail()
+  }
+
+  /** Whether an optional property follows. */
+  isPresent(): boolean {
+    if (!this.boolean()) return false
+    this.size += memberBytes
+    return true
   }
 
   byte(): number {
@@ -285,6 +305,7 @@ export class Reader {
     const to = from + length
     if (length >>> 0 !== length || to > this.#block.length) fail()
     this.#blockPosition = to
+    this.size += memberBytes + length
     return this.#block.slice(from, to)
   }
 
@@ -292,6 +313,8 @@ export class Reader {
   binaryView(): Uint8Array {
     const length = this.count()
     const from = this.#advance(length)
+    this.size += byteArrayBytes - containerBytes
+    this.container(0, 0)
     return this.#bytes.subarray(from, from + length)
   }
 

@@ -14,8 +14,13 @@ export function* syntaxIssue(text: string): Steps<string> {
   if (text.trim() === "") return "the data is empty, and has to be JSON"
   // The defaults apply only if the scan finds no error.
   const { position, expected = "JSON" } = (yield* scan(text, () => false)) ?? { position: 0 }
-  const lines = text.slice(0, position).split(/\r\n?|\n/)
-  const location = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`
+  let [line, lineStart] = [1, 0]
+  for (let at = 0; at < position; at++) {
+    if (text[at] !== "\n" && (text[at] !== "\r" || text[at + 1] === "\n")) continue
+    line++
+    lineStart = at + 1
+  }
+  const location = `line ${line}, column ${position - lineStart + 1}`
   return `the data is not JSON: at ${location}, expected ${expected}, found ${excerpt(text, position)}`
 }
 

@@ -13,6 +13,7 @@ import type * as SchemaAST from "effect/SchemaAST"
 import { compact } from "./CompactCodec.ts"
 import { isSuccessExit } from "./bodies.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
+import { excessOf } from "./ValueLimits.ts"
 
 /** Fails with the path of the data that would be lost, and suggests what to send instead. */
 export type LossCheck = (value: unknown) => Effect.Effect<unknown, Schema.SchemaError>
@@ -29,6 +30,8 @@ export const lossCheckOf = (schema: Schema.Top): LossCheck => {
     Schema.make<Schema.Codec<unknown>>(withLossChecks(encodedSchema.ast))
   )
   return (value) => {
+    // Encoding the value for sending reports an excess. This check would overflow the stack on a deep one.
+    if (excessOf(value) !== undefined) return Exit.void
     const encodeResult = encode(value)
     // Fast path: the encoding has succeeded synchronously.
     if (isSuccessExit(encodeResult)) return check(encodeResult.value)
@@ -52,35 +55,44 @@ const withLossChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
     ? Schema.make<typeof Schema.Unknown>(ast as never).check(survivesJson).ast
     : mapChildren(ast, withLossChecks)
 
-type Path = ReadonlyArray<string | number>
+interface Loss {
+  readonly path: Array<string | number>
+  readonly issue: string
+}
 
-const survivesJson = Schema.makeFilter((value: unknown) => findLoss(value, [], []))
+const survivesJson = Schema.makeFilter((value: unknown) => findLoss(value, new Set()))
 
 /**
  * `ancestors` are the objects that contain `value`. Cycles are skipped here, because encoding the value for
  * sending fails on them.
  */
-const findLoss = (
-  value: unknown,
-  path: Path,
-  ancestors: ReadonlyArray<unknown>
-): { readonly path: Path; readonly issue: string } | undefined => {
-  if (ancestors.includes(value)) return undefined
-  const ancestorsOfMembers = [...ancestors, value]
+const findLoss = (value: unknown, ancestors: Set<unknown>): Loss | undefined => {
+  if (ancestors.has(value)) return undefined
   if (isDate(value) && Number.isNaN(value.getTime()))
-    return { path, issue: "JSON would lose a date that is not valid; send null" }
-  if (Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function")
-    return findLoss(value.toJSON(), path, ancestorsOfMembers)
-  const description = describeLoss(value)
-  if (description !== undefined) return { path, issue: `JSON would lose ${description}` }
-  if (typeof value !== "object" || value === null) return undefined
-  // In an array, `undefined` or a hole is a loss: JSON makes it `null`. In an object, it counts as absent.
-  const members = Array.isArray(value)
-    ? Array.from(value).entries()
-    : Object.entries(value).filter(([, member]) => member !== undefined)
-  for (const [key, member] of members) {
-    const loss = findLoss(member, [...path, key], ancestorsOfMembers)
-    if (loss !== undefined) return loss
+    return { path: [], issue: "JSON would lose a date that is not valid; send null" }
+  const toJson = Predicate.hasProperty(value, "toJSON") ? value.toJSON : undefined
+  if (typeof toJson !== "function") {
+    const description = describeLoss(value)
+    if (description !== undefined) return { path: [], issue: `JSON would lose ${description}` }
+    if (typeof value !== "object" || value === null) return undefined
+  }
+  ancestors.add(value)
+  const loss =
+    typeof toJson === "function"
+      ? findLoss(toJson.call(value), ancestors)
+      : findLossInMembers(value as Record<string | number, unknown>, ancestors)
+  ancestors.delete(value)
+  return loss
+}
+
+const findLossInMembers = (value: Record<string | number, unknown>, ancestors: Set<unknown>) => {
+  const isArray = Array.isArray(value)
+  for (const key of isArray ? value.keys() : Object.keys(value)) {
+    // In an array, `undefined` or a hole is a loss: JSON makes it `null`. In an object, it counts as absent.
+    const loss = isArray || value[key] !== undefined ? findLoss(value[key], ancestors) : undefined
+    if (loss === undefined) continue
+    loss.path.unshift(key)
+    return loss
   }
   return undefined
 }

@@ -60,7 +60,10 @@ export const tuple = (elements: ReadonlyArray<Layout>): Layout => ({
     if (!Array.isArray(value) || value.length !== elements.length) return fail()
     for (let i = 0; i < elements.length; i++) elements[i]!.write(writer, value[i])
   },
-  read: (reader) => elements.map(({ read }) => read(reader)),
+  read: (reader) => {
+    reader.container(elements.length, 0)
+    return elements.map(({ read }) => read(reader))
+  },
   isEmpty: elements.every(({ isEmpty }) => isEmpty)
 })
 
@@ -78,6 +81,7 @@ export const array = (elements: ReadonlyArray<Layout>, item: Layout): Layout => 
     read: (reader) => {
       const values = elements.length > 0 ? (leading.read(reader) as Array<unknown>) : []
       const count = reader.count()
+      reader.container(0, count)
       for (let i = 0; i < count; i++) values.push(read(reader))
       return values
     },
@@ -112,6 +116,8 @@ export const record = ({ read, write }: Layout): Layout => ({
   read: (reader) => {
     const values: Record<string, unknown> = {}
     const count = reader.count()
+    // An entry of a hash table takes as much as three members.
+    reader.container(3 * count, 0)
     for (let i = 0; i < count; i++) {
       const key = reader.text()
       const value = read(reader)

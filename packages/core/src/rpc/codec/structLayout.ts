@@ -31,6 +31,9 @@ const requireObject = (value: unknown): void => {
 const takesNoBytes = (properties: ReadonlyArray<Property>): boolean =>
   properties.every(({ isOptional, layout }) => !isOptional && layout.isEmpty)
 
+const requiredCount = (properties: ReadonlyArray<Property>): number =>
+  properties.reduce((count, { isOptional }) => (isOptional ? count : count + 1), 0)
+
 export const interpreted: StructLayoutFactory = (properties) => ({
   write: (writer, value) => {
     requireObject(value)
@@ -44,16 +47,17 @@ export const interpreted: StructLayoutFactory = (properties) => ({
     }
   },
   read: (reader) => {
+    reader.container(requiredCount(properties), 0)
     const value: Values = {}
     for (const { isOptional, layout, name } of properties) {
-      if (!isOptional || reader.boolean()) value[name] = layout.read(reader)
+      if (!isOptional || reader.isPresent()) value[name] = layout.read(reader)
     }
     return value
   },
   isEmpty: takesNoBytes(properties)
 })
 
-/** Safe from injection: only indexes and JSON-quoted property names are inserted into the source. */
+/** Safe from injection: only numbers and JSON-quoted property names are inserted into the source. */
 export const generated: StructLayoutFactory = (properties) => {
   const writeSources = properties.map(({ canBeUndefined, isOptional, name }, i) => {
     const key = JSON.stringify(name)
@@ -69,7 +73,7 @@ export const generated: StructLayoutFactory = (properties) => {
   const readSources = properties.map(({ isOptional, name }, i) => {
     const read = `reads[${i}](reader)`
     if (i < leadingRequiredCount) return `${JSON.stringify(name)}: ${read}`
-    return `${isOptional ? "if (reader.boolean()) " : ""}value[${JSON.stringify(name)}] = ${read}`
+    return `${isOptional ? "if (reader.isPresent()) " : ""}value[${JSON.stringify(name)}] = ${read}`
   })
   return {
     write: compile<Layout["write"]>(
@@ -78,6 +82,7 @@ export const generated: StructLayoutFactory = (properties) => {
     ),
     read: compile<Layout["read"]>(
       `(reader) => {
+        reader.container(${requiredCount(properties)}, 0)
         const value = { ${readSources.slice(0, leadingRequiredCount).join(", ")} }
         ${readSources.slice(leadingRequiredCount).join("; ")}
         return value

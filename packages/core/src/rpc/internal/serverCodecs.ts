@@ -2,9 +2,11 @@
  * The server's codecs: decode request bodies and encode replies. There is one `BodyCodec` for each encoding
  * that a caller can choose (`Target.mode`).
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as Scope from "effect/Scope"
 import { type Decoder, type Encoder, unbatched } from "../Duplex.ts"
 import {
   codecsByMode,
@@ -14,8 +16,10 @@ import {
 } from "../codec/bodies.ts"
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
+import { Lease } from "../codec/DecodeBudget.ts"
 import * as Parts from "../codec/Parts.ts"
-import type { RpcError } from "../RpcError.ts"
+import { CurrentRequest, type Request } from "../RequestContext.ts"
+import { Overloaded, type RpcError } from "../RpcError.ts"
 import * as Service from "../Service.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 
@@ -51,11 +55,72 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
     )
   // These two are built eagerly, so that a schema that cannot be serialized fails at startup.
   const codecs: Partial<Record<Target["mode"], BodyCodec>> = {
-    typed: schemaCodec(service, "typed"),
-    bytes: bytesCodec(service)
+    typed: withinBudget(service, schemaCodec(service, "typed")),
+    bytes: withinBudget(service, bytesCodec(service))
   }
-  return (mode) => (codecs[mode] ??= schemaCodec(service, mode as BodyEncoding))
+  return (mode) =>
+    (codecs[mode] ??= withinBudget(service, schemaCodec(service, mode as BodyEncoding)))
 }
+
+/**
+ * Counts the decoded payload, and the current batch of an input stream, towards the server's budget until the
+ * request ends. Services with the option `always` are never shed, and their bodies are small.
+ */
+const withinBudget = (service: Service.Any, codec: BodyCodec): BodyCodec => {
+  if (Service.optionsOf(service).always) return codec
+  const { decode, input } = codec
+  return {
+    ...codec,
+    decode: (body, params) => {
+      const decoded = decode(body, params)
+      if (isSuccessExit(decoded)) return decoded
+      return Effect.flatMap(openLease, (lease) =>
+        Effect.mapError(lease.provide(decoded), (error) => (lease.isOverloaded ? noMemory : error))
+      )
+    },
+    input: input && {
+      // A stream has started and cannot be sent again, so it waits for room. Flow control holds back its sender.
+      decode: (batch) =>
+        Effect.flatMap(leaseOfInput, (lease) => {
+          lease.release()
+          const attempt: ReturnType<typeof input.decode> = Effect.catchIf(
+            Effect.suspend(() => lease.provide(input.decode(batch))),
+            () => lease.isOverloaded,
+            () => Effect.delay(attempt, retryAfterMs)
+          )
+          return attempt
+        })
+    }
+  }
+}
+
+const retryAfterMs = 100
+const noMemory = new WrappedRpcError(new Overloaded({ reason: "memory", retryAfterMs }))
+
+/** A lease that ends with the scope of the request. */
+const openLease = Effect.withFiber(({ context }) => {
+  const lease = Lease.in(context)
+  const scope = Context.getOrUndefined(context, Scope.Scope)
+  if (scope === undefined) return Effect.succeed(Lease.in(Context.empty()))
+  return Effect.as(
+    Scope.addFinalizer(
+      scope,
+      Effect.sync(() => lease.release())
+    ),
+    lease
+  )
+})
+
+const inputLeases = new WeakMap<Request, Lease>()
+
+/** A handler that reads its stream outside the context of its request gets no limit on size. */
+const leaseOfInput = Effect.withFiber(({ context }) => {
+  const request = Context.getOrUndefined(context, CurrentRequest)
+  if (request === undefined) return Effect.succeed(Lease.in(Context.empty()))
+  const lease = inputLeases.get(request)
+  if (lease !== undefined) return Effect.succeed(lease)
+  return Effect.tap(openLease, (opened) => Effect.sync(() => inputLeases.set(request, opened)))
+})
 
 /** Whether a stream schema remains after `Parts.of` has taken out the supported ones. */
 const hasMisplacedStream = (service: Service.Any): boolean => {
@@ -111,7 +176,7 @@ const bytesCodec = (service: Service.Any): BodyCodec => {
   )
   const codecOf = ({ decode, encode }: JsonCodec.AnyBytesCodec) => ({
     decode: (body: Uint8Array, params: ReadonlyArray<string> = []) =>
-      Effect.mapError(decode(body, params), (issue) => invalidPayload(service, issue)),
+      Effect.mapErrorEager(decode(body, params), (issue) => invalidPayload(service, issue)),
     encode: (value: unknown) => Effect.mapError(encode(value), (issue) => new Error(issue))
   })
   const serviceCodec = codecOf(Service.optionsOf(service).bytes)

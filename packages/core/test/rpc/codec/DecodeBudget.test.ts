@@ -1,0 +1,76 @@
+import { assert } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { Client } from "../../../src/client/Client.ts"
+import { CloudNode } from "../../../src/cloud/CloudNode.ts"
+import { OwnBudget } from "../../../src/rpc/codec/DecodeBudget.ts"
+import { Load } from "../../../src/rpc/Load.ts"
+import * as Service from "../../../src/rpc/Service.ts"
+import * as MemoryTransport from "../../../src/transport/MemoryTransport.ts"
+import { SeededRandom } from "../../seededRandom.ts"
+import { simulated } from "../../simulated.ts"
+
+const Rows = Schema.Array(Schema.Struct({ n: Schema.optionalKey(Schema.Int) }))
+const DatedRows = Schema.Array(Schema.Struct({ at: Schema.optionalKey(Schema.Date) }))
+class Compact extends Service.make("Compact", { payload: Rows }) {}
+class Binary extends Service.make("Binary", { payload: DatedRows }) {}
+class Upload extends Service.make("Upload", { payload: Service.input(Rows) }) {}
+const Services = RpcGroup.make(Compact, Binary, Upload)
+
+/** The budget is 1 MiB, and a row takes about 80 bytes of it. */
+const rows = (count: number) => Array.from({ length: count }, () => ({}))
+
+const start = Effect.gen(function* () {
+  const budget = { bytesMax: 2 ** 20, heldBytes: 0 }
+  const state = { started: 0, gate: Latch.makeUnsafe(false) }
+  const hold = () => Effect.suspend(() => (state.started++, state.gate.await))
+  const platform = yield* Layer.build(
+    Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SeededRandom)
+  )
+  const node = yield* CloudNode.layer(Services, { listen: "127.0.0.1:0" }).pipe(
+    Layer.provide(
+      Services.toLayer({ Compact: hold, Binary: hold, Upload: Stream.runForEach(hold) })
+    ),
+    Layer.provide([Layer.succeed(OwnBudget, budget), Layer.succeedContext(platform)]),
+    Layer.build
+  )
+  const seeds = [Context.get(node, CloudNode).address]
+  const client = yield* Effect.provide(Layer.build(Client.layer({ seeds })), platform)
+  return { budget, state, client: Context.get(client, Client) }
+})
+
+type Send = (client: Client["Service"], count: number) => Effect.Effect<unknown, unknown>
+
+simulated.each<[string, Send]>([
+  ["compact", (client, count) => client.call(Compact, rows(count))],
+  ["binary", (client, count) => client.call(Binary, rows(count))],
+  [
+    "by name",
+    (client, count) =>
+      client.sendData(new TextEncoder().encode(JSON.stringify(rows(count))), "Compact")
+  ],
+  ["stream", (client, count) => client.call(Upload, Stream.make(rows(count)))]
+])("[LM28] a node decodes only as much as its budget holds: %s", ([, send]) =>
+  Effect.gen(function* () {
+    const { budget, client, state } = yield* start
+    assert.include(String(yield* Effect.flip(send(client, 20_000))), "more than 1 MiB of memory")
+    const large = yield* Effect.forkChild(
+      Effect.all([send(client, 8000), send(client, 8000)], { concurrency: 2 })
+    )
+    yield* Effect.sleep("500 millis")
+    assert.strictEqual(state.started, 1)
+    const small = yield* Effect.forkChild(send(client, 10))
+    yield* Effect.sleep("200 millis")
+    assert.strictEqual(state.started, 2)
+    yield* state.gate.open
+    yield* Fiber.joinAll([large, small])
+    assert.strictEqual(state.started, 3)
+    assert.strictEqual(budget.heldBytes, 0)
+  })
+)
