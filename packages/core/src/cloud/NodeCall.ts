@@ -35,7 +35,11 @@ export const callNode =
         Effect.mapError(({ started }) => new CallFailed({ started }))
       )
       const { refusal } = reply.head
-      if (refusal !== undefined) return yield* new CallFailed({ started: mayHaveStarted(refusal) })
+      if (refusal !== undefined)
+        return yield* new CallFailed({
+          started: mayHaveStarted(refusal),
+          isNotOffered: refusal._tag === "ServiceNotFound"
+        })
       // A reply that does not fit the schema comes from a handler that has run.
       return yield* Effect.catchIf(
         codecs.decode(reply),
@@ -79,6 +83,7 @@ export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPoo
           .get(node as NodeId)
           ?.trySendRaft(frame) === true,
       isConnected: (node) => pool.connected().has(node as NodeId),
+      disconnect: (node) => pool.keepOnly?.((other) => other !== node) ?? Effect.void,
       resetBackoff: (node) => pool.resetBackoff(node)
     })
   )

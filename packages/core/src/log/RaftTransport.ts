@@ -12,13 +12,15 @@ import type * as Service from "../rpc/Service.ts"
 /**
  * No reply arrived. `started` is false only if the request certainly did not reach a handler. `refused` is
  * true if nothing listens at the node's address (connection refused), and otherwise false or absent.
+ * `isNotOffered` is true if the node lacks the service.
  *
  * @category errors
  * @since 0.1.0
  */
 export class CallFailed extends Schema.TaggedError<CallFailed>()("CallFailed", {
   started: Schema.Boolean,
-  refused: Schema.optionalKey(Schema.Boolean)
+  refused: Schema.optionalKey(Schema.Boolean),
+  isNotOffered: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
     return `the other node did not answer (${this.started ? "the request may have started" : "the request did not start"})`
@@ -66,6 +68,8 @@ export class RaftTransport extends Context.Service<
     readonly trySend?: (node: string, frame: Uint8Array) => boolean
     /** Whether a connection to the node is open. Absent if the transport cannot tell. */
     readonly isConnected?: (node: string) => boolean
+    /** Stops using the connection to the node, so that the next call or frame dials a new one. */
+    readonly disconnect?: (node: string) => Effect.Effect<void>
     /** Lets the transport redial the node at once. Called when a request has shown that the node is up. */
     readonly resetBackoff: (node: string) => void
   }

@@ -58,7 +58,9 @@ export const make = Effect.fnUntraced(function* (
   buildRequest: () => JoinRequest,
   nowMs: () => number
 ) {
-  const pollAddresses = yield* makePoller(transport, buildRequest, nowMs)
+  let members: LocalState["members"] = []
+  const isMember = () => members.includes(buildRequest().id)
+  const pollAddresses = yield* makePoller(transport, buildRequest, nowMs, isMember)
   let lastReplies: PollResult["replies"] = []
   let logId: string | undefined
   /** When this node last heard from a leader, changed its log, or started. */
@@ -90,6 +92,7 @@ export const make = Effect.fnUntraced(function* (
   const poll = Effect.fnUntraced(function* (local: LocalState) {
     if (local.log !== logId) resetWait()
     logId = local.log
+    members = local.members
     const nodeByAddress = new Map(
       (yield* transport.addresses).map((address) => [
         address,
@@ -115,13 +118,30 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /**
+ * Returns what a member does if the request that it sends to `address` now gets no reply: it dials anew. A
+ * member polls while it has no leader, so an election waits for that node. TCP doubles its pause after each
+ * lost retransmission, so the old connection may stay silent for as long again as the network was down.
+ */
+const prepareRedial = (transport: RaftTransport["Service"], address: string) => {
+  const node = nodeAt(transport, address)
+  if (node === undefined) return Effect.void
+  // A connection that opens only during the request has not had its time.
+  const wasConnected = transport.isConnected?.(node) === true
+  return Effect.suspend(() => {
+    transport.resetBackoff(node)
+    return (wasConnected ? transport.disconnect?.(node) : undefined) ?? Effect.void
+  })
+}
+
+/**
  * Returns a function that polls the given addresses and returns their recent replies. Each address has at
  * most one request in flight, and a slow node does not delay the others.
  */
 const makePoller = Effect.fnUntraced(function* (
   transport: RaftTransport["Service"],
   buildRequest: () => JoinRequest,
-  nowMs: () => number
+  nowMs: () => number,
+  isMember: () => boolean
 ) {
   const scope = yield* Effect.scope
   const outcomes = new Map<string, Outcome>()
@@ -133,9 +153,11 @@ const makePoller = Effect.fnUntraced(function* (
       const sentAtMs = nowMs()
       inFlight.add(address)
       noneInFlight.closeUnsafe()
+      const onSilence = isMember() ? prepareRedial(transport, address) : Effect.void
       return callAt(transport, address)(JoinLog, buildRequest()).pipe(
         Effect.timeoutOption(requestTimeoutMs),
         Effect.flatMap((reply) => Effect.fromOption(reply)),
+        Effect.tapErrorTag("NoSuchElementError", () => onSilence),
         Effect.result,
         Effect.map((reply) => {
           outcomes.set(address, { reply, sentAtMs, endedAtMs: nowMs() })

@@ -45,6 +45,30 @@ it.effect("[LI20] among nodes without a log, only the founder polls all addresse
   })
 )
 
+it.effect.each([
+  ["j/1", ["k"]],
+  ["z/1", []]
+] as const)("[RL21] a member, and no replica, dials a silent node anew: %s", ([id, expected]) =>
+  Effect.gen(function* () {
+    const disconnected: Array<string> = []
+    const { poll } = yield* PollPeers.make(
+      RaftTransport.of({
+        addresses: Effect.succeed(["k", "l", "m"]),
+        call: (node) => () => (node === "l" ? lost : Effect.never),
+        send: () => Effect.void,
+        isConnected: (node) => node !== "m",
+        disconnect: (node) => Effect.sync(() => void disconnected.push(node)),
+        resetBackoff: () => {}
+      }),
+      () => ({ id, cluster: ClusterId.make("cloud"), durability: "memory" }),
+      () => 0
+    )
+    yield* passing(poll({ id, ...led, members: [...led.members, "m/1"] }))
+    yield* TestClock.adjust("3 seconds")
+    assert.deepStrictEqual<ReadonlyArray<string>>(disconnected, expected)
+  })
+)
+
 type Answer = (node: string) => Effect.Effect<object, CallFailed>
 
 /** Returns a function that runs one round and returns the polled names. */
