@@ -36,7 +36,7 @@ const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
   const voterNoun = isLogExternal ? "engine server" : "voter"
   const outage = isLogExternal
     ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
-    : `No leader with a majority answers, so writes fail. If the voters are lost for good, see "distri recover --help".`
+    : `No leader with a majority answers, or their disks are full, so writes fail. If the voters are lost for good, see "distri recover --help".`
   // `survives` is how many more voters may fail. It is negative if writes have already stopped.
   const writes =
     leader === undefined || leader.survives < 0

@@ -38,8 +38,9 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   term: Schema.Number,
   voters: Schema.Array(Schema.String),
   /**
-   * How many more voters can fail before writes stop. Negative if writes have stopped. Only the leader tracks
-   * all voters: other nodes assume that every voter is healthy, except a leader that they have lost.
+   * How many more voters can fail before writes stop. Negative if writes have stopped. A voter counts if it
+   * replies, keeps up with the log and has room on its disk. Other nodes repeat the leader's number, and
+   * report 0 while they have none.
    */
   survives: Schema.Number,
   uptimeMs: Schema.Number,
@@ -193,7 +194,7 @@ const describeVoters = (stats: Stats): string => {
 
 const describeFaultTolerance = (survives: number): string =>
   survives < 0
-    ? "too few of them answer: writes wait"
+    ? "too few of them answer and have room: writes wait"
     : survives === 0
       ? "none of them may be lost"
       : `${survives} of them may be lost`

@@ -9,7 +9,7 @@ import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type { RaftFrameResult } from "../rpc/ServerConnection.ts"
 import type { LogRole } from "../rpc/UpdateInfo.ts"
-import type { JoinResponse, JoinRequest } from "./LogServices.ts"
+import type { Health, HealthRequest, JoinResponse, JoinRequest } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
 
 /**
@@ -31,8 +31,9 @@ export interface LogStatus {
   /** The size of the committed entries that this node keeps in memory. */
   readonly retainedBytes: number
   /**
-   * How many more voters can fail before writes stop. Negative if writes have already stopped. The leader
-   * counts only responsive voters; other nodes assume that all voters are up.
+   * How many more voters can fail before writes stop. Negative if writes have already stopped. A voter
+   * counts if it replies, keeps up with the log and has room. Other nodes repeat the leader's number, and
+   * report 0 while they have none.
    */
   readonly faultTolerance: number
 }
@@ -59,6 +60,9 @@ export class LogMember extends Context.Service<
 
     /** Handles a `JoinLog` request (`LogServices.ts`), with which another node announces itself. */
     readonly join: (request: JoinRequest) => Effect.Effect<JoinResponse>
+
+    /** Handles a `LogHealth` request. Absent if other servers keep the log. */
+    readonly health?: (request: HealthRequest) => Effect.Effect<Health, Unavailable>
 
     /**
      * Records that a member has fetched a snapshot chunk from this node, so that the transfer does not time

@@ -17,6 +17,7 @@ import * as Stream from "effect/Stream"
 import { Overloaded } from "../rpc/RpcError.ts"
 import * as Service from "../rpc/Service.ts"
 import { LogMember } from "./LogMember.ts"
+import { diskStates } from "./membership/pure/VoterHealth.ts"
 import {
   Ambiguous,
   ClusterId,
@@ -94,6 +95,35 @@ export class JoinLog extends Service.make("JoinLog", {
   access: "internal",
   repeat: "read"
 }) {}
+
+/** The leader's view of the voters. `LogStatus` explains the fields. @category models */
+export const Health = Schema.Struct({
+  voters: Schema.Array(Schema.String),
+  faultTolerance: Schema.Int
+})
+/** @category models */
+export type Health = typeof Health.Type
+
+/**
+ * Tells the leader the state of the caller's disk, and returns the leader's view once it differs from
+ * `known`, or after 20 s. Nodes of earlier releases do not offer it.
+ *
+ * @category protocols
+ */
+export class LogHealth extends Service.make("distri/LogHealth", {
+  payload: Schema.Struct({
+    ...logIdentity,
+    id: MemberId,
+    disk: Schema.Literals(diskStates),
+    known: Schema.optionalKey(Health)
+  }),
+  success: Health,
+  error: Schema.Union(commonErrors),
+  access: "internal",
+  repeat: "read"
+}) {}
+/** @category models */
+export type HealthRequest = Service.Payload<typeof LogHealth>
 
 /**
  * Asks the leader to remove a node from the members, and replies when the node is removed. A node that is
@@ -199,7 +229,8 @@ export class LogServices extends RpcGroup.make(
   ReadEntries,
   ReadSnapshot,
   JoinLog,
-  LeaveLog
+  LeaveLog,
+  LogHealth
 ) {
   /** Serves this node's local log. */
   static readonly layer = LogServices.toLayer(
@@ -262,6 +293,11 @@ export class LogServices extends RpcGroup.make(
           })
         }),
         JoinLog: (request) => Effect.andThen(checkCluster(request), logMember.join(request)),
+        "distri/LogHealth": (request) =>
+          Effect.andThen(
+            checkLog(request),
+            logMember.health?.(request) ?? Effect.fail(new Unavailable({ reason: "NoLeader" }))
+          ),
         LeaveLog: Effect.fnUntraced(function* ({ node, ...request }) {
           yield* checkLog(request)
           yield* logMember.remove(node)

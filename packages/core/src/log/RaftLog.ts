@@ -42,6 +42,7 @@ import { Uptime } from "../Uptime.ts"
 import { LogMember } from "./LogMember.ts"
 import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
+import { HealthMonitor } from "./membership/healthMonitor.ts"
 import {
   type InitialState,
   initialStateIdOf,
@@ -135,10 +136,9 @@ const make = Effect.fnUntraced(function* (options: Options) {
   }
   /** Calls the log of another node. `local`, below, serves the same requests on this node. */
   const remote = LogClient.make(transport, cluster)
-  const { durability } = storage
   const shared = {
     cluster,
-    durability,
+    durability: storage.durability,
     raftNode: () => state.raftNode,
     id,
     started: Effect.suspend(() => Deferred.await(state.started)),
@@ -178,18 +178,19 @@ const make = Effect.fnUntraced(function* (options: Options) {
     })
   )
 
-  const info = { engine: "RaftLog", cluster, durability }
+  const info = { engine: "RaftLog", cluster, durability: storage.durability }
   const local = Log.makeLocal({ ...shared, info, storage, guard, snapshotNeeded, compactionNeeded })
   const log = Log.make({ ...shared, discovery, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
-  const member = Member.make({ ...shared, discovery, local, autopilot, isIsolated, setLeaving })
+  const membership = { ...shared, discovery, autopilot, isIsolated, setLeaving, local }
+  const health = new HealthMonitor(membership, yield* CurrentInjectedBugs)
+  const member = Member.make({ ...membership, health })
 
   // `begun` is the log that the storage recovered. Without one, `bootstrap.run` creates or joins a log.
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
   // Raft now holds the recovered entries. A second reference would keep compaction from freeing them.
   storage.releaseEntries?.()
-  yield* Effect.forkScoped(guard(bootstrap.run))
-  yield* Effect.forkScoped(guard(autopilot.run))
+  for (const { run } of [bootstrap, autopilot, health]) yield* Effect.forkScoped(guard(run))
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
 })
 

@@ -2,8 +2,7 @@
  * Adds, promotes and removes Raft members automatically while this node is the leader.
  *
  * `pure/VoterPolicy.ts` chooses each change. This file collects the policy's input (which nodes poll, leave
- * or are silent) and proposes the result. It also transfers leadership if the leader's disk is full or
- * slow.
+ * or are silent) and proposes the result.
  *
  * Non-members poll the leader with `JoinLog` requests, which makes them candidates for membership (not for
  * an election). A member's id names an incarnation of a node: each start with empty storage is a new one.
@@ -15,7 +14,6 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { coarseSleep } from "../../sharedTimer.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import { transferLeadership } from "./leadershipTransfer.ts"
 import {
   type Candidate,
   atomicSteps,
@@ -42,8 +40,6 @@ const candidatesKnownAfterMs = 1000
 const leavingExpiryMs = 60_000
 /** Nodes that leave within this window are stopping together. A node that left earlier may be restarting. */
 const stopTogetherWindowMs = 100
-/** Limits leadership transfers: the next leader's disk may have the same problem. */
-const transferIntervalMinMs = 300_000
 /** More rejoins of one node per minute indicate a crash loop, or two processes with the same node name. */
 const rejoinsMax = 6
 const rejoinsWithinMs = 60_000
@@ -63,7 +59,6 @@ export class Autopilot {
   /** When this leader first saw that a membership change is proposed but not applied. */
   #pendingSinceMs: number | undefined = undefined
   #leaderSinceMs: number | undefined = undefined
-  #lastTransferMs = -Infinity
   /** Whether the last check found no change to make, and the configuration had no learner. */
   #isStable = false
   /** Opens when a node arrives or leaves. */
@@ -164,16 +159,6 @@ export class Autopilot {
     if (raftNode === undefined || !raftNode.isLeader || raftNode.view.transferee !== undefined) {
       this.#pendingSinceMs = undefined
       return Effect.void
-    }
-    const { stepDownReason } = raftNode
-    if (stepDownReason !== undefined && now - this.#lastTransferMs >= transferIntervalMinMs) {
-      this.#lastTransferMs = now
-      return Effect.andThen(
-        Effect.logWarning(`this node transfers leadership of the log: ${stepDownReason}`),
-        Effect.ignore(
-          transferLeadership({ raftNode: this.#raftNode, nowMs: this.#nowMs, autopilot: this })
-        )
-      )
     }
     const { log, pendingConfIndex } = raftNode.view
     const isChangePending = pendingConfIndex > log.applied

@@ -54,6 +54,15 @@ export interface Discovery {
   readonly unreachable: ReadonlyArray<string>
 }
 
+/** The leader's node name: from Raft if this node is a member and knows it, otherwise from discovery. */
+export const leaderOf = (
+  raftNode: RaftNode | undefined,
+  discovery: Discovery
+): string | undefined => {
+  const raftLeader = raftNode?.isMemberWithLeader === true ? raftNode.view.leader : undefined
+  return raftLeader === undefined ? discovery.leader : nodeOf(raftLeader)
+}
+
 interface Options {
   readonly cluster: ClusterId
   /** This node's Raft id, `name/incarnation`. `nodeOf` extracts the name. */

@@ -46,11 +46,15 @@ export const transferLeadership = ({
         (a, b) =>
           Number(autopilot.isLeaving(a.id)) - Number(autopilot.isLeaving(b.id)) || b.match - a.match
       )
-    return Effect.andThen(
-      Effect.forEach(successors, ({ id }) => transferTo(raftNode, id), { discard: true }),
-      () => (raftNode.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void)
+      .map(({ id }) => id)
+    return Effect.andThen(transferToFirst(raftNode, successors), () =>
+      raftNode.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void
     )
   })
+
+/** Offers leadership to each of `voters` in turn, until one takes over. */
+export const transferToFirst = (raftNode: RaftNode, voters: ReadonlyArray<IncarnationId>) =>
+  Effect.forEach(voters, (id) => transferTo(raftNode, id), { discard: true })
 
 /** Does nothing once this node has stepped down, so the voters after a successful one are skipped. */
 const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> =>

@@ -7,14 +7,15 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
 import type { RaftFrameResult } from "../../rpc/ServerConnection.ts"
 import type { LogMember, LogStatus } from "../LogMember.ts"
-import type { JoinResponse, JoinRequest } from "../LogServices.ts"
+import type { Health, JoinResponse, JoinRequest } from "../LogServices.ts"
 import * as Frame from "../raft/pure/Frame.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import type { RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
-import type { Discovery } from "./bootstrap.ts"
-import { transferLeadership, unresponsiveAfterMs, pollUntil } from "./leadershipTransfer.ts"
+import { type Discovery, leaderOf } from "./bootstrap.ts"
+import type { HealthMonitor } from "./healthMonitor.ts"
+import { transferLeadership, pollUntil } from "./leadershipTransfer.ts"
 import * as Leave from "./leave.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
@@ -32,6 +33,7 @@ interface Options {
   readonly transport: RaftTransport["Service"]
   /** Decides which nodes are members. */
   readonly autopilot: Autopilot
+  readonly health: Pick<HealthMonitor, "answer" | "current">
   /** Whether every known address refuses connections. */
   readonly isIsolated: () => boolean
   /** Sets whether this node's polls announce that it is leaving. */
@@ -39,7 +41,7 @@ interface Options {
 }
 
 export const make = (options: Options): LogMember["Service"] => {
-  const { raftNode, discovery, id, local, nowMs } = options
+  const { raftNode, discovery, health, id, local, nowMs } = options
   /** Whether this node is a voter, or the leader has replied that it is not needed as a member. */
   const hasRole = () => {
     const raft = raftNode()
@@ -51,7 +53,8 @@ export const make = (options: Options): LogMember["Service"] => {
   const optionsWithLeader = { ...options, leader: () => leaderOf(raftNode(), discovery()) }
   return {
     local,
-    status: Effect.sync(() => statusOf(raftNode(), discovery(), id, nowMs())),
+    status: Effect.sync(() => statusOf(raftNode(), discovery(), id, health.current)),
+    health: (request) => health.answer(request),
     unreachableSeeds: () => (raftNode() === undefined ? discovery().unreachable : []),
     receive: (from, bytes) => receive(raftNode(), from, bytes),
     join: (request) => Effect.sync(() => answerPoll(options, request)),
@@ -65,12 +68,6 @@ export const make = (options: Options): LogMember["Service"] => {
     leave: Leave.leave(optionsWithLeader),
     leaveForShutdown: Leave.leaveForShutdown(optionsWithLeader)
   }
-}
-
-/** The leader's node name: from Raft if this node is a member and knows it, otherwise from discovery. */
-const leaderOf = (raftNode: RaftNode | undefined, discovery: Discovery): string | undefined => {
-  const raftLeader = raftNode?.isMemberWithLeader === true ? raftNode.view.leader : undefined
-  return raftLeader === undefined ? discovery.leader : nodeOf(raftLeader)
 }
 
 /** Handles a frame from the node `from`. Drops the messages in it that name another node as their sender. */
@@ -128,7 +125,7 @@ const statusOf = (
   raftNode: RaftNode | undefined,
   discovery: Discovery,
   id: IncarnationId,
-  nowMs: number
+  health: Health | undefined
 ): LogStatus => {
   if (raftNode === undefined)
     return {
@@ -142,29 +139,22 @@ const statusOf = (
       faultTolerance: leaderlessTolerance
     }
   const { configuration, log, role, term } = raftNode.view
-  // A replica has no configuration of its own, so it reports all discovered members as voters.
+  // A replica has no configuration of its own. Until the leader names the voters, all members stand in.
   const { learners, voters } =
     raftNode.isMemberWithLeader || configuration.voters.length > 0
       ? configuration
       : { voters: discovery.members, learners: [] as ReadonlyArray<string> }
-  const isResponsive = (voter: IncarnationId) =>
-    voter === id || nowMs - (raftNode.lastContactMs.get(voter) ?? -Infinity) < unresponsiveAfterMs
-  // A follower receives messages only from the leader, so it assumes that all voters are up.
-  const responsiveCount = role === "leader" ? voters.filter(isResponsive).length : voters.length
-  const quorumSize = Math.floor(voters.length / 2) + 1
+  const leader = leaderOf(raftNode, discovery)
   const followerRole = voters.includes(id) ? "voter" : learners.includes(id) ? "learner" : "replica"
   return {
     role: role === "leader" ? "leader" : followerRole,
     term,
-    leader: leaderOf(raftNode, discovery),
-    voters: voters.map(nodeOf),
+    leader,
+    voters: (raftNode.isMemberWithLeader ? undefined : health?.voters) ?? voters.map(nodeOf),
     learners: learners.map(nodeOf),
     // A replica's entries bypass Raft, so only `committed` has them.
     commit: Math.max(log.commit, raftNode.committed.lastIndex),
     retainedBytes: raftNode.committed.retainedBytes,
-    faultTolerance:
-      raftNode.isMemberWithLeader || discovery.leader !== undefined
-        ? responsiveCount - quorumSize
-        : leaderlessTolerance
+    faultTolerance: leader === undefined ? leaderlessTolerance : (health?.faultTolerance ?? 0)
   }
 }

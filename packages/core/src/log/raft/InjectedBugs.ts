@@ -16,6 +16,8 @@ export interface InjectedBugs {
   readonly readLocally?: boolean
   /** Lets a read join a ReadIndex round (`internal/readIndex.ts`) that has already started (RL5). */
   readonly joinRunningRound?: boolean
+  /** Lets a leader with a bad disk keep its leadership (RL19). */
+  readonly keepLeading?: boolean
 }
 
 /** @internal */

@@ -19,6 +19,7 @@ import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Effect from "effect/Effect"
 import { Overloaded } from "../../rpc/RpcError.ts"
+import type { DiskProblem } from "../membership/pure/VoterHealth.ts"
 import { Unavailable } from "../ReplicatedLog.ts"
 import type { LogStorage } from "../storage/LogStorage.ts"
 import { CommittedEntries, ConfigurationHistory } from "./internal/committedEntries.ts"
@@ -159,10 +160,9 @@ export class RaftNode {
     return this.view.role === "leader"
   }
 
-  /** Why this node should transfer leadership, or undefined if it is healthy. */
-  get stepDownReason(): string | undefined {
-    if (this.#options.storage.isFull()) return "its disk is full"
-    return this.disk.isSlow ? "its disk writes take longer than the election timeout" : undefined
+  /** Undefined while the disk is healthy. */
+  get diskProblem(): DiskProblem | undefined {
+    return this.disk.problem
   }
 
   /** Whether a membership change in progress is removing this leader from the voters. */

@@ -105,7 +105,7 @@ it.effect("an idle leader checks twice a second, and sooner when a node arrives"
   Effect.gen(function* () {
     const { changes, raftNode, autopilot } = yield* make(["a/1"])
     let looks = 0
-    Object.defineProperty(raftNode, "stepDownReason", { get: () => void looks++ })
+    Object.defineProperty(raftNode.view, "pendingConfIndex", { get: () => void looks++ })
     yield* TestClock.adjust("10 seconds")
     assert.isAtMost(looks, 20)
     for (const id of ["b/1", "c/1"]) autopilot.addCandidate(id)
@@ -114,10 +114,7 @@ it.effect("an idle leader checks twice a second, and sooner when a node arrives"
   })
 )
 
-interface FakeRaftNode extends Pick<
-  RaftNode,
-  "id" | "stepDownReason" | "isMemberWithLeader" | "leaderChanged"
-> {
+interface FakeRaftNode extends Pick<RaftNode, "id" | "isMemberWithLeader" | "leaderChanged"> {
   isLeader: boolean
   readonly lastContactMs: Map<string, number>
   readonly proposeConfChange: (steps: ReadonlyArray<ConfChangeStep>) => void
@@ -148,7 +145,6 @@ const make = Effect.fnUntraced(function* (voters: ReadonlyArray<string>) {
     },
     isMemberWithLeader: true,
     leaderChanged: leaderChange.next,
-    stepDownReason: undefined,
     lastContactMs,
     proposeConfChange: (steps) => {
       changes.push(...steps)

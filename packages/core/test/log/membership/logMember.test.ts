@@ -59,6 +59,7 @@ const make = () => {
     nowMs: () => 0,
     transport: { resetBackoff: () => {} } as unknown as RaftTransport["Service"],
     autopilot: autopilot as unknown as Autopilot,
+    health: { current: undefined, answer: () => Effect.never },
     isIsolated: () => false,
     setLeaving: () => {}
   })

@@ -64,7 +64,7 @@ export const verdictOf = (facts: Facts): Verdict => {
     nodeProblem(facts) ??
       (voters.length < 3
         ? `A cloud needs three ${noun}s to survive the loss of one.`
-        : "The leader has lost contact with a voter.")
+        : "A voter is out of contact with the leader, is behind, or has a full disk.")
   )
 }
 
@@ -105,7 +105,7 @@ const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Fa
     : verdict(
         "critical",
         "Writes have stopped: the voters elect no leader.",
-        `${tally} the dashboard. Check the network between them.`
+        `${tally} the dashboard. Check the network between them, and their disks.`
       )
 }
 

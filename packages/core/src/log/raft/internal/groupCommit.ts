@@ -13,6 +13,7 @@ import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
+import type { DiskProblem } from "../../membership/pure/VoterHealth.ts"
 import type { LogStorage, StorageFailed } from "../../storage/LogStorage.ts"
 import type { InjectedBugs } from "../InjectedBugs.ts"
 
@@ -52,7 +53,9 @@ export class GroupCommit {
   #pendingBatches = 0
   /** When the last few slow writes ended. */
   #slowWritesAtMs: ReadonlyArray<number> = []
-  /** The start time of the write in progress. */
+  /** When a snapshot last did not fit on the disk. */
+  #noRoomAtMs = -Infinity
+  /** The start time of the write or compaction in progress. */
   #writingSinceMs: number | undefined = undefined
   /** The index of the newest snapshot passed to the storage. */
   #newestSnapshotIndex: LogIndex = 0
@@ -90,13 +93,23 @@ export class GroupCommit {
     return this.#pendingBatches
   }
 
-  /** Whether writes were repeatedly slow, or one is hung. A leader should then transfer leadership. */
-  get isSlow(): boolean {
+  /** What is wrong with the disk, if anything. A leader should then transfer leadership. */
+  get problem(): DiskProblem | undefined {
     const now = this.#nowMs()
-    const isHung = now - (this.#writingSinceMs ?? now) > hungFactor * this.#slowAfterMs
-    return (
-      isHung || this.#slowWritesAtMs.filter((at) => at > now - slowWindowMs).length >= slowWritesMin
-    )
+    if (this.#storage.isFull()) return { state: "blocked", reason: "its disk is full" }
+    if (now - (this.#writingSinceMs ?? now) > hungFactor * this.#slowAfterMs)
+      return { state: "blocked", reason: "a write to its disk hangs" }
+    const isRecent = (atMs: number) => atMs > now - slowWindowMs
+    if (this.#slowWritesAtMs.filter(isRecent).length >= slowWritesMin)
+      return { state: "strained", reason: "its disk writes take longer than the election timeout" }
+    return isRecent(this.#noRoomAtMs)
+      ? { state: "strained", reason: "its disk has no room for a snapshot" }
+      : undefined
+  }
+
+  /** Records that a snapshot did not fit. Without one, a leader cannot bring a lagging member up to date. */
+  recordNoRoom(): void {
+    this.#noRoomAtMs = this.#nowMs()
   }
 
   /** Durably records `snapshot` and compacts the log. Returns false instead if a newer snapshot exists. */
@@ -161,7 +174,9 @@ export class GroupCommit {
   #compact({ done, keepFrom, snapshot }: Compaction): Effect.Effect<unknown, StorageFailed> {
     if (snapshot.index < this.#newestSnapshotIndex) return Deferred.succeed(done, false)
     this.#newestSnapshotIndex = snapshot.index
+    this.#writingSinceMs = this.#nowMs()
     return this.#storage.compact(snapshot, keepFrom).pipe(
+      Effect.tap(() => Effect.sync(() => (this.#writingSinceMs = undefined))),
       Effect.tap(() => Deferred.succeed(done, true)),
       Effect.tapError((error) => Deferred.fail(done, error))
     )

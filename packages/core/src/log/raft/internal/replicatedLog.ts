@@ -338,9 +338,12 @@ const writeSnapshot = Effect.fnUntraced(function* (
   // A replica's database pulls entries from other nodes, so it can be ahead of the local log.
   if (index > committed.lastIndex) return yield* new Unavailable({ reason: "NotWriter" })
   const snapshotId = `${index}-${storage.incarnation}`
-  const stored = yield* storage.snapshots
-    .write(snapshotId, data)
-    .pipe(Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die))
+  const stored = yield* storage.snapshots.write(snapshotId, data).pipe(
+    Effect.catchTag(["Corrupt", "StorageFailed"], Effect.die),
+    Effect.tapError(({ reason }) =>
+      Effect.sync(() => reason === "StorageFull" && raftNode.disk.recordNoRoom())
+    )
+  )
   // Undefined if the log no longer has the entry.
   const term = view.log.term(index)
   const configuration = configurations.at(index)

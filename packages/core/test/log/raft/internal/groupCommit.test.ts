@@ -115,23 +115,42 @@ it.effect("[LM21] a disk counts as slow after repeated slow writes or one hung w
     queue.add(batch(1))
     yield* settle
     passes(3000)
-    assert.isFalse(queue.isSlow)
+    assert.isUndefined(queue.problem)
     passes(1)
-    assert.isTrue(queue.isSlow)
+    assert.strictEqual(queue.problem?.state, "blocked")
     yield* finishWrite
     // One slow write is not enough.
-    assert.isFalse(queue.isSlow)
+    assert.isUndefined(queue.problem)
     for (const at of [2, 3]) {
       queue.add(batch(at))
       yield* settle
       passes(1001)
       yield* finishWrite
     }
-    assert.isTrue(queue.isSlow)
+    assert.strictEqual(queue.problem?.state, "strained")
     passes(60_000)
-    assert.isFalse(queue.isSlow)
+    assert.isUndefined(queue.problem)
   })
 )
+
+it.effect(
+  "[RL19] a compaction that hangs, and a snapshot that does not fit, are disk problems",
+  () =>
+    Effect.gen(function* () {
+      const { passes, queue } = yield* makeQueue
+      queue.recordNoRoom()
+      assert.strictEqual(queue.problem?.state, "strained")
+      passes(60_000)
+      assert.isUndefined(queue.problem)
+      yield* Effect.forkChild(queue.compact({ index: hangingIndex } as SnapshotMeta, 1))
+      yield* settle
+      passes(3001)
+      assert.strictEqual(queue.problem?.state, "blocked")
+    })
+)
+
+/** The compaction of a snapshot at this index never ends. */
+const hangingIndex = 999
 
 const settle = Effect.repeat(Effect.yieldNow, { times: 10 })
 
@@ -151,7 +170,10 @@ const makeQueue = Effect.gen(function* () {
         writing = Deferred.makeUnsafe()
         return Deferred.await(writing)
       }),
-    compact: ({ index }) => Effect.sync(() => void written.push(`compact ${index}`)),
+    compact: ({ index }) =>
+      index === hangingIndex
+        ? Effect.never
+        : Effect.sync(() => void written.push(`compact ${index}`)),
     isFull: () => false,
     snapshots: { write: () => Effect.die("not used"), read: () => Effect.die("not used") as never }
   })
