@@ -1,8 +1,39 @@
-/** Creates the collections that a node declares (see `CloudNodeOptions.collections`), in the background. */
+/** Creates the collections that a node declares (see `CloudNodeOptions.collections`) before it is ready. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/Collection.ts"
 import { Database } from "../../database/Database.ts"
+import { transportOf } from "../../transport/Transport.ts"
+import { DenyListEntries } from "../AccessServices.ts"
+
+/** After this long, a node starts serving even if its collections are not created. */
+const createTimeout = "30 seconds"
+
+/**
+ * Creates the declared collections, and waits for them if the node has caught up (CL32). Otherwise the log
+ * has no leader, and services that need no database must not wait for one: the creation goes on meanwhile.
+ */
+export const createCollections = Effect.fnUntraced(function* (
+  declared: ReadonlyArray<Collection.Any>,
+  hasCaughtUp: boolean
+) {
+  // Start creating the deny list before clients can use up the limit on collections. Only a transport that
+  // authenticates (`isProven`) gives clients names that could be denied.
+  if ((yield* transportOf("a CloudNode")).isProven === true) yield* ensure([DenyListEntries])
+  // A JavaScript caller may pass a single collection, which is a class, instead of an array.
+  const collections = typeof declared === "function" ? [declared] : declared
+  if (collections.length === 0) return
+  const creation = yield* ensure(collections)
+  if (!hasCaughtUp) return
+  yield* Effect.timeoutOrElse(Fiber.join(creation), {
+    duration: createTimeout,
+    orElse: () =>
+      Effect.logWarning(
+        "this node serves before its collections are created: check that a majority of the voters runs, and their disks"
+      )
+  })
+})
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
@@ -15,7 +46,7 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
         Effect.retry({
           while: ({ _tag }) =>
             _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
-          schedule: Schedule.spaced("1 second")
+          schedule: Schedule.spaced("100 millis")
         }),
         Effect.catch(({ message }) =>
           Effect.logError(

@@ -18,13 +18,12 @@ import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
-import { type Connection, type Listener, transportOf } from "../../transport/Transport.ts"
+import { type Connection, type Listener } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
-import { DenyListEntries } from "../AccessServices.ts"
 import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
-import { ensure as ensureInBackground } from "./collections.ts"
+import { createCollections } from "./collections.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
 import * as Reporting from "./reporting.ts"
@@ -72,12 +71,12 @@ export const startNode = Effect.fnUntraced(function* (
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
   // name and another node's release does not support names.
-  yield* Effect.raceAllFirst([
-    Effect.andThen(catchUp, awaitDenyList),
-    halt.stopped,
-    names.conflict,
-    names.unsupported
-  ])
+  const prepare = Effect.gen(function* () {
+    const hasCaughtUp = yield* catchUp
+    yield* awaitDenyList
+    yield* createCollections(options.collections ?? [], hasCaughtUp)
+  })
+  yield* Effect.raceAllFirst([prepare, halt.stopped, names.conflict, names.unsupported])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
   const unreachableSeeds = member.unreachableSeeds()
@@ -85,17 +84,9 @@ export const startNode = Effect.fnUntraced(function* (
     yield* Effect.logWarning(
       `this node is serving, but the database is unavailable: ${noCloudMessage(unreachableSeeds)}`
     )
-  // Start creating the deny list before clients can use up the limit on collections. Only a transport that
-  // authenticates (`isProven`) gives clients names that could be denied.
-  if ((yield* transportOf("a CloudNode")).isProven === true)
-    yield* ensureInBackground([DenyListEntries])
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
-
-  const collections = options.collections ?? []
-  // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  yield* ensureInBackground(typeof collections === "function" ? [collections] : collections)
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   // Added last, so that it runs first.
@@ -163,20 +154,22 @@ const catchUpTimeout = "1 minute"
 /**
  * Waits until this node has a settled role in the log, and has applied all entries committed by then. If
  * every known address refuses connections, the wait ends early, because services work without the log.
+ * Returns whether the node has caught up.
  */
 const catchUp = Effect.gen(function* () {
   const { barrier } = yield* Database
   const { awaitIsolated, awaitRole } = yield* LogMember
-  yield* Effect.andThen(awaitRole, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
-    Effect.raceFirst(awaitIsolated),
+  return yield* Effect.andThen(awaitRole, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
+    Effect.as(true),
+    Effect.raceFirst(Effect.as(awaitIsolated, false)),
     Effect.timeoutOrElse({
       duration: catchUpTimeout,
       orElse: () =>
         Effect.logWarning(
           "this node serves without having caught up: the log has no leader, or too few voters answer"
-        )
+        ).pipe(Effect.as(false))
     }),
-    Effect.ignore
+    Effect.orElseSucceed(() => false)
   )
 })
 
