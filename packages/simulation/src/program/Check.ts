@@ -2,6 +2,7 @@
  * The checks that can be passed to `Sim.run`. Even without a check, a run reports that a program failed, that
  * it exceeded `Options.budget`, or that a real promise, timer or I/O woke a fiber.
  */
+import type * as Context from "effect/Context"
 import * as Result from "effect/Result"
 import * as Linearizability from "../checker/Linearizability.ts"
 import type { Model } from "../checker/Model.ts"
@@ -32,6 +33,13 @@ export interface World<Input, Output> {
   readonly digests: ReadonlyMap<string, Digest>
   /** Messages logged at level Error or Fatal, each with the machine's name. */
   readonly errors: ReadonlyArray<string>
+  /**
+   * For how long these machines have all been running, with no fault on them or on a link between them.
+   * With it, a check can require progress while other machines fail.
+   */
+  readonly healthyForMs: (machines: ReadonlyArray<string>) => number
+  /** The services of each node that is built and not about to stop, by name. */
+  readonly running: () => ReadonlyMap<string, Context.Context<any>>
 }
 
 /**

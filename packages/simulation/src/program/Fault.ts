@@ -6,7 +6,7 @@
 import * as Schema from "effect/Schema"
 
 const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
-/** A node (n1, n2, ...) or a client (c1, c2, ...). `Crash`, `Restart` and `Move` accept only nodes. */
+/** A node (n1, n2, ...) or a client (c1, c2, ...). Only nodes crash, restart, move or fill their disk. */
 const MachineName = Schema.String
 
 /** `at` is when the fault begins, in simulated milliseconds since the start of the run. */
@@ -169,6 +169,35 @@ export const ClockJump = Schema.Struct({
 /** @category models */
 export type ClockJump = typeof ClockJump.Type
 
+/**
+ * Fills the disk of a node: its files cannot grow, except into the space that it frees itself. A node that
+ * fails to start meanwhile is started again every second, as by a supervisor. Needs `hardware: Sim.disks`.
+ *
+ * @category schemas
+ */
+export const FullDisk = Schema.Struct({
+  kind: Schema.Literal("fullDisk"),
+  ...periodFields,
+  node: MachineName
+})
+/** @category models */
+export type FullDisk = typeof FullDisk.Type
+
+/**
+ * Slows the name lookups of a machine: each of its dials waits `extraMs` before it sends anything. The wait
+ * counts towards the dial's timeout. Open connections are not affected.
+ *
+ * @category schemas
+ */
+export const SlowLookups = Schema.Struct({
+  kind: Schema.Literal("slowLookups"),
+  ...periodFields,
+  node: MachineName,
+  extraMs: Milliseconds
+})
+/** @category models */
+export type SlowLookups = typeof SlowLookups.Type
+
 /** @category schemas @since 0.1.0 */
 export const Fault = Schema.Union([
   Partition,
@@ -179,7 +208,9 @@ export const Fault = Schema.Union([
   Restart,
   Move,
   Pause,
-  ClockJump
+  ClockJump,
+  FullDisk,
+  SlowLookups
 ])
 /** @category models */
 export type Fault = typeof Fault.Type

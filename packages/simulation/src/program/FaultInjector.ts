@@ -24,6 +24,8 @@ export class FaultInjector {
   private readonly addressPool: AddressPool
   private readonly canLose: AnyOptions["canLose"]
   private readonly activeFaults = new Set<TemporaryFault>()
+  /** When each fault that has begun ended, or `Infinity`. */
+  private readonly endedAtMs = new Map<Fault, number>()
   private isHealed = false
   /** How many node crashes, restarts and moves were injected so far. Only `canLose` uses it. */
   private terminationCount = 0
@@ -60,9 +62,30 @@ export class FaultInjector {
     })
   }
 
+  /** See `World.healthyForMs` in `Check.ts`. */
+  healthyForMs(names: ReadonlyArray<string>): number {
+    const { nowMs } = this.kernel
+    const upSinceMs = names.map((name) => {
+      const machine = this.machines.get(name)
+      return machine?.process === undefined || machine.isTerminating ? nowMs : machine.startedAtMs
+    })
+    const endsMs = Array.from(this.endedAtMs, ([fault, ms]) => (impairs(fault, names) ? ms : 0))
+    return Math.max(0, nowMs - Math.max(0, ...upSinceMs, ...endsMs))
+  }
+
+  /** The services of each node that is built and not about to stop, by name. */
+  running(): ReadonlyMap<string, Context.Context<any>> {
+    const servicesByNode = new Map<string, Context.Context<any>>()
+    for (const { name, services, isTerminating } of this.machines.values()) {
+      if (services !== undefined && !isTerminating) servicesByNode.set(name, services)
+    }
+    return servicesByNode
+  }
+
   private begin(fault: Fault): void {
     if (this.isHealed || this.isVetoed(fault)) return
     this.journal.add(noMachine, `fault ${describeFault(fault)}`)
+    this.endedAtMs.set(fault, "forMs" in fault ? Infinity : this.kernel.nowMs)
     if ("forMs" in fault) {
       this.activeFaults.add(fault)
       this.kernel.setTimer(this.net.process, fault.forMs, () => this.end(fault))
@@ -71,7 +94,9 @@ export class FaultInjector {
       case "partition":
       case "slowLink":
       case "storm":
-        return this.applyToLinks(fault, 1)
+      case "fullDisk":
+      case "slowLookups":
+        return this.apply(fault, 1)
       case "reset":
         return this.resetConnections(fault.from, fault.to, fault.isHalf)
       case "crash":
@@ -93,18 +118,24 @@ export class FaultInjector {
   private isVetoed(fault: Fault): boolean {
     if (this.canLose === undefined) return false
     if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
-    const servicesByNode = new Map<string, Context.Context<any>>()
-    for (const { name, services, isTerminating } of this.machines.values()) {
-      if (services !== undefined && !isTerminating) servicesByNode.set(name, services)
-    }
+    const servicesByNode = this.running()
     const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
     return !nodes.every((node) => this.canLose!(node, servicesByNode, this.terminationCount))
   }
 
   private end(fault: TemporaryFault): void {
     if (!this.activeFaults.delete(fault)) return
+    this.endedAtMs.set(fault, this.kernel.nowMs)
     if (fault.kind === "pause") this.machine(fault.node).resume(fault)
-    else this.applyToLinks(fault, -1)
+    else this.apply(fault, -1)
+  }
+
+  /** Adds the effect of a fault (`sign` 1), or removes it (-1). */
+  private apply(fault: Exclude<TemporaryFault, { readonly kind: "pause" }>, sign: 1 | -1): void {
+    if (fault.kind === "fullDisk") return this.machine(fault.node).fillDisk(sign)
+    if (fault.kind !== "slowLookups") return this.applyToLinks(fault, sign)
+    const { host } = this.machine(fault.node)
+    host.lookupMs = (host.lookupMs ?? 0) + sign * fault.extraMs
   }
 
   /** Restarts nodes at other addresses. Does nothing if one is down or stopping, or an address is in use. */
@@ -126,7 +157,6 @@ export class FaultInjector {
     return this.machines.get(name)!
   }
 
-  /** Adds the effect of a fault to the links (`sign` 1), or removes it (-1). */
   private applyToLinks(fault: Partition | SlowLink | Storm, sign: 1 | -1): void {
     const { nowMs } = this.kernel
     const names = [...this.machines.keys()]
@@ -165,6 +195,26 @@ export class FaultInjector {
       if (isHalf) connection.dropSilently(client.host.name === from ? client : server)
       else connection.reset()
     }
+  }
+}
+
+/** Whether `fault` slows or breaks one of the machines `names`, or a link between two of them. */
+const impairs = (fault: Fault, names: ReadonlyArray<string>): boolean => {
+  switch (fault.kind) {
+    case "partition":
+      return names.some((from) => names.some((to) => isCut(fault, from, to)))
+    case "slowLink":
+    case "reset":
+      return names.includes(fault.from) && names.includes(fault.to)
+    case "storm":
+      return true
+    case "pause":
+    case "fullDisk":
+    case "slowLookups":
+      return names.includes(fault.node)
+    default:
+      // A restart shows in the start time of the process, and a wrong clock must impair nothing.
+      return false
   }
 }
 

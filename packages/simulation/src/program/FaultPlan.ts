@@ -39,6 +39,10 @@ export interface FaultPlan {
   readonly pauses?: boolean
   /** Wall clocks that jump, forward and back. */
   readonly clocks?: boolean
+  /** Disks that fill up and get room again: one node's, or all at once. Needs `hardware: Sim.disks`. */
+  readonly fullDisks?: boolean
+  /** Name lookups that delay each new connection of one machine, or of all, possibly past its timeout. */
+  readonly slowLookups?: boolean
   /** No fault begins before this time, which lets the programs start. Default 0. */
   readonly fromMs?: number
 }
@@ -204,6 +208,22 @@ const clockJump: FaultGenerator = (random, at, { all }) => ({
   byMs: (random.chance(0.5) ? 1 : -1) * random.integer(1, random.pick([100, 10_000, 4_000_000]))
 })
 
+/** Equal disks with equal data fill up together, and get room one after another. */
+const fullDisks: FaultGenerator = (random, at, { nodes }) =>
+  (random.chance(0.3) ? nodes : [random.pick(nodes)]).map((node) => ({
+    kind: "fullDisk",
+    at,
+    forMs: random.integer(1_000, random.pick([10_000, 50_000])),
+    node
+  }))
+
+const slowLookups: FaultGenerator = (random, at, { all }) => {
+  const forMs = random.integer(1_000, 20_000)
+  const extraMs = random.pick([200, 2_000, 10_000])
+  const machines = random.chance(0.3) ? all : [random.pick(all)]
+  return machines.map((node) => ({ kind: "slowLookups", at, forMs, node, extraMs }))
+}
+
 /**
  * A generator that is listed several times is drawn more often. A ring of up to 3 nodes cuts no link, and a
  * single machine has no link to slow down or reset.
@@ -223,7 +243,9 @@ const allowedGenerators = (
   ...(plan.restarts === true ? [restart, rollingRestart] : []),
   ...(plan.pauses === true ? [pause] : []),
   ...(plan.clocks === true ? [clockJump] : []),
-  ...(plan.moves === true ? [move, ...(plan.blackouts === true ? [moveAll] : [])] : [])
+  ...(plan.moves === true ? [move, ...(plan.blackouts === true ? [moveAll] : [])] : []),
+  ...(plan.fullDisks === true ? [fullDisks] : []),
+  ...(plan.slowLookups === true ? [slowLookups] : [])
 ]
 
 /** Draws faults between `plan.fromMs` and `durationMs`. The same arguments give the same list. */

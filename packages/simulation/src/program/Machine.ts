@@ -40,8 +40,13 @@ type CrashOptions = Pick<Crash, "afterTasks" | "downMs" | "isSilent" | "losesDis
 /** An upper bound on the starts per machine, used to give each process a unique number. */
 const startsMax = 10_000
 
+/** The downtime of a node that could not start because its disk is full. */
+const restartOnFullDiskMs = 1_000
+
 export class Machine {
   startCount = 0
+  /** When the process last started. */
+  startedAtMs = 0
   /** `process` and the program's `fiber` are undefined while the machine is down. */
   process: SimProcess | undefined = undefined
   fiber: Fiber.Fiber<unknown, unknown> | undefined = undefined
@@ -51,6 +56,10 @@ export class Machine {
   isTerminating = false
   private readonly options: Options
   private wallOffsetMs = 0
+  /** The number of `fullDisk` faults that have not ended. */
+  private fullDiskCount = 0
+  /** Whether the disk was full at any time since the process started. */
+  private wasDiskFull = false
   /** The downtime before the next start. Set by `stop` and by a crash, and cleared by `boot`. */
   private restartAfterMs: number | undefined = undefined
   /** The pauses that have not ended. They do not pause a process that starts later. */
@@ -79,6 +88,8 @@ export class Machine {
     this.restartAfterMs = undefined
     this.isTerminating = false
     this.startCount++
+    this.startedAtMs = net.kernel.nowMs
+    this.wasDiskFull = this.fullDiskCount > 0
     host.isPoweredOff = false
     const process = new SimProcess(net.kernel, this.name, id * startsMax + this.startCount)
     process.wallOffsetMs = this.wallOffsetMs
@@ -88,6 +99,8 @@ export class Machine {
     this.fiber = fiber
     fiber.addObserver((exit) => {
       if (!process.isAlive || this.process !== process) return
+      if (this.wasDiskFull && this.services === undefined)
+        this.restartAfterMs ??= restartOnFullDiskMs
       const wasStopped = this.restartAfterMs !== undefined
       this.endProcess(process, "has ended")
       hardware?.onEnd?.("exit")
@@ -134,6 +147,14 @@ export class Machine {
   /** Ends one pause. The process resumes when all pauses have ended. */
   resume(fault: object): void {
     if (this.pauseFaults.delete(fault) && this.pauseFaults.size === 0) this.process?.resume()
+  }
+
+  /** Begins (`sign` 1) or ends (-1) a `fullDisk` fault. */
+  fillDisk(sign: 1 | -1): void {
+    const wasFull = this.fullDiskCount > 0
+    this.fullDiskCount += sign
+    this.wasDiskFull = true
+    if (wasFull !== this.fullDiskCount > 0) this.options.hardware?.setFull?.(!wasFull)
   }
 
   shiftWallClock(byMs: number): void {

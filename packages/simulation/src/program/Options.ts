@@ -7,7 +7,7 @@ import type { NetProfile } from "../net/NetProfile.ts"
 import type { Check } from "./Check.ts"
 import { Fault, machinesOf } from "./Fault.ts"
 import { drawFaults, type FaultPlan } from "./FaultPlan.ts"
-import type { Random } from "../random/Random.ts"
+import { Random } from "../random/Random.ts"
 import type { Hardware, Program } from "./Program.ts"
 
 /**
@@ -115,7 +115,18 @@ export const validateOptions = (options: AnyOptions): string | undefined => {
   for (const [name, ms] of Object.entries(durations)) {
     if (!(ms >= 0 && ms < Infinity)) return `${name} has to be finite and not negative`
   }
-  return isFaultList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
+  const issue = isFaultList(faults) ? validateFaults(faults, machineNames(options).all) : undefined
+  return issue ?? validateDisks(options)
+}
+
+const validateDisks = ({ faults = [], hardware, seed }: AnyOptions): string | undefined => {
+  const fillsDisks = isFaultList(faults)
+    ? faults.some(({ kind }) => kind === "fullDisk")
+    : faults.fullDisks === true
+  const random = new Random(seed, "validation")
+  return fillsDisks && hardware?.("n1", random, random).setFull === undefined
+    ? "full disks need the option hardware: Sim.disks, or hardware of your own that has setFull"
+    : undefined
 }
 
 const isClient = (name: string): boolean => !name.startsWith("n")
@@ -143,6 +154,8 @@ export const validateFaults = (
     }
     const client = restartedMachines(decoded.success).find(isClient)
     if (client !== undefined) return `${label}: ${client} is a client, and only nodes can restart`
+    if (decoded.success.kind === "fullDisk" && isClient(decoded.success.node))
+      return `${label}: ${decoded.success.node} is a client, and only the disks of nodes fill up`
   }
   return undefined
 }

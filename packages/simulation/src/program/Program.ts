@@ -82,6 +82,8 @@ export interface Hardware<Extra> {
    * power loss (`powerLoss`), or with the loss of the disk (`diskLost`).
    */
   readonly onEnd?: (reason: "exit" | "kill" | "powerLoss" | "diskLost") => void
+  /** Called when a `fullDisk` fault fills the disk, and when it has room again. */
+  readonly setFull?: (isFull: boolean) => void
 }
 
 /**

@@ -36,6 +36,9 @@ const runWorld = (options: AnyOptions): RunResult => {
   const world = new World(options)
   const { kernel, journal, recorder, nodes, clients, violations } = world
   const faults = faultsOf(options)
+  const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
+  const { net, addressPool } = world
+  const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
   // Only the final checks get `stalled` and `digests` filled in.
   const view: WorldView<any, any> = {
     get nowMs() {
@@ -44,9 +47,11 @@ const runWorld = (options: AnyOptions): RunResult => {
     history: () => recorder.history.operations,
     stalled: [],
     digests: new Map(),
-    errors: journal.errors
+    errors: journal.errors,
+    healthyForMs: (names) => injector.healthyForMs(names),
+    running: () => injector.running()
   }
-  runPhases(world, options, faults, checks, view)
+  runPhases(world, options, injector, checks, view)
   if (!world.hasFailed) {
     const { isVerifyBlocked, ...finalState } = collectFinalState(world, options)
     if (!world.hasFailed) runChecks(world, checks, { ...view, ...finalState })
@@ -78,16 +83,14 @@ const runWorld = (options: AnyOptions): RunResult => {
 const runPhases = (
   world: World,
   options: AnyOptions,
-  faults: Report["faults"],
+  injector: FaultInjector,
   checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
 ): void => {
-  const { net, journal, recorder, nodes, clients, addressPool } = world
+  const { recorder, nodes, clients } = world
   // Without clients, the nodes run for the full duration.
   const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
   const areNodesUp = () => nodes.every(({ services }) => services !== undefined)
-  const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
   checkPeriodically(
     world,
     checks.filter(({ when }) => when === "always"),

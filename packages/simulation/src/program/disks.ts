@@ -45,6 +45,9 @@ const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
   }
   return {
     services: () => Layer.sync(Disk, () => SimDisk.make(image, { delay })),
+    setFull: (isFull) => {
+      image.capacityBytes = isFull ? image.usedBytes : Infinity
+    },
     onEnd: (reason) => {
       if (reason === "powerLoss") image.crash(random)
       else if (reason === "diskLost") image.lose()

@@ -52,6 +52,8 @@ export const faultKinds = {
   moves: { moves: true },
   pauses: { pauses: true },
   clocks: { clocks: true },
+  fullDisks: { fullDisks: true },
+  slowLookups: { slowLookups: true },
   /** These faults may also occur during bootstrap. */
   early: { fromMs: 0 }
 } as const satisfies Record<string, FaultPlan>
@@ -87,16 +89,17 @@ const logBugs: Record<keyof InjectedBugs, true> = {
   skipSessions: true,
   skipRangeChecks: true,
   readLocally: true,
-  joinRunningRound: true
+  joinRunningRound: true,
+  keepLeading: true
 }
 
 export const breakNames: ReadonlyArray<string> = [...Object.keys(logBugs), ...Object.keys(raftBugs)]
 
-const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks"
+const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks,slowLookups"
 
 /** Blackouts need disks: an in-memory cloud cannot survive a power loss on all nodes. */
 export const defaultKindsOf = (hasDisk: boolean): string =>
-  hasDisk ? `${defaultKinds},blackouts` : defaultKinds
+  hasDisk ? `${defaultKinds},blackouts,fullDisks` : defaultKinds
 
 /** Without faults, bootstrap has finished by this time. */
 export const foundedMs = 6_000

@@ -13,6 +13,7 @@ import {
   foundedMs,
   isFaultKind
 } from "../cloud/cloud.ts"
+import { progressWithinMs } from "../cloud/liveness.ts"
 import { drawProfile } from "../cloud/profile.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
 
@@ -28,7 +29,7 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   --seconds T      simulated seconds with faults (default 60); the liveness phase and checks add 20 to 90
   --kinds A,B      kinds of faults: ${Object.keys(faultKinds).join(", ")}, none
                    (default ${defaultKindsOf(false)},
-                   and with --disk blackouts)
+                   and with --disk blackouts,fullDisks)
   --faults FILE    a list of faults as JSON, in place of those of the seed
   --disk           nodes keep their log on a simulated disk, instead of in memory
   --peers          the clients are peers that grant, revoke and view; on disks, and by default without
@@ -42,6 +43,9 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   --all            continues after a failure, and prints a line for each
   --jobs J         processes (default: one for each core)
   --help           prints this help
+
+Except with --peers and --transactions, liveness is checked too: while no fault touches a client and a
+majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s.
 
 On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
 Otherwise exits with 0. The same options always give the same run.

@@ -1,0 +1,114 @@
+/**
+ * Checks that a healthy majority serves (SIM11). Beside its workload, every client writes twice a second and
+ * keeps one watch open. Neither may stand still while no fault touches that client and a majority of the
+ * voters, whatever happens to the other nodes.
+ */
+import { Client } from "@distri/core/client/Client"
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import * as Collection from "@distri/core/database/Collection"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as Sim from "../../src/program/Sim.ts"
+import { isExpected } from "./outcomes.ts"
+
+/** Covers the slowest recovery: a connection that died in silence is closed after 11 s, and dialled again. */
+export const progressWithinMs = 15_000
+
+class Beats extends Collection.make("beats", {
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+}) {}
+
+/** When a client last had a write acknowledged, and last got a change from its watch. */
+interface Progress {
+  writeMs: number
+  watchMs: number
+}
+
+export const withLiveness = <Input, Output, Extra>(
+  options: Sim.Options<Input, Output, Extra>
+): Sim.Options<Input, Output, Extra> => {
+  const progress = new Map<string, Progress>()
+  return {
+    ...options,
+    client: (client) =>
+      Effect.suspend(() => {
+        const own = { writeMs: 0, watchMs: 0 }
+        progress.set(client.name, own)
+        const probing = Effect.provide(
+          probe(client.name, own),
+          Client.layer({ seeds: client.nodes })
+        )
+        return Effect.raceFirst(options.client(client), probing)
+      }),
+    check: [...(options.check ?? []), Sim.invariant("Live", (world) => findStall(world, progress))]
+  }
+}
+
+const probe = Effect.fnUntraced(function* (name: string, progress: Progress) {
+  const beats = (yield* Client).collection(Beats)
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const again = Schedule.spaced("500 millis")
+  yield* Effect.retry(beats.create, { while: isExpected, schedule: again })
+  const write = beats.update(name, { inc: { count: 1 } }, { upsert: true, timeout: "3 seconds" })
+  const writing = write.pipe(
+    Effect.andThen(Effect.sync(() => (progress.writeMs = nowMs()))),
+    Effect.catchIf(isExpected, () => Effect.void),
+    Effect.repeat(again)
+  )
+  // A watch that fails has told its caller, who starts another. Only silence goes unnoticed.
+  const watching = beats.watch().pipe(
+    Stream.runForEach((event) =>
+      Effect.sync(() => event.kind !== "ready" && (progress.watchMs = nowMs()))
+    ),
+    Effect.ignore,
+    Effect.repeat(again)
+  )
+  yield* Effect.raceFirst(writing, watching)
+})
+
+const findStall = (
+  world: Sim.World<unknown, unknown>,
+  progress: ReadonlyMap<string, Progress>
+): string | undefined => {
+  for (const [client, { watchMs, writeMs }] of progress) {
+    const isLate = (atMs: number) => world.nowMs - atMs > progressWithinMs
+    if (!isLate(writeMs) && !isLate(watchMs)) continue
+    const majority = healthyMajority(world, client)
+    if (majority === undefined) continue
+    const what = isLate(writeMs)
+      ? `no write of ${client} succeeded`
+      : `the watch of ${client} stood still`
+    return `${what} for ${progressWithinMs / 1000} s, although no fault touched it or the voters ${majority.join(", ")}`
+  }
+  return undefined
+}
+
+/** A majority of the voters that, together with `client`, was free of faults for `progressWithinMs`. */
+const healthyMajority = (world: Sim.World<unknown, unknown>, client: string) => {
+  const isHealthy = (nodes: ReadonlyArray<string>) =>
+    world.healthyForMs([client, ...nodes]) > progressWithinMs
+  // A node that has lost its state is no voter, although the others may still list its name.
+  const voters = Array.from(world.running())
+    .filter(([name]) => isHealthy([name]))
+    .map(([, services]) => Effect.runSync(Context.get(services, CloudNode).stats))
+    .filter(({ role }) => role === "leader" || role === "voter")
+  const groups = voters.reduce<ReadonlyArray<typeof voters>>(
+    (found, voter) => [...found, ...found.map((group) => [...group, voter])],
+    [[]]
+  )
+  // During a change of the members, the group must be a majority in the view of each of its nodes.
+  const isMajority = (group: typeof voters) =>
+    group.length > 0 &&
+    group.every(
+      (one) => 2 * group.filter(({ node }) => one.voters.includes(node)).length > one.voters.length
+    )
+  return groups
+    .filter(isMajority)
+    .map((group) => group.map(({ node }): string => node))
+    .find(isHealthy)
+}
