@@ -2,12 +2,10 @@ apiVersion: v1
 kind: Service
 metadata: { name: distri }
 spec:
-  {
-    clusterIP: None,
-    publishNotReadyAddresses: true,
-    selector: { app: distri },
-    ports: [{ port: 7400 }]
-  }
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: distri }
+  ports: [{ port: 7400 }]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -21,35 +19,52 @@ spec:
   serviceName: distri
   replicas: 3
   podManagementPolicy: Parallel # a new cloud needs all nodes, so the first pod alone never gets ready
+  # With Parallel, a RollingUpdate deletes a pod while another is down. So a change takes effect when you
+  # restart the pods, each once "distri ready --rollout" allows it.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: distri } }
   template:
     metadata: { labels: { app: distri } }
     spec:
+      affinity:
+        podAntiAffinity: # one pod to a machine; remove it to try the cloud on fewer than three
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app: distri } }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: distri } }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000 # the user "node" of the image
+        runAsGroup: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: node
           image: my-app
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          # A node scales its limits to this memory.
+          resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DISTRI_SELF, value: "$(POD).distri:7400" }
-            - {
-                name: DISTRI_NODES,
-                value: "distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400"
-              }
+            - name: DISTRI_NODES
+              value: distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400
             - { name: DISTRI_KEY, value: /keys/cloud.key }
             - { name: DISTRI_DATA, value: /data/distri }
-          # A rolling upgrade waits until this node is ready: up to an hour, for a large database.
+          # The disruption budget counts a new pod once it has caught up: within an hour, for a large database.
           startupProbe:
-            {
-              exec: { command: [node_modules/.bin/distri, ready] },
-              periodSeconds: 5,
-              timeoutSeconds: 10,
-              failureThreshold: 720
-            }
+            exec: { command: [node_modules/.bin/distri, ready, --rollout] }
+            periodSeconds: 5
+            timeoutSeconds: 15
+            failureThreshold: 720
           volumeMounts:
-            [{ name: keys, mountPath: /keys, readOnly: true }, { name: data, mountPath: /data }]
-      volumes: [{ name: keys, secret: { secretName: distri, defaultMode: 256 } }] # 0400
+            - { name: keys, mountPath: /keys, readOnly: true }
+            - { name: data, mountPath: /data }
+      volumes: [{ name: keys, secret: { secretName: distri, defaultMode: 288 } }] # 0440
   volumeClaimTemplates:
-    - {
-        metadata: { name: data },
-        spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 5Gi } } }
-      }
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 5Gi } } }

@@ -36,11 +36,11 @@ const threeMachines = (): Machines => {
 }
 
 const systemd = (): Machines => {
-  const lines = files["shop.service"]!.matchAll(/^Environment=(\w+)=(.*)$/gm)
+  const lines = files["shop.service"]!.matchAll(/(DISTRI_\w+)=(\S+)/g)
   const variables = Object.fromEntries(
     Array.from(lines, ([, name, value]) => [
       name,
-      value!.replace("%d", "/run").replace("%S", "/state")
+      value!.replace("${CREDENTIALS_DIRECTORY}", "/run").replace("%S", "/state")
     ])
   )
   return { nodes: addresses.map((address) => [address, variables]) }
@@ -148,6 +148,12 @@ describe("docs/deploying.md", () => {
         const folder = placed(variables, path.join(root, address))["DISTRI_DATA"]!
         assert.isNotEmpty(fs.readdirSync(path.resolve(root, address, folder)))
       }
+      const rollout = run([distri, "ready", "--rollout", DISTRI_NODES.split(",")[0]!], "web.key")
+      const { stdout } = yield* Effect.repeat(rollout, {
+        until: ({ status }) => status === 0,
+        times: 5
+      })
+      assert.include(stdout, "the next node may stop")
       for (const { process } of started) process.kill()
       for (const { ended } of started) {
         const { status, stderr } = yield* Effect.promise(() => ended)
