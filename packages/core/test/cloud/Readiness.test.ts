@@ -20,7 +20,10 @@ const startAll = (ports: ReadonlyArray<number>) =>
 const rolloutAt = (port: number) =>
   Effect.flatMap(startClient([port]), (client) =>
     Effect.provideService(Rollout.check(address(port)), Client, client)
-  ).pipe(Effect.match({ onSuccess: () => "go", onFailure: ({ reason }) => reason }), Effect.scoped)
+  ).pipe(
+    Effect.match({ onSuccess: () => "go", onFailure: ({ message }) => message }),
+    Effect.scoped
+  )
 
 describe("the rollout check", () => {
   for (const ports of [[7501], [7501, 7502], [...three, 7504]])

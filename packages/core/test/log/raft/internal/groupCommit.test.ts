@@ -115,12 +115,12 @@ it.effect("[LM21] a disk counts as slow after repeated slow writes or one hung w
     queue.add(batch(1))
     yield* settle
     passes(3000)
-    assert.isUndefined(queue.problem)
+    assert.isUndefined(queue.problem?.reason)
     passes(1)
     assert.strictEqual(queue.problem?.state, "blocked")
     yield* finishWrite
     // One slow write is not enough.
-    assert.isUndefined(queue.problem)
+    assert.isUndefined(queue.problem?.reason)
     for (const at of [2, 3]) {
       queue.add(batch(at))
       yield* settle
@@ -129,7 +129,7 @@ it.effect("[LM21] a disk counts as slow after repeated slow writes or one hung w
     }
     assert.strictEqual(queue.problem?.state, "strained")
     passes(60_000)
-    assert.isUndefined(queue.problem)
+    assert.isUndefined(queue.problem?.reason)
   })
 )
 
@@ -141,7 +141,7 @@ it.effect(
       queue.recordNoRoom()
       assert.strictEqual(queue.problem?.state, "strained")
       passes(60_000)
-      assert.isUndefined(queue.problem)
+      assert.isUndefined(queue.problem?.reason)
       yield* Effect.forkChild(queue.compact({ index: hangingIndex } as SnapshotMeta, 1))
       yield* settle
       passes(3001)
