@@ -4,6 +4,7 @@
  * The pool starts with the seed addresses and discovers the others from the nodes' reports (UpdateInfo). It
  * identifies a node by name, not by address, and all calls to a node share one connection. After a failed
  * dial the address is in backoff (100 ms to 5 s), and further dials fail immediately with the same error.
+ * A client's rejection is the exception: it ends a call, so it must not be one from before a login (GW15).
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -78,9 +79,11 @@ export class ConnectionPool extends Context.Service<
     /**
      * Dials the addresses that are not known to belong to a connected node or to one in `exclude`, and
      * returns the first connection. If none can be reached, fails with the dial error of each address.
+     * `isBackground`: no call waits for it, so the backoff also applies after a rejection.
      */
     readonly connectToAnother: (
-      exclude: ReadonlySet<NodeId>
+      exclude: ReadonlySet<NodeId>,
+      options?: { readonly isBackground?: boolean }
     ) => Effect.Effect<ClientConnection, ReadonlyArray<Unreachable>>
   }
 >()("@distri/core/nodes/ConnectionPool") {
@@ -117,7 +120,10 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     book.pruneUnused(now)
   })
 
-  const connectToAnother = Effect.fnUntraced(function* (exclude: ReadonlySet<NodeId>) {
+  const connectToAnother = Effect.fnUntraced(function* (
+    exclude: ReadonlySet<NodeId>,
+    { isBackground = false } = {}
+  ) {
     yield* syncAddresses
     const isEligible = (node: NodeId) => !exclude.has(node) && !book.connections.has(node)
     const eligible = book.entries.filter(
@@ -125,7 +131,11 @@ const make = Effect.fnUntraced(function* (options: ConnectionPoolOptions) {
     )
     // Shuffle, so that clients do not all connect to the first node. Addresses with failures come last.
     const candidates = (yield* Random.shuffle(eligible)).toSorted((a, b) => a.failures - b.failures)
-    return yield* dialFirst(dial, candidates, () => true)
+    return yield* dialFirst(
+      (entry) => dial(entry, isBackground),
+      candidates,
+      () => true
+    )
   })
 
   const connectToNode = Effect.fnUntraced(function* (name: string) {
@@ -232,12 +242,13 @@ const makeDial = Effect.fnUntraced(function* (
       )
     )
 
-  return (entry: Entry): Effect.Effect<ClientConnection, OpenError> =>
+  const isClientRejected = (error: OpenError) =>
+    hello.node === undefined && error._tag === "HelloRefused" && error.passes !== true
+
+  const dialNow = (entry: Entry): Effect.Effect<ClientConnection, OpenError> =>
     Effect.suspend(() => {
       if (entry.connection !== undefined) return Effect.succeed(entry.connection)
       if (entry.pendingDial !== undefined) return Deferred.await(entry.pendingDial)
-      const error = backoffError(entry, nowMs())
-      if (error !== undefined) return Effect.fail(error)
       const pendingDial = Deferred.makeUnsafe<ClientConnection, OpenError>()
       entry.pendingDial = pendingDial
       // Forked, so that interrupting one caller does not cancel the dial for the others.
@@ -246,7 +257,24 @@ const makeDial = Effect.fnUntraced(function* (
         Deferred.await(pendingDial)
       )
     })
+
+  return (entry: Entry, isBackground = false): Effect.Effect<ClientConnection, OpenError> =>
+    Effect.suspend(() => {
+      if (entry.connection !== undefined) return Effect.succeed(entry.connection)
+      const error = backoffError(entry, nowMs())
+      // A dial in progress, or the last one, may have had earlier credentials.
+      const earlier = entry.pendingDial
+        ? Deferred.await(entry.pendingDial)
+        : error && Effect.fail(error)
+      if (earlier === undefined) return dialNow(entry)
+      return isBackground
+        ? earlier
+        : Effect.catchIf(earlier, isClientRejected, () => Effect.delay(dialNow(entry), redialAfter))
+    })
 })
+
+/** Limits the rate at which the calls of a rejected client dial. */
+const redialAfter = "50 millis"
 
 /**
  * The ways to end a connection: it is lost, it is no longer needed, its node drains, or `NameRegistry`
