@@ -57,12 +57,15 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   readonly collections?: ReadonlyArray<Collection.Any>
   /**
    * Returns the user of a request, or `undefined` for status 401. Runs for each request, and again every
-   * minute for an open stream. `"anyone"`, the default, admits all requests as the user `anonymous`.
+   * minute for an open stream. After 10 s without a result, the status is 503.
+   * `"anyone"`, the default, admits all requests as the user `anonymous`.
    * To expose services or collections on an address other than loopback, you must set this option.
    */
   readonly authenticate?:
     | "anyone"
-    | ((credentials: Credentials) => Effect.Effect<U | undefined, unknown, R>)
+    | ((
+        credentials: Credentials
+      ) => Effect.Effect<U | undefined, unknown, R> | PromiseLike<U | undefined>)
   /** Returns `true` to allow a request. Default: every user may use all that is exposed. */
   readonly authorize?: (user: U, permission: Permission) => boolean
   /**
@@ -89,6 +92,18 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
     | false
     | { readonly title?: string; readonly version?: string; readonly description?: string }
   readonly limits?: Partial<GatewayLimits>
+  /**
+   * The path under which a proxy offers the gateway, such as `/api`. The URLs in responses begin with it.
+   * Requests are accepted with and without it, so the proxy may pass it on or remove it.
+   */
+  readonly basePath?: string | undefined
+  /** How long an idle connection stays open. It has to exceed the proxy's own limit. Default 620 s. */
+  readonly keepAliveTimeout?: Duration.Input | undefined
+  /**
+   * How long a gateway that stops goes on serving while `/health/ready` fails, so that a load balancer can
+   * take it out. Default 5 s; none if it exposes nothing, or is on loopback without `hosts` and `basePath`.
+   */
+  readonly stopDelay?: Duration.Input | undefined
   /** How long running requests may take to finish when the gateway stops. Default 20 s. */
   readonly drainTimeout?: Duration.Input
 }

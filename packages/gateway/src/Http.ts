@@ -13,7 +13,7 @@ export { bytesType, event, eventsType, type Exchange } from "./internal/http/exc
 export { queryDecoder } from "./internal/http/parameters.ts"
 export { badRequest, Problem } from "./internal/http/problem.ts"
 export type { Route } from "./internal/http/route.ts"
-export { parseDate } from "./internal/storedTypes.ts"
+export { parseDate } from "@distri/core/rpc/codec/isoDates"
 
 const notFound = ({ path }: Exchange) =>
   Effect.fail(new Problem(404, `there is nothing at ${path}`))

@@ -169,6 +169,8 @@ test("[GW1] unsafe or mistaken options stop the start, with the remedy", functio
     ["not a host name", { hosts: ["https://api.example"] }],
     ["no limit is named", { limits: { bodyMax: 1 } }],
     ["whole number", { limits: { bodyBytesMax: "1mb" } }],
+    ["a path like", { basePath: "api" }],
+    ["a duration like", { stopDelay: "soon" }],
     ["no option is named authorise", { authorise: () => false }]
   ] as const)
     assert.include(

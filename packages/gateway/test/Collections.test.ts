@@ -24,11 +24,15 @@ test("a document is added, read, updated, replaced and deleted, guarded by its E
     ["DELETE"]
   ])
     yield* refuses(412, "RevisionMismatch", `${method} ${location}`, body, { "if-match": etag })
-  yield* send(`PUT ${location}`, { text: "b" }, { "if-match": `W/${updated.headers.etag}` })
+  yield* send(
+    `PUT ${location}`,
+    { text: "b" },
+    { "if-match": `W/${updated.headers.etag!.slice(0, -1)}-gzip"` }
+  )
   assert.deepStrictEqual((yield* send(`GET ${location}`)).json, { _id, text: "b", stars: 0 })
 
   assert.strictEqual((yield* send(`DELETE ${location}`)).status, 200)
-  yield* refuses(404, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
+  yield* refuses(412, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
   yield* refuses(404, "DocumentNotFound", `GET ${location}`)
   for (const expected of [
     [201, 1],

@@ -1,7 +1,7 @@
 import { Client, CloudNode } from "@distri/core"
 import { Disk } from "@distri/core/log/storage/Disk"
 import { assert } from "@effect/vitest"
-import { Clock, Effect, Latch, Layer, Option, Tracer } from "effect"
+import { Clock, Effect, Exit, Latch, Layer, Option, Scope, Tracer } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { SeededRandom } from "../../core/test/seededRandom.ts"
 import { simulated } from "../../core/test/simulated.ts"
@@ -53,6 +53,35 @@ simulated("[GW8] when writes stand still, every node says so within 2 s, and sta
     yield* disksWork.open
     yield* all("writes", true)
   }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
+)
+
+simulated(
+  "[GW8] a gateway that may not use the database tells whether the log has a majority",
+  () =>
+    Effect.gen(function* () {
+      const seeds = [1, 2, 3].map((port) => `127.0.0.1:${port}`)
+      const nodes = seeds.map((listen) =>
+        CloudNode.layer(RpcGroup.make(), {
+          listen,
+          seeds,
+          database: "nodes",
+          data: "data",
+          log: { segmentBytes: 16_384 }
+        }).pipe(Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage()))))
+      )
+      const scopes = yield* Effect.forEach(nodes, () => Effect.flatMap(Effect.scope, Scope.fork))
+      yield* Effect.forEach(nodes, (node, at) => Layer.buildWithScope(node, scopes[at]!), {
+        concurrency: 3
+      })
+      const { writes } = yield* Effect.provide(
+        healthChecks,
+        yield* Layer.build(Client.layer({ seeds }))
+      )
+      const probe = Effect.delay(Effect.isSuccess(writes), "2 seconds")
+      assert.deepEqual(yield* Effect.replicateEffect(probe, 4), [true, true, true, true])
+      for (const scope of scopes.slice(1)) yield* Scope.close(scope, Exit.void)
+      assert.isFalse(yield* Effect.delay(probe, "2 seconds"))
+    }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
 )
 
 test("[GW8] the health routes need no login, and a gateway without a cloud is alive but not ready", function* () {

@@ -40,6 +40,25 @@ test("[GW11] a validator accepts the OpenAPI document, which has the schemas of 
   )
 })
 
+const bodyOf = (operation: any) => operation.requestBody.content["application/json"].schema
+
+test("[GW11] the routes accept what the document allows, and its example", function* () {
+  const document = Schema.Struct({
+    _id: Schema.String,
+    at: Schema.optionalKey(Schema.Date),
+    size: Schema.optional(Schema.Number.check(Schema.isGreaterThan(5))),
+    title: Schema.optional(Schema.String)
+  })
+  const { send } = yield* start({ collections: [Collection.make("notes", { document })] })
+  const { paths } = (yield* send("GET /openapi.json")).json
+  const { properties } = bodyOf(paths["/collections/notes"].post)
+  assert.strictEqual(properties.at.format, "date-time")
+  assert.notMatch(JSON.stringify(properties), /null|NaN/)
+  const [example] = bodyOf(paths["/collections/notes/{id}"].patch).examples
+  yield* send("PUT /collections/notes/a", {})
+  assert.strictEqual((yield* send("PATCH /collections/notes/a", example)).json.modified, 1)
+})
+
 test("[GW11] the page embeds its script, may load from no other host, and can be removed", function* () {
   const title = "</script><b>shop"
   const { headers, text } = yield* (yield* start({ docs: { title } })).send("GET /docs")

@@ -156,27 +156,32 @@ export const startNode = Effect.gen(function* () {
   return { client, handlers: state }
 })
 
-/** The gateway's waits of the length `shorten` take 10 ms. */
+type Wait = `${number} ${Duration.Unit}`
+
+/** The gateway's waits of the lengths in `shorten` take 10 ms. Those of `hold.time` last until `hold.until`. */
 type Options = GatewayOptions<User, never, never, HttpRouter> & {
-  readonly shorten?: Duration.Input
+  readonly shorten?: Wait | ReadonlyArray<Wait>
+  readonly hold?: { readonly time: Duration.Input; readonly until: Effect.Effect<void> }
 }
 
 export const startGateway = Effect.fnUntraced(function* (
   client: Client["Service"],
-  { shorten = 10, ...options }: Options = {}
+  { hold, shorten = [], ...options }: Options = {}
 ) {
   const real = yield* Clock.Clock
+  const shortened = [shorten].flat().map((time) => Duration.toMillis(time))
   const clock: Clock.Clock = Object.assign(Object.create(real), {
     sleep: (time: Duration.Duration) =>
-      real.sleep(
-        Duration.toMillis(time) === Duration.toMillis(shorten) ? Duration.millis(10) : time
-      )
+      hold && Duration.toMillis(hold.time) === Duration.toMillis(time)
+        ? hold.until
+        : real.sleep(shortened.includes(Duration.toMillis(time)) ? Duration.millis(10) : time)
   })
   const scope = yield* Scope.fork(yield* Effect.scope)
   const layer = Gateway.layer({
     listen: "127.0.0.1:0",
     services: Exposed.add(Absent),
     collections: [Notes],
+    stopDelay: 0,
     ...options
   }).pipe(Layer.provide([Layer.succeed(Client, client), Layer.succeed(Clock.Clock, clock)]))
   const { url } = Context.get(yield* Layer.buildWithScope(layer, scope), Gateway)
@@ -265,7 +270,7 @@ const clientsOf = (url: string) => {
       (socket) => Effect.sync(() => socket.destroy())
     )
 
-  const connect = (token?: string) =>
+  const connect = (token?: GatewayClient.Options["token"]) =>
     Effect.map(Layer.build(GatewayClient.layer({ url, token })), Context.get(Client))
   return { open, send, refuses, events, raw, connect }
 }

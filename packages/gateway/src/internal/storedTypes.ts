@@ -2,12 +2,11 @@
  * Converts between plain JSON and stored values. In JSON, a date is an ISO 8601 string and bytes are base64.
  * The collection's schema tells which strings those are, in documents, filters and updates alike.
  */
+import { expectedDate, parseDate } from "@distri/core/rpc/codec/isoDates"
 import { isUntyped } from "@distri/core/rpc/codec/Parts"
 import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
-import * as DateTime from "effect/DateTime"
-import * as Option from "effect/Option"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -40,13 +39,16 @@ const innerTypes = (type: SchemaAST.AST): Types => {
 
 /** The types at a dotted path. Empty if the schema does not declare the path. */
 export const typesAt = (types: Types, path: string): Types =>
-  path
-    .split(".")
-    .reduce((outer, name) => expand(outer.flatMap((type) => childTypes(type, name))), types)
+  path.split(".").reduce(typesOfField, types)
+
+const typesOfField = (types: Types, name: string): Types =>
+  expand(types.flatMap((type) => childTypes(type, name)))
+
+const isAnyValue = (type: SchemaAST.AST) => isUntyped(type) || isType(type, Schema.Json)
 
 const childTypes = (type: SchemaAST.AST, name: string): Types => {
   // Everything inside an untyped value is untyped too.
-  if (isUntyped(type) || isType(type, Schema.Json)) return [type]
+  if (isAnyValue(type)) return [type]
   if (type._tag === "Arrays") return /^\d+$/.test(name) ? innerTypes(type) : []
   if (type._tag !== "Objects") return []
   const field = type.propertySignatures.find((field) => field.name === name)
@@ -57,42 +59,64 @@ const childTypes = (type: SchemaAST.AST, name: string): Types => {
 const isType = (type: SchemaAST.AST, { ast }: Schema.Top) =>
   type._tag === "Declaration" && type.run === (ast as SchemaAST.Declaration).run
 
+/** Leaves out the fields that the schema does not declare, at any depth. */
+export const declaredPart = (value: Value, types: Types): Value => {
+  if (Array.isArray(value)) return value.map((item: Value) => declaredPart(item, types))
+  if (!isObject(value) || types.some(isAnyValue)) return value
+  const objects = types.filter(({ _tag }) => _tag === "Objects")
+  const declared: Record<string, Value> = {}
+  for (const name of Object.keys(value)) {
+    const field = value[name]!
+    if (!objects.some((type) => childTypes(type, name).length > 0)) continue
+    declared[name] =
+      typeof field === "object" ? declaredPart(field, typesOfField(objects, name)) : field
+  }
+  return declared
+}
+
 /**
- * Restores the dates and bytes in `json`. A key that the schema does not declare, such as `$gt` or `set`, is
- * treated as an operator, whose operand has the enclosing `types`. A string that does not parse is left
- * unchanged, and reported to `onInvalid`.
+ * Restores the dates and bytes in `json`. A string that does not parse is left unchanged, and reported to
+ * `onInvalid`.
  */
-export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value => {
-  if (typeof json === "string") return reviveText(json, types, onInvalid)
-  if (Array.isArray(json)) return json.map((item: Value) => revive(item, types, onInvalid))
-  if (!isObject(json)) return json
-  return Record.map(json, (child, name) => {
-    const declared = name.startsWith("$") ? [] : typesAt(types, name)
-    // The operand of `$type` is the name of a type, not a value of the field.
-    if (name === "$type") return child
-    return revive(child, declared.length > 0 ? declared : types, onInvalid)
+export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value =>
+  mapMisplacedText(json, types, (text, isDate) => {
+    const value = isDate ? parseDate(text) : Base64.decode(text)
+    if (value === undefined) onInvalid?.(`"${text}" is not ${isDate ? expectedDate : "base64"}`)
+    return value ?? text
   })
-}
 
-const reviveText = (text: string, types: Types, onInvalid?: (issue: string) => void): Value => {
-  const isDate = types.some((type) => isType(type, Schema.Date))
-  if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return text
-  const isAllowedAsString = types.some(
-    (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
-  )
-  if (isAllowedAsString) return text
-  const value = isDate ? parseDate(text) : Base64.decode(text)
-  if (value === undefined)
-    onInvalid?.(`"${text}" is not ${isDate ? "a date like 2030-12-31T23:59:00Z" : "base64"}`)
-  return value ?? text
+/** Describes the first string that stands where the schema has a date or bytes. */
+export const misplacedText = (value: Value, types: Types): string | undefined => {
+  let issue: string | undefined
+  mapMisplacedText(value, types, (text, isDate) => {
+    issue ??= `"${text.slice(0, 100)}" is text, where the schema has ${isDate ? "a date" : "bytes"}`
+    return text
+  })
+  return issue
 }
 
 /**
- * Parses an ISO 8601 date. A time without a zone is UTC. The day is checked first, because `Date` would
- * guess at other formats, and turn February 30 into a day in March.
+ * A key that the schema does not declare, such as `$gt` or `set`, is treated as an operator, whose operand
+ * has the enclosing `types`.
  */
-export const parseDate = (text: string): Date | undefined => {
-  const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
-  if (day === undefined || !new Date(day).toJSON()?.startsWith(day)) return undefined
-  return Option.getOrUndefined(Option.map(DateTime.make(text), DateTime.toDateUtc))
+const mapMisplacedText = (
+  json: Value,
+  types: Types,
+  convert: (text: string, isDate: boolean) => Value
+): Value => {
+  if (Array.isArray(json)) return json.map((item: Value) => mapMisplacedText(item, types, convert))
+  if (isObject(json))
+    return Record.map(json, (child, name) => {
+      const declared = name.startsWith("$") ? [] : typesAt(types, name)
+      // The operand of `$type` is the name of a type, not a value of the field.
+      if (name === "$type") return child
+      return mapMisplacedText(child, declared.length > 0 ? declared : types, convert)
+    })
+  if (typeof json !== "string") return json
+  const isDate = types.some((type) => isType(type, Schema.Date))
+  if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return json
+  const isAllowedAsString = types.some(
+    (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === json)
+  )
+  return isAllowedAsString ? json : convert(json, isDate)
 }

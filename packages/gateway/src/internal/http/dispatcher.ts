@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Auth } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
-import type { Exchange } from "./exchange.ts"
+import { eventsType, type Exchange } from "./exchange.ts"
 import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import { failAtLimit } from "./resources.ts"
@@ -73,6 +73,7 @@ export const make = Effect.fnUntraced(function* (
     const { method } = exchange.request
     const routeMethod = method === "HEAD" ? "GET" : method
     const route = routesAt(exchange.path)?.find((route) => route.method === routeMethod)
+    if (route?.hasEvents) exchange.isEventSource = exchange.header("accept") === eventsType
     const respond = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
       (cause) => Effect.flatMap(causeToProblem(cause), (problem) => exchange.sendProblem(problem))
@@ -91,7 +92,9 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
   const authenticate = Effect.suspend(() => auth.authenticate(exchange.request.headers))
   return Effect.flatMap(authenticate, (user) => {
     const readPayload = decode
-      ? Effect.flatMap(exchange.body.read(), (body) => decode(body, exchange))
+      ? Effect.flatMap(exchange.body.read(), (body) =>
+          isForm(exchange) ? Effect.fail(formRefused) : decode(body, exchange)
+        )
       : Effect.void
     return Effect.flatMap(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {
@@ -111,6 +114,13 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
     })
   })
 }
+
+const isForm = (exchange: Exchange) => /^multipart\//i.test(exchange.header("content-type") ?? "")
+
+const formRefused = new Problem(
+  415,
+  'the gateway takes no multipart form; send JSON, or the file itself as the body: fetch(url, { method: "POST", body: file }), or curl --data-binary @file'
+)
 
 export const notFound = (path: string) =>
   new Problem(

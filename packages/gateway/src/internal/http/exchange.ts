@@ -34,8 +34,12 @@ export class Exchange {
   /** The path and the query string (with its `?`) as they were sent, still percent-encoded. */
   readonly path: string
   readonly search: string
+  /** What a client has to put before the path of a route. */
+  readonly basePath: string
   /** The dispatcher sets it, on routes that need a login. */
   user = anonymous
+  /** Whether an `EventSource` asks for a route that has events. The dispatcher sets it. */
+  isEventSource = false
   /** Authenticates and authorizes the request again. The dispatcher sets it, and `holdOpen` repeats it. */
   recheck: Effect.Effect<unknown, Problem> = Effect.void
 
@@ -43,9 +47,15 @@ export class Exchange {
   /** The content type that was passed to `sendStream`, if that was called. */
   #streamType: string | undefined
 
-  constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
+  constructor(
+    request: IncomingMessage,
+    response: ServerResponse,
+    resources: Resources,
+    basePath: string
+  ) {
     const { url = "" } = request
     const queryStart = url.indexOf("?")
+    this.basePath = basePath
     this.request = request
     this.response = response
     this.body = new RequestBody(request, response, resources)
@@ -89,9 +99,14 @@ export class Exchange {
   /**
    * Sends an error response. If the status is already sent, closes the connection instead. The exception is
    * an event stream without unsent data, which ends with a `problem` event.
+   *
+   * `EventSource` gives up at any status but 200. So a failure that may pass is an event for it too (GW16).
    */
   sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
-    if (!this.response.headersSent) return this.send(status, problemMediaType, json, headers)
+    if (!this.response.headersSent)
+      return status >= 500 && this.isEventSource
+        ? this.send(200, eventsType, event(json, { name: "problem" }))
+        : this.send(status, problemMediaType, json, headers)
     return Effect.sync(() => {
       if (this.#streamType === eventsType && this.response.writableLength === 0)
         this.response.end(event(json, { name: "problem" }))
@@ -142,7 +157,10 @@ export class Exchange {
 
   #writeHead(status: number, fields: Array<string>, headers?: Headers): ServerResponse {
     fields.push("x-content-type-options", "nosniff")
-    if (this.request.method === "GET") fields.push("cache-control", "private, no-cache")
+    // A proxy that compresses a stream would hold its items back.
+    if (this.#streamType !== undefined)
+      fields.push("cache-control", "private, no-cache, no-transform")
+    else if (this.request.method === "GET") fields.push("cache-control", "private, no-cache")
     if (this.#resources.draining.isOpen()) fields.push("connection", "close")
     for (const name in headers) fields.push(name, headers[name]!)
     return this.response.writeHead(status, fields)

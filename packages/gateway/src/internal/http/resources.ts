@@ -12,7 +12,9 @@ export interface Resources {
   readonly unsent: UnsentResponses
   /** One permit for each event stream or WebSocket. */
   readonly streams: Semaphore.Semaphore
-  /** Opens when the gateway begins to shut down. */
+  /** Whether the gateway has been told to stop. It still serves until `draining` opens. */
+  isStopping: boolean
+  /** Opens when the gateway has stopped listening. */
   readonly draining: Latch.Latch
 }
 
@@ -21,6 +23,7 @@ export const makeResources = (limits: GatewayLimits): Resources => ({
   bodyBytes: 0,
   unsent: new UnsentResponses(limits.bufferBytesMax),
   streams: Semaphore.makeUnsafe(limits.streamsMax),
+  isStopping: false,
   draining: Latch.makeUnsafe(false)
 })
 

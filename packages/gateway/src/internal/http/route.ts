@@ -15,6 +15,8 @@ export interface Route {
   readonly allowsAnyHost?: boolean
   /** Exempts the route from `limits.requestsMax`. Its handler must not wait, or requests would pile up. */
   readonly isUnlimited?: boolean
+  /** The response is an event stream that an `EventSource` may follow. */
+  readonly hasEvents?: boolean
   /** Decodes the request's body for `handle`. The body is read only if the route also has `permissions`. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
   /** Handles the request of `exchange` and writes its response. */

@@ -1,29 +1,42 @@
 /** Runs the `node:http` server: one fiber for each request, which a disconnect interrupts. */
 import * as Address from "@distri/core/transport/Address"
 import { ListenFailed } from "@distri/core/transport/Transport"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
-import * as Schedule from "effect/Schedule"
 import * as http from "node:http"
 import * as https from "node:https"
 import type { AddressInfo, Socket } from "node:net"
 import type { Settings } from "../settings.ts"
 import { path as webSocketPath } from "../websocket/wire.ts"
+import { localTarget } from "./deployment.ts"
 import type { Dispatch } from "./dispatcher.ts"
 import { Exchange } from "./exchange.ts"
 import { badRequest, Problem, problemMediaType } from "./problem.ts"
 import type { Resources } from "./resources.ts"
+import { stop } from "./stop.ts"
 
 const serverOptions = {
   headersTimeout: 20_000,
   requestTimeout: 60_000,
   connectionsCheckingInterval: 5000,
-  // Longer than the 60 s of common load balancers, which would otherwise reuse a closing connection.
-  keepAliveTimeout: 75_000,
   // The dispatcher checks the Host header, except for health probes.
-  requireHostHeader: false,
-  // Some clients offer HTTP/2 with an Upgrade header on ordinary requests.
-  shouldUpgradeCallback: ({ url }: http.IncomingMessage) => url === webSocketPath
+  requireHostHeader: false
+}
+
+const isWebSocket = ({ url = "" }: http.IncomingMessage, basePath: string) =>
+  localTarget(url, basePath).split("?", 1)[0] === webSocketPath
+
+const createServer = ({ basePath, keepAliveTimeout, limits, tls }: Settings) => {
+  const options = {
+    ...serverOptions,
+    keepAliveTimeout: Math.ceil(Duration.toMillis(keepAliveTimeout)),
+    // Some clients offer HTTP/2 with an Upgrade header on ordinary requests.
+    shouldUpgradeCallback: (request: http.IncomingMessage) => isWebSocket(request, basePath)
+  }
+  const server = tls ? https.createServer({ ...options, ...tls }) : http.createServer(options)
+  server.maxConnections = 2 * limits.requestsMax
+  return server
 }
 
 /** Returns the gateway's URL. Drains when the scope closes. */
@@ -32,7 +45,7 @@ export const listen = Effect.fnUntraced(function* (
   resources: Resources,
   dispatch: Dispatch
 ) {
-  const { address, limits, tls } = settings
+  const { address, basePath, limits, tls } = settings
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   /** The running requests. They are tracked by socket, because a pipelined response has no `close` event. */
   const fibersBySocket = new Map<Socket, Array<Fiber.Fiber<void>>>()
@@ -50,7 +63,8 @@ export const listen = Effect.fnUntraced(function* (
   }
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
     const fibers = fibersBySocket.get(request.socket) ?? trackSocket(request.socket)
-    const exchange = new Exchange(request, response, resources)
+    request.url = localTarget(request.url ?? "", basePath)
+    const exchange = new Exchange(request, response, resources, basePath)
     runningCount++
     const isOverLimit = runningCount > limits.requestsMax
     const fiber = fork(dispatch(exchange, isOverLimit))
@@ -62,10 +76,7 @@ export const listen = Effect.fnUntraced(function* (
     })
   }
 
-  const server = tls
-    ? https.createServer({ ...serverOptions, ...tls })
-    : http.createServer(serverOptions)
-  server.maxConnections = 2 * limits.requestsMax
+  const server = createServer(settings)
   // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
   server.on("request", serve).on("checkContinue", serve)
   server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
@@ -74,7 +85,7 @@ export const listen = Effect.fnUntraced(function* (
     const { socket } = request
     socket.on("error", () => socket.destroy())
     // Node.js before 22.21 ignores `shouldUpgradeCallback`.
-    if (request.url !== webSocketPath)
+    if (!isWebSocket(request, basePath))
       return reject(socket, badRequest("leave out the Upgrade header"))
     socket.unshift(bytesAfterHeaders)
     const response = responseToUpgrade(request)
@@ -82,23 +93,11 @@ export const listen = Effect.fnUntraced(function* (
     else serve(request, response)
   })
 
-  const drain = Effect.gen(function* () {
-    server.close()
-    yield* resources.draining.open
-    yield* Effect.sync(() => runningCount).pipe(
-      Effect.repeat({ until: (count) => count === 0, schedule: Schedule.spaced("10 millis") }),
-      Effect.timeoutOrElse({
-        duration: settings.drainTimeout,
-        orElse: () =>
-          Effect.logWarning(`the gateway interrupted ${runningCount} requests at its drainTimeout`)
-      })
-    )
-    // Node.js passes the last responses to their sockets at the end of this tick.
-    yield* Effect.yieldNow
-    server.closeAllConnections()
-    // `closeAllConnections` skips upgraded sockets.
-    for (const socket of fibersBySocket.keys()) socket.destroy()
-  })
+  const drain = Effect.andThen(
+    stop(server, settings, resources, () => runningCount),
+    // The server does not close upgraded sockets.
+    Effect.sync(() => fibersBySocket.forEach((_, socket) => socket.destroy()))
+  )
   const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
   server.on("error", (error) =>
     fork(Effect.logError("the gateway could not accept a connection", error))

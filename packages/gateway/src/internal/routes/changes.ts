@@ -4,7 +4,6 @@
  * and `undecodable` have no event id.
  */
 import type { Client } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/Collection"
 import { type ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
 import { WatchedChange } from "@distri/core/database/WatchPoll"
 import { serviceFor } from "@distri/core/database/WatchService"
@@ -14,12 +13,14 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { permissionsTo, type Rules } from "../collections/rules.ts"
 import { event, eventsType } from "../http/exchange.ts"
 import { queryDecoder, stringParameter } from "../http/parameters.ts"
 import type { Failure } from "../http/problem.ts"
 import type { ApiRoute } from "../http/route.ts"
 import { toJson } from "../storedTypes.ts"
 import type { DocumentJson } from "./documentJson.ts"
+import { describeStored } from "./documentSchemas.ts"
 
 export const filterParameter = { filter: stringParameter('A filter as JSON: `{"done":false}`.') }
 
@@ -33,7 +34,7 @@ const decodeQuery = queryDecoder(parameters)
 
 export const changesRoute = (
   client: Client["Service"],
-  definition: Collection.Any,
+  { checkRead, definition }: Rules,
   json: DocumentJson
 ): ApiRoute => {
   const { collection: name } = definition
@@ -76,11 +77,13 @@ export const changesRoute = (
   return {
     method: "GET",
     path: `/collections/${name}/changes`,
-    permissions: [{ action: "read", name }],
+    permissions: permissionsTo("read", name),
+    hasEvents: true,
     // Tracing is off, because each poll of the watch would add a span to the request's trace.
     handle: Effect.fnUntraced(function* (exchange) {
       const query = yield* decodeQuery(exchange)
       const filter = yield* json.decodeFilter(query.filter)
+      yield* checkRead({ filter })
       const from = ResumeToken.make(exchange.header("last-event-id") || (query.from ?? "now"))
       const events = watch(filter, from)
       const isResuming = from !== "now" && from !== "start"
@@ -95,7 +98,9 @@ export const changesRoute = (
       summary: "Follow changes",
       query: parameters,
       headers: { "Last-Event-ID": stringParameter("Resumes after this event. Overrides `from`.") },
-      responses: { 200: { type: eventsType, schema: eventSchemaOf(definition.document) } }
+      responses: {
+        200: { type: eventsType, schema: eventSchemaOf(describeStored(definition.document)) }
+      }
     }
   }
 }

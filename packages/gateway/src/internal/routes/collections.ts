@@ -9,7 +9,9 @@ import type { Written } from "@distri/store/command/Result"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
+import { permissionsTo, type Rules, withoutOtherId } from "../collections/rules.ts"
 import { type Exchange, jsonType } from "../http/exchange.ts"
 import {
   callOptions,
@@ -19,34 +21,42 @@ import {
   stringParameter,
   timeoutHeader
 } from "../http/parameters.ts"
-import { badRequest, type Failure, type Problem } from "../http/problem.ts"
+import { badRequest, type Failure, Problem } from "../http/problem.ts"
 import type { ApiRoute, Operation } from "../http/route.ts"
+import type { Auth } from "../auth.ts"
 import { toJson } from "../storedTypes.ts"
 import { changesRoute, filterParameter } from "./changes.ts"
 import * as DocumentJson from "./documentJson.ts"
+import { describeStored, describeUpdate } from "./documentSchemas.ts"
 
 /** A collection that the gateway serves. `json` converts its documents and queries from and to JSON. */
 interface Resource {
   readonly name: string
+  /** Describes a document in the OpenAPI document. */
   readonly schema: Schema.Top
+  readonly rules: Rules
+  readonly auth: Auth
   readonly collection: Collection.Client<Collection.Any, CallError>
   readonly json: DocumentJson.DocumentJson
 }
 
 export const collectionRoutes = (
   client: Client["Service"],
-  definition: Collection.Any
+  auth: Auth,
+  rules: Rules
 ): ReadonlyArray<ApiRoute> => {
-  const { collection: name, document: schema } = definition
+  const { definition } = rules
   const resource = {
-    name,
-    schema,
+    name: definition.collection,
+    schema: describeStored(definition.document),
+    rules,
+    auth,
     collection: client.collection(definition),
-    json: DocumentJson.make(definition)
+    json: DocumentJson.make(rules)
   }
   const routes = [
     ...[find, add, get, replace, update, remove].map((route) => route(resource)),
-    changesRoute(client, definition, resource.json)
+    changesRoute(client, rules, resource.json)
   ]
   // A route without its own `decode` accepts no body.
   return routes.map((route) => ({ decode: rejectBody, ...route }))
@@ -70,16 +80,17 @@ const decodeFind = queryDecoder(findParameters)
 const decodeRead = queryDecoder(readParameters)
 const rejectQuery = queryDecoder({})
 
-const find = ({ collection, json, name, schema }: Resource): ApiRoute => ({
+const find = ({ collection, json, name, rules, schema }: Resource): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}`,
-  permissions: [{ action: "read", name }],
+  permissions: permissionsTo("read", name),
   handle: Effect.fnUntraced(function* (exchange) {
     const { filter, sort, ...readOptions } = yield* decodeFind(exchange)
     const query = {
       filter: yield* json.decodeFilter(filter),
-      sort: sort && (yield* json.decodeSort(sort))
+      sort: sort && json.decodeSort(sort)
     }
+    yield* rules.checkRead(query)
     const { found, next, undecodable, version } = yield* collection.read(query as never, {
       ...readOptions,
       ...(yield* callOptions(exchange))
@@ -114,7 +125,7 @@ const pageOf = (document: Schema.Top) =>
 const get = ({ collection, json, name, schema }: Resource): ApiRoute => ({
   method: "GET",
   path: `/collections/${name}/{id}`,
-  permissions: [{ action: "read", name }],
+  permissions: permissionsTo("read", name),
   handle: Effect.fnUntraced(function* (exchange) {
     const id = yield* idOf(exchange)
     const found = yield* collection.get(id, {
@@ -145,21 +156,21 @@ const writeResponse = {
   }).annotate({ identifier: "Written" })
 }
 
-const add = ({ collection, json, name }: Resource): ApiRoute => ({
+const add = ({ auth, collection, json, name, rules }: Resource): ApiRoute => ({
   method: "POST",
   path: `/collections/${name}`,
-  permissions: [{ action: "write", name }],
+  permissions: permissionsTo("add", name),
   decode: (body) => json.decodeDocument(body),
   handle: Effect.fnUntraced(function* (exchange, document) {
     yield* rejectQuery(exchange)
     if (exchange.header("if-match") !== undefined)
       return yield* Effect.fail(badRequest("POST takes no If-Match; replace a document with PUT"))
-    const { id, modified, version } = yield* collection.add(
-      document as never,
-      yield* callOptions(exchange)
+    const { id, modified, version } = yield* Effect.mapError(
+      collection.add(document as never, yield* callOptions(exchange)),
+      withoutOtherId(auth, exchange.user)
     )
     // The id "changes" is percent-encoded, so that its URL does not match the route of the change stream.
-    const location = `/collections/${name}/${id === "changes" ? "%63hanges" : encodeURIComponent(id)}`
+    const location = `${exchange.basePath}/collections/${name}/${id === "changes" ? "%63hanges" : encodeURIComponent(id)}`
     yield* exchange.send(201, jsonType, toJson({ id, version, modified }), {
       location,
       etag: `"${version}"`
@@ -170,7 +181,7 @@ const add = ({ collection, json, name }: Resource): ApiRoute => ({
     tag: name,
     summary: "Add a document",
     headers: { ...timeoutHeader, ...idempotencyKeyHeader },
-    body: { type: jsonType, schema: json.NewDocument },
+    body: { type: jsonType, schema: describeStored(rules.NewDocument) },
     responses: { 201: writeResponse }
   }
 })
@@ -182,7 +193,7 @@ const replace = (resource: Resource): ApiRoute => ({
     {
       id: "replace",
       summary: "Replace or add a document",
-      body: { type: jsonType, schema: resource.json.NewDocument },
+      body: { type: jsonType, schema: describeStored(resource.rules.NewDocument) },
       responses: { 200: writeResponse, 201: writeResponse }
     },
     (_, document, options) =>
@@ -204,11 +215,15 @@ const update = (resource: Resource): ApiRoute => ({
     {
       id: "update",
       summary: "Update fields of a document",
-      body: { type: jsonType, schema: DocumentJson.Update },
+      body: { type: jsonType, schema: describeUpdate(resource.rules.definition.document) },
       responses: { 200: updateResponse(resource), 201: updateResponse(resource) }
     },
     // The body holds both the operators and options such as `if`.
-    (id, body, options) => resource.collection.update(id, body, { ...body, ...options })
+    (id, body, options) =>
+      Effect.andThen(
+        resource.rules.checkWrite({ ...body, id }),
+        resource.collection.update(id, body, { ...body, ...options })
+      )
   ),
   decode: resource.json.decodeUpdate
 })
@@ -237,16 +252,20 @@ const writeById = (
 ): ApiRoute => ({
   method,
   path: `/collections/${name}/{id}`,
-  // Also needs `read`, because the result of a write can reveal the document's contents.
-  permissions: [
-    { action: "write", name },
-    { action: "read", name }
-  ],
+  permissions: permissionsTo("change", name),
   handle: Effect.fnUntraced(function* (exchange, body) {
     yield* rejectQuery(exchange)
     const id = yield* idOf(exchange)
     const options = { ...(yield* preconditionOf(exchange)), ...(yield* callOptions(exchange)) }
-    const { document, matched, modified, version } = yield* write(id, body as object, options)
+    const { document, matched, modified, version } = yield* Effect.mapError(
+      write(id, body as object, options),
+      // Without `If-Match` this write would have added the document, so it is the condition that has failed.
+      (error) =>
+        (method === "PUT" || (Predicate.hasProperty(body, "upsert") && body.upsert === true)) &&
+        error instanceof DocumentNotFound
+          ? new Problem(412, error.message, { code: error._tag })
+          : error
+    )
     // If the document is missing, a write without `upsert` has failed with `DocumentNotFound`.
     const wasUpserted = matched === 0
     // The revision of a changed document is the `version` of the write.
@@ -277,7 +296,7 @@ const idOf = ({ path }: Exchange) =>
     catch: () => badRequest("the id in the URL must be percent-encoded UTF-8; write % as %25")
   })
 
-/** Parses `If-Match`. Accepts an `ETag` that a shell has unquoted, or a compressing proxy has made weak. */
+/** Parses `If-Match`. A shell may have unquoted the `ETag`. Compression makes it `W/"17"` or `"17-gzip"`. */
 const preconditionOf = (exchange: Exchange): Effect.Effect<Precondition, Problem> => {
   if (exchange.header("if-none-match") !== undefined)
     return Effect.fail(
@@ -286,7 +305,7 @@ const preconditionOf = (exchange: Exchange): Effect.Effect<Precondition, Problem
   const etag = exchange.header("if-match")
   if (etag === undefined) return Effect.succeed({})
   if (etag === "*") return Effect.succeed({ upsert: false })
-  const revText = /^(?:W\/)?"?(\d{1,15})"?$/.exec(etag)?.[1]
+  const revText = /^(?:W\/)?"?(\d{1,15})(?:[-;]{1,2}(?:gzip|br|zstd|deflate))*"?$/.exec(etag)?.[1]
   return revText === undefined
     ? Effect.fail(badRequest(`If-Match takes one ETag of the document, like "17", or *`))
     : Effect.succeed({ upsert: false, ifRev: LogIndex.make(Number(revText)) })

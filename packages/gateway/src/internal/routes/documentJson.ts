@@ -1,5 +1,4 @@
-/** Decodes the bodies and filters of a collection's routes, and encodes its documents. */
-import type * as Collection from "@distri/core/database/Collection"
+/** Converts between the JSON of a collection's routes and stored values. `rules.ts` checks those. */
 import { jsonOf, decodeUtf8 } from "@distri/core/rpc/codec/JsonCodec"
 import { operatorNames, UpdateDocument } from "@distri/store/command/Command"
 import { isObject } from "@distri/store/value/Compare"
@@ -9,12 +8,13 @@ import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
+import type { Rules } from "../collections/rules.ts"
 import { badRequest, Problem } from "../http/problem.ts"
-import { revive, typesAt, typesOf } from "../storedTypes.ts"
-import { newDocumentSchema, fieldChecker, strictDecoder, undeclaredPaths } from "../typedWrites.ts"
+import { revive } from "../storedTypes.ts"
+import { strictDecoder } from "../typedWrites.ts"
 
 /** The body of a PATCH: an update without the members that the URL, the headers or the schema supply. */
-export const Update = Schema.Struct(
+const Update = Schema.Struct(
   Struct.omit(UpdateDocument.fields, [
     "_tag",
     "collection",
@@ -24,7 +24,7 @@ export const Update = Schema.Struct(
     "constraints",
     "previewed"
   ])
-).annotate({ identifier: "Update", examples: [{ set: { field: "value" } }] })
+)
 
 const validateUpdate = strictDecoder<typeof Update.Type>(Update)
 const updateHint = `an update looks like {"set": {"done": true}}, and may have ${Object.keys(Update.fields).join(", ")}`
@@ -42,11 +42,7 @@ const parseBody = (body: Uint8Array) =>
 
 export type DocumentJson = ReturnType<typeof make>
 
-export const make = (definition: Collection.Any) => {
-  const types = typesOf(definition.document)
-  const NewDocument = newDocumentSchema(definition.document)
-  const decodeNew = strictDecoder<{ readonly _id: string }>(NewDocument)
-  const checkFields = fieldChecker(definition)
+export const make = ({ decodeNew, definition, types }: Rules) => {
   const encode = Schema.encodeEffect(definition.document)
   /**
    * Converts JSON values to the schema's stored types, such as dates. Fails on a malformed value, which in a
@@ -57,15 +53,7 @@ export const make = (definition: Collection.Any) => {
     const fields = revive(json, types, (found) => (issue ??= found)) as Fields
     return issue === undefined ? Effect.succeed(fields) : Effect.fail(issue)
   }
-  /** Rejects fields that the schema lacks: a typo would match no document, or with `$ne` all of them. */
-  const checkAndReviveFilter = (json: Fields) => {
-    const [path] = undeclaredPaths(json, types)
-    return path === undefined
-      ? reviveOrFail(json)
-      : Effect.fail(`the schema has no field "${path}"`)
-  }
   return {
-    NewDocument,
     /** Returns the document's stored form, which the caller serializes as JSON. */
     encode: (document: { readonly _id: string }) => Effect.orDie(encode(document)),
     /** Decodes a whole document. `id` is the id in the URL, if there is one. */
@@ -87,24 +75,16 @@ export const make = (definition: Collection.Any) => {
       )
       if (!operatorNames.some((name) => name in update))
         return yield* Effect.fail(badRequest(`the body has no operator; ${updateHint}`))
-      yield* checkFields(update)
-      // The result is not needed, because the values of `if` were revived above.
-      yield* Effect.mapError(checkAndReviveFilter(update.if ?? {}), badRequest)
       return update
     }),
     /** Parses a list such as `-due,title` into pairs of path and direction. */
     decodeSort: (text: string) =>
-      Effect.forEach(text.split(","), (key) => {
-        const path = key.trim().replace(/^[+-]/, "")
-        return typesAt(types, path).length > 0
-          ? Effect.succeed([path, key.trim().startsWith("-") ? -1 : 1])
-          : Effect.fail(
-              badRequest(`a sort looks like -due,title: the schema has no field "${path}"`)
-            )
-      }),
+      text
+        .split(",")
+        .map((key) => [key.trim().replace(/^[+-]/, ""), key.trim().startsWith("-") ? -1 : 1]),
     decodeFilter: (text = "{}") =>
       Effect.mapError(
-        Effect.flatMap(parseObject(text), checkAndReviveFilter),
+        Effect.flatMap(parseObject(text), reviveOrFail),
         (issue) =>
           new Problem(400, `a filter looks like {"done":false}: ${issue}`, { code: "FilterError" })
       )

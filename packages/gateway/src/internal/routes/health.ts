@@ -4,14 +4,18 @@
  */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { StatsService } from "@distri/core/cloud/PublicServices"
 import { Database } from "@distri/core/database/Database"
 import type { Documents } from "@distri/core/database/Documents"
+import type { NodeId } from "@distri/core/rpc/UpdateInfo"
+import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { jsonType } from "../http/exchange.ts"
 import { type CloudError, Problem } from "../http/problem.ts"
+import type { Resources } from "../http/resources.ts"
 import type { ApiRoute } from "../http/route.ts"
 
 /** A check fails with its reason. The routes need no login, so a reason must not name an address. */
@@ -27,7 +31,7 @@ export const healthChecks = Effect.gen(function* () {
     // Probes share a result, so their rate does not set the rate of log entries. The check is
     // uninterruptible: if all its probes were interrupted, the cache would start a new write for the next.
     writes: Effect.uninterruptible(
-      yield* Effect.cachedWithTTL(checkWritesCommit(documents), "500 millis")
+      yield* Effect.cachedWithTTL(checkWritesCommit(documents, client), "500 millis")
     )
   }
 })
@@ -48,8 +52,12 @@ const checkSomeNodeReady = ({ nodes }: Client["Service"]): Check =>
  * Commits a log entry that changes nothing: it deletes a document that does not exist, and the refusal proves
  * the commit. A read barrier is not enough: voters whose disks hang still confirm their leader.
  */
-const checkWritesCommit = (documents: Documents<CloudError>): Check =>
+const checkWritesCommit = (documents: Documents<CloudError>, client: Client["Service"]): Check =>
   documents.execute({ _tag: "DeleteDocument", collection: "distri-health", id: "probe" }).pipe(
+    Effect.catchIf(
+      ({ _tag }) => _tag === "NotAuthorized",
+      () => checkLeaderHasMajority(client)
+    ),
     Effect.timeout("1 second"),
     Effect.catch(({ _tag }) =>
       _tag === "CollectionNotFound" || _tag === "DocumentNotFound"
@@ -60,12 +68,28 @@ const checkWritesCommit = (documents: Documents<CloudError>): Check =>
     )
   )
 
-export const healthRoutes = Effect.map(healthChecks, ({ ready, writes }) => [
-  // Exempt from `requestsMax`: a failed liveness probe would restart a gateway that is only busy.
-  { ...route("live", "Whether the process runs", Effect.void), isUnlimited: true },
-  route("ready", "Whether requests are served", ready),
-  route("writes", "Whether writes are committed", writes)
-])
+/** For a gateway that may not use the database: asks the leader, since only it tracks all voters. */
+const checkLeaderHasMajority = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
+  let stats = yield* call(StatsService, undefined)
+  const views = Option.getOrThrow(yield* Stream.runHead(nodes))
+  const address = views.get(stats.leader as NodeId)?.info.address
+  if (stats.role !== "leader" && address !== undefined)
+    stats = yield* call(StatsService, undefined, { node: address as Address })
+  if (stats.role !== "leader" || stats.survives < 0) return yield* Effect.fail({ _tag: "NoLeader" })
+})
+
+const failIfStopping = (resources: Resources): Check =>
+  Effect.suspend(() =>
+    resources.isStopping ? Effect.fail("the gateway is shutting down") : Effect.void
+  )
+
+export const healthRoutes = (resources: Resources) =>
+  Effect.map(healthChecks, ({ ready, writes }) => [
+    // Exempt from `requestsMax`: a failed liveness probe would restart a gateway that is only busy.
+    { ...route("live", "Whether the process runs", Effect.void), isUnlimited: true },
+    route("ready", "Whether requests are served", Effect.andThen(failIfStopping(resources), ready)),
+    route("writes", "Whether writes are committed", writes)
+  ])
 
 const route = (name: string, summary: string, check: Check): ApiRoute => ({
   method: "GET",

@@ -30,6 +30,7 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
     method: "GET",
     path: `/live/${name.split("/").map(encodeURIComponent).join("/")}`,
     permissions: [{ action: "call", name }],
+    hasEvents: true,
     decode: (_, exchange) =>
       Effect.flatMap(decodeQuery(exchange), ({ payload: text = "null" }) =>
         Effect.mapError(

@@ -1,4 +1,5 @@
 /** Describes the routes as an OpenAPI 3.1 document, and serves it with a self-contained HTML page. */
+import { withIsoDates } from "@distri/core/rpc/codec/isoDates"
 import * as Effect from "effect/Effect"
 import * as HttpApi from "effect/http-api/HttpApi"
 import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
@@ -17,11 +18,16 @@ import type { ApiRoute, Content, ParameterSchemas, Route } from "../http/route.t
 /** The document and the page are built on first request, because the page's script alone is 5 MB. */
 export const openApiRoutes = Effect.fnUntraced(function* (
   routes: ReadonlyArray<ApiRoute>,
-  options: GatewayOptions
+  options: GatewayOptions,
+  basePath: string
 ): Effect.fn.Return<ReadonlyArray<Route>> {
   if (options.docs === false) return []
   const document = yield* cacheUninterruptibly(Effect.sync(() => buildDocument(routes, options)))
-  const page = yield* cacheUninterruptibly(Effect.flatMap(document, renderPage))
+  // The viewer resolves the URL of a server against the origin, not against its page.
+  const servers = [{ url: basePath || "/" }]
+  const page = yield* cacheUninterruptibly(
+    Effect.flatMap(document, (json) => renderPage({ ...json, servers }))
+  )
   return [
     {
       method: "GET",
@@ -92,7 +98,8 @@ const buildDocument = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: 
   return {
     openapi: "3.1.0",
     info: { title: "Distri gateway", version: "1", ...docs },
-    servers: [{ url: "/" }],
+    // Relative to this document, so it holds under any path prefix.
+    servers: [{ url: "." }],
     tags: Array.from(new Set(routes.map(({ operation }) => operation.tag)), (name) => ({ name })),
     paths,
     components: {
@@ -152,7 +159,7 @@ class SchemaTable {
   /** Returns a placeholder that `compile` fills with the JSON Schema. */
   add(schema: Schema.Top): object {
     const placeholder = {}
-    this.#schemas.push(schema)
+    this.#schemas.push(withIsoDates(Schema.toCodecJson(schema)))
     this.#placeholders.push(placeholder)
     return placeholder
   }

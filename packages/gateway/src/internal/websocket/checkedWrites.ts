@@ -5,33 +5,37 @@
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/Collection"
 import { previewServiceFor } from "@distri/core/database/DatabaseServicesV2"
-import type {
-  Batch,
-  Operation,
-  SingleOperation,
-  UserOperation
+import {
+  type Batch,
+  type Operation,
+  operatorNames,
+  type Operators,
+  type Read,
+  type SingleOperation,
+  type UserOperation
 } from "@distri/store/command/Command"
 import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
 import type { User } from "../../GatewayOptions.ts"
+import * as Rules from "../collections/rules.ts"
 import type { Settings } from "../settings.ts"
-import { fieldChecker, newDocumentSchema, strictDecoder } from "../typedWrites.ts"
+import * as VisibleReplies from "./visibleReplies.ts"
 
 export type CheckedWrites = ReturnType<typeof make>
 
 export const make = (client: Client["Service"], { auth, collections }: Settings) => {
-  const exposed = new Map(
-    collections.map((definition) => [
-      definition.collection,
-      { schema: definition.document, rebuild: rebuilder(client, definition) }
-    ])
-  )
+  const exposed = new Map(collections.map((each) => [each.collection, Rules.of(each)]))
+  const rebuilders = new Map(collections.map((each) => [each.collection, rebuilder(client, each)]))
+  const rulesOf = (name: string) => exposed.get(name)!
 
-  /** Returns the reason why the user may not access the collection `name`, or undefined if the user may. */
-  const denialReason = (user: User, action: "read" | "write", name: string) =>
+  /** Returns the reason why the user may not use the collection `name`, or undefined if the user may. */
+  const denialReason = (user: User, use: Rules.Use, name: string) =>
     exposed.has(name)
-      ? auth.denialReason(user, { action, name })
+      ? Rules.permissionsTo(use, name).reduce<string | undefined>(
+          (reason, permission) => reason ?? auth.denialReason(user, permission),
+          undefined
+        )
       : `the gateway does not expose the collection "${name.slice(0, 64)}"`
 
   /** A request carries independent writes, each with its own result, so a denial fails only one write. */
@@ -42,26 +46,40 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
       : Effect.fail(new InvalidCommand({ path: "collection", issue }))
   }
 
+  /** A read of a transaction, which fails as a write does. */
+  const checkRead = (read: Read, user: User) =>
+    Effect.andThen(authorize(user, "read", read.collection), () =>
+      rulesOf(read.collection).checkWrite(read)
+    )
+
   const checkOne = Effect.fnUntraced(function* (operation: Operation, user: User) {
     // An operation without a collection is denied, like one on a collection that is not exposed.
     const name = "collection" in operation ? operation.collection : ""
-    yield* authorize(user, "write", name)
-    // Except for an add, the result of a write can reveal the contents of a stored document.
-    if (operation._tag !== "AddDocument") yield* authorize(user, "read", name)
-    return yield* exposed.get(name)!.rebuild(operation)
+    yield* authorize(user, operation._tag === "AddDocument" ? "add" : "change", name)
+    yield* rulesOf(name).checkWrite(operation)
+    return yield* rebuilders.get(name)!(operation)
   })
 
   /** Authorizes and validates an operation, and returns it as rebuilt with the schema. */
   const check = Effect.fnUntraced(function* (operation: Operation, user: User) {
     if (operation._tag !== "Batch") return yield* checkOne(operation, user)
-    for (const { collection } of operation.reads ?? []) yield* authorize(user, "read", collection)
+    for (const read of operation.reads ?? []) yield* checkRead(read, user)
     const operations = yield* Effect.forEach(operation.operations, (one) => checkOne(one, user))
     return { _tag: "Batch", operations } satisfies UserOperation
   })
 
+  /** Changes an operation in the same way each time, so that its dry runs and its commit agree. */
+  const keepHiddenFields = <O extends UserOperation>(operation: O): O => {
+    if (operation._tag === "Batch")
+      return { ...operation, operations: operation.operations.map(keepHiddenFields) }
+    return operation._tag === "UpdateDocument"
+      ? (rulesOf(operation.collection).keepHiddenFields(operation) as O)
+      : operation
+  }
+
   /**
    * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
-   * conflict, so the gateway makes one attempt. It must send the batch unchanged, because the hashes of the
+   * conflict, so the gateway makes one attempt. It cannot rebuild the batch, because the hashes of the
    * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
    * commits only if the batch still writes the same documents.
    */
@@ -72,8 +90,7 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     const { hash = conflictingHash, written = [] } =
       preview._tag === "Success" ? preview.success : {}
     const invalidWrite = written.find(
-      ({ collection, document }) =>
-        Schema.decodeUnknownExit(exposed.get(collection)!.schema)(document)._tag === "Failure"
+      ({ collection, document }) => !rulesOf(collection).fits(document)
     )
     // The batch is sent even if the dry run failed or is invalid: a retry of a committed batch must get its
     // stored result. Any other batch is then refused, for its own fault or as a conflict (`InvalidCommand`).
@@ -88,14 +105,18 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     )
   })
 
-  const write = (operation: Operation, user: User, options: CallOptions) =>
-    Effect.flatMap(check(operation, user), (rebuilt) =>
-      operation._tag === "Batch" && operation.reads !== undefined
-        ? commit(operation, options)
-        : client.documents.execute(rebuilt, options)
-    )
+  const write = Effect.fnUntraced(
+    function* (operation: Operation, user: User, options: CallOptions) {
+      const rebuilt = yield* check(operation, user)
+      const written = yield* operation._tag === "Batch" && operation.reads !== undefined
+        ? commit(keepHiddenFields(operation), options)
+        : client.documents.execute(keepHiddenFields(rebuilt), options)
+      return yield* VisibleReplies.ofWrite(written, rebuilt, rulesOf)
+    },
+    (written, _, user) => Effect.mapError(written, Rules.withoutOtherId(auth, user))
+  )
 
-  return { denialReason, authorize, check, write }
+  return { denialReason, check, checkRead, keepHiddenFields, rulesOf, write }
 }
 
 /** As `previewed`, makes a batch conflict, because its real writes have another hash. */
@@ -107,28 +128,22 @@ const conflictingHash = 0
  */
 const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
   const { add, update, updateAll } = client.collection(definition).operations
-  const decodeNew = strictDecoder<object>(newDocumentSchema(definition.document))
-  const decodeWhole = strictDecoder(definition.document)
-  const checkFields = fieldChecker(definition)
+  const { decodeNew, decodeWhole } = Rules.of(definition)
   return (
     operation: Operation
   ): Effect.Effect<SingleOperation, InvalidCommand | InvalidDocument> => {
-    // The typed API takes the operators and the options as two arguments, and picks their fields by name. So
-    // the operation itself serves as both.
-    const fields = operation as never
+    const operators = Struct.pick(operation as Operators, operatorNames) as never
+    const options = Struct.pick(operation as Record<string, unknown>, updateOptions) as never
     switch (operation._tag) {
       case "AddDocument":
         return Effect.flatMap(decodeNew(operation.document), add)
       case "UpdateDocument":
         return operation.replace === undefined
-          ? Effect.andThen(checkFields(operation), update(operation.id, fields, fields))
+          ? update(operation.id, operators, options)
           : Effect.as(decodeWhole({ _id: operation.id, ...operation.replace }), operation)
       case "UpdateDocuments":
         return operation.replace === undefined
-          ? Effect.andThen(
-              checkFields(operation),
-              updateAll(operation.filter as never, fields, fields)
-            )
+          ? updateAll(operation.filter as never, operators, options)
           : notForwarded("a replacement by filter")
       case "DeleteDocument":
       case "DeleteDocuments":
@@ -138,6 +153,8 @@ const rebuilder = (client: Client["Service"], definition: Collection.Any) => {
     }
   }
 }
+
+const updateOptions = ["if", "ifRev", "upsert", "returning", "sort", "limit", "due", "cursor"]
 
 const notForwarded = (what: string) =>
   Effect.fail(

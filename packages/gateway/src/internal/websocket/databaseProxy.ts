@@ -19,19 +19,23 @@ import {
   Reserve,
   servicesByLanguage
 } from "@distri/core/database/DatabaseServicesV2"
+import { Aggregate } from "@distri/core/database/QueryServices"
 import { Watch, WatchText } from "@distri/core/database/WatchService"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
 import * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { InvalidCommand } from "@distri/store/command/Refusal"
-import type { Query } from "@distri/store/query/Query"
+import { Query } from "@distri/store/query/Query"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
 import type { User } from "../../GatewayOptions.ts"
-import { type Forwarded, scopedKey } from "../auth.ts"
+import { type Auth, type Forwarded, scopedKey } from "../auth.ts"
+import { withoutOtherId } from "../collections/rules.ts"
 import type { Settings } from "../settings.ts"
 import { type CheckedWrites, make as makeCheckedWrites } from "./checkedWrites.ts"
+import * as VisibleReplies from "./visibleReplies.ts"
 import { address as gatewayAddress } from "./wire.ts"
 
 export interface Forwarder {
@@ -60,7 +64,7 @@ export const databaseForwarders = (
   )
   return [
     ...reads.map((service) => readForwarder(client, checkedWrites, service)),
-    ...transactionForwarders(client, checkedWrites),
+    ...transactionForwarders(client, checkedWrites, settings.auth),
     ...writeForwarders(checkedWrites)
   ]
 }
@@ -71,38 +75,52 @@ type ReadRequest = (Query & { readonly query?: Query; readonly cursor?: string }
 /** A read that names no collection is denied. */
 const readForwarder = (
   client: Client["Service"],
-  { denialReason }: CheckedWrites,
+  { denialReason, rulesOf }: CheckedWrites,
   service: Service.Any
 ): Forwarder => ({
   service,
-  forward: (payload: ReadRequest, user, options) => {
-    const query = payload?.query ?? payload
-    const reason = denialReason(user, "read", query?.collection ?? "")
-    if (reason !== undefined)
-      return Effect.fail(new NotAuthorized({ service: service._tag, reason }))
+  forward: Effect.fnUntraced(function* (payload: ReadRequest, user, options) {
+    const query = payload?.query ?? payload ?? { collection: "" }
+    const reason = denialReason(user, "read", query.collection ?? "")
+    if (reason !== undefined) return yield* new NotAuthorized({ service: service._tag, reason })
+    const rules = rulesOf(query.collection)
+    // The sort of an aggregation names the fields of its groups.
+    yield* rules.checkRead(service._tag === Aggregate._tag ? { ...query, sort: [] } : query)
     // `documents.read` finds the node that holds the snapshot of a cursor.
-    if (payload?.cursor !== undefined)
-      return client.documents.read(query!, { ...payload, ...options })
+    const reply = yield* payload?.cursor === undefined
+      ? client.call(service, payload, options)
+      : client.documents.read(Struct.pick(query, queryMembers), {
+          ...Struct.pick(payload as Record<string, unknown>, pageOptions),
+          ...options
+        })
+    const visible = yield* VisibleReplies.ofRead(reply, query, rules)
     // A watch sends its next poll to the `node` of the reply.
-    return Effect.map(client.call(service, payload, options), (reply) =>
-      service._tag === Watch._tag || service._tag === WatchText._tag
-        ? { ...(reply as object), node: gatewayAddress }
-        : reply
-    )
-  }
+    return service._tag === Watch._tag || service._tag === WatchText._tag
+      ? { ...(visible as object), node: gatewayAddress }
+      : visible
+  })
 })
+
+const queryMembers = Struct.keys(Query.fields)
+const pageOptions = ["cursor", "limit", "skip", "mode", "consistency", "maxLag"]
 
 const transactionForwarders = (
   { call }: Client["Service"],
-  { authorize, check: checkWrite, denialReason }: CheckedWrites
+  { check, checkRead, denialReason, keepHiddenFields, rulesOf }: CheckedWrites,
+  auth: Auth
 ): ReadonlyArray<Forwarder> => [
   ...servicesByLanguage.map(({ Preview: service }): Forwarder => ({
     service,
     forward: Effect.fnUntraced(function* (request: Service.Payload<typeof Preview>, user, options) {
-      if (request.read !== undefined) yield* authorize(user, "read", request.read.collection)
-      if (request.write !== undefined) yield* checkWrite(request.write, user)
-      const reply = yield* call(service, request, options)
-      return { ...reply, snapshot: { ...reply.snapshot, home: gatewayAddress } }
+      const { read, write } = request
+      if (read !== undefined) yield* checkRead(read, user)
+      if (write !== undefined) yield* check(write, user)
+      const reply = yield* Effect.mapError(
+        call(service, write ? { ...request, write: keepHiddenFields(write) } : request, options),
+        withoutOtherId(auth, user)
+      )
+      const visible = yield* VisibleReplies.ofPreview(reply, read, rulesOf)
+      return { ...visible, snapshot: { ...reply.snapshot, home: gatewayAddress } }
     })
   })),
   {
@@ -110,12 +128,7 @@ const transactionForwarders = (
     // A reservation (an advisory lock) delays other writers, so it covers only what the user may both read
     // and write. Each key is `collection/id`, or `collection/` for a whole collection.
     forward: ({ keys, leaseMs, transaction }: Service.Payload<typeof Reserve>, user, options) => {
-      const allowed = keys.filter((key) => {
-        const collection = key.split("/")[0]!
-        const reason =
-          denialReason(user, "write", collection) ?? denialReason(user, "read", collection)
-        return reason === undefined
-      })
+      const allowed = keys.filter((key) => !denialReason(user, "change", key.split("/")[0]!))
       return call(
         Reserve,
         {

@@ -7,14 +7,11 @@ import * as Handshake from "@distri/core/rpc/Handshake"
 import { limitsFor } from "@distri/core/rpc/pure/AdmissionState"
 import { Server, ServiceLimits } from "@distri/core/rpc/Server"
 import * as ServerConnection from "@distri/core/rpc/ServerConnection"
-import { Incarnation, NodeId, type NodeState, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
-import { encodeAlive, encodeNode } from "@distri/core/rpc/Wire"
+import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import type { ByteSocket } from "@distri/core/transport/ByteSocket"
 import * as FramedSocket from "@distri/core/transport/FramedSocket"
 import type { PeerId } from "@distri/core/transport/PeerId"
-import type { Connection } from "@distri/core/transport/Transport"
 import * as TransportLimits from "@distri/core/transport/TransportLimits"
-import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -22,6 +19,7 @@ import { constUndefined, identity } from "effect/Function"
 import * as Layer from "effect/Layer"
 import type { Socket } from "node:net"
 import type { WebSocket, WebSocketServer } from "ws"
+import type { User } from "../../GatewayOptions.ts"
 import { selectHeaders } from "../auth.ts"
 import type { Exchange } from "../http/exchange.ts"
 import { badRequest, Problem } from "../http/problem.ts"
@@ -31,8 +29,10 @@ import { reject } from "../http/server.ts"
 import { importCommonJs } from "../importCommonJs.ts"
 import type { Pages } from "../live/pages.ts"
 import type { Settings } from "../settings.ts"
+import { keepCurrent, Login } from "./login.ts"
 import * as Proxy from "./proxy.ts"
-import { address, messageBytesMax, path, subprotocol, toByteSocket } from "./wire.ts"
+import { announce } from "./reports.ts"
+import { messageBytesMax, path, renewal, subprotocol, toByteSocket } from "./wire.ts"
 
 export const webSocketRoute = Effect.fnUntraced(function* (
   settings: Settings,
@@ -40,48 +40,58 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   pages: Pages
 ) {
   /** The login of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
-  const logins = new Map<string, Proxy.Login>()
+  const logins = new Map<string, Login>()
   const upgrader = yield* makeUpgrader
-  const serverContext = yield* startServer(settings, pages, logins, draining.await)
+  const scope = yield* Effect.scope
+  const { contextOf, server } = yield* startServer(settings, pages, logins, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
   const awaitDrained = draining.await.pipe(
-    Effect.andThen(serverContext.server.awaitIdle),
+    Effect.andThen(server.awaitIdle),
     Effect.andThen(Effect.sleep("1 second"))
   )
   let nextConnectionId = 0
 
-  const serve = Effect.fnUntraced(function* (
-    exchange: Exchange,
-    id: number,
-    logIn: Effect.Effect<unknown, Problem>
-  ) {
-    const result = yield* Effect.result(logIn)
-    const connection = yield* accept(upgrader, exchange, String(id))
-    // A browser script cannot read the status of a failed upgrade, so the handshake carries the reason.
-    if (result._tag === "Failure")
-      return yield* Handshake.reject(connection, { reason: result.failure.detail })
-    yield* Effect.ignore(
-      Effect.raceFirst(ServerConnection.serve(serverContext, connection, id), awaitDrained)
-    )
+  const serve = Effect.fnUntraced(function* (exchange: Exchange, user: User) {
+    const { headers } = exchange.request
+    const id = nextConnectionId++
+    const login = new Login(user, selectHeaders(settings.forwardHeaders, headers))
+    logins.set(String(id), login)
+    yield* Effect.addFinalizer(() => Effect.sync(() => logins.delete(String(id))))
+    const { askForToken, connection } = yield* accept(upgrader, exchange, String(id))
+    yield* Effect.raceAllFirst([
+      Effect.ignore(ServerConnection.serve(contextOf(id, login), connection, id)),
+      keepCurrent(login, settings.auth, headers, askForToken),
+      awaitDrained
+    ])
   }, Effect.scoped)
 
-  const handle: Route["handle"] = (exchange) => {
-    if (!(exchange.request as { readonly upgrade?: boolean }).upgrade)
-      return Effect.fail(upgradeRequired)
-    const id = nextConnectionId++
-    const headers = selectHeaders(settings.forwardHeaders, exchange.request.headers)
-    const logIn = Effect.map(settings.auth.authenticate(exchange.request.headers), (user) =>
-      logins.set(String(id), { user, headers })
+  /**
+   * A browser script cannot read the status of a failed upgrade, so the handshake carries the reason. The
+   * client may be slow to close. So this is forked, and counts neither as a stream nor as a request.
+   */
+  const refuse = (exchange: Exchange, { detail: reason, status }: Problem) =>
+    accept(upgrader, exchange, "").pipe(
+      Effect.flatMap(({ connection }) =>
+        Handshake.reject(connection, { reason, passes: status !== 401 })
+      ),
+      Effect.scoped,
+      Effect.timeoutOption(refusalTimeout),
+      Effect.forkIn(scope, { startImmediately: true }),
+      Effect.asVoid
     )
-    // `holdOpen` repeats `recheck` to notice revocation.
-    exchange.recheck = logIn
-    return Effect.ensuring(
-      exchange.holdOpen(serve(exchange, id, logIn)),
-      Effect.sync(() => logins.delete(String(id)))
-    )
-  }
+
+  const handle: Route["handle"] = (exchange) =>
+    (exchange.request as { readonly upgrade?: boolean }).upgrade
+      ? Effect.matchEffect(settings.auth.authenticate(exchange.request.headers), {
+          onFailure: (problem) => refuse(exchange, problem),
+          onSuccess: (user) => exchange.holdOpen(serve(exchange, user))
+        })
+      : Effect.fail(upgradeRequired)
   return { method: "GET", path, handle } satisfies Route
 })
+
+/** Ends the refusal of an invalid upgrade, which never completes. */
+const refusalTimeout = "5 seconds"
 
 const upgradeRequired = new Problem(
   426,
@@ -91,18 +101,15 @@ const upgradeRequired = new Problem(
 
 /** The most long polls and streams in flight on one connection. */
 const connectionWaitsMax = 256
-/** Below 3 s, the silence after which a client marks a node as suspect. */
-const heartbeatInterval = "2 seconds"
 
 const startServer = Effect.fnUntraced(function* (
   settings: Settings,
   pages: Pages,
-  logins: ReadonlyMap<string, Proxy.Login>,
+  logins: ReadonlyMap<string, Login>,
   awaitDraining: Effect.Effect<void>
 ) {
   const { bodyBytesMax, bufferBytesMax } = settings.limits
-  // Unique, so that a client does not mistake the next gateway behind its URL for the one that drained.
-  const node = NodeId.make(`gateway-${(yield* (yield* SecureRandom).uuidV4()).slice(0, 8)}`)
+  const name = `gateway-${(yield* (yield* SecureRandom).uuidV4()).slice(0, 8)}`
   const { group, handlers } = yield* Proxy.make(settings, pages, logins)
   const limits = Layer.succeed(
     ServiceLimits,
@@ -110,52 +117,30 @@ const startServer = Effect.fnUntraced(function* (
   )
   const server = Context.get(
     yield* Layer.build(
-      Layer.fresh(Layer.provide(Server.layer(group, node), [handlers, limits, Halt.layer]))
+      Layer.fresh(Layer.provide(Server.layer(group, name), [handlers, limits, Halt.layer]))
     ),
     Server
   )
   yield* server.open
   yield* Effect.forkScoped(Effect.andThen(awaitDraining, server.drain))
 
-  // Clients expect reports from a node, so the gateway reports itself as an idle replica.
-  let seq = 0
-  const sendReport = Effect.fnUntraced(function* (connection: Connection, state: NodeState) {
-    const info = new UpdateInfo({
+  const contextOf = (connectionId: number, login: Login): ServerConnection.ServerContext => {
+    // Unique, so that a client does not mistake its next connection for the one that drained.
+    const node = NodeId.make(`${name}-${connectionId}`)
+    return {
       node,
-      address,
-      incarnation: Incarnation.make(0),
-      seq: seq++,
-      state,
-      role: "replica",
-      version: 0,
-      load: { inFlight: 0, queued: 0, eventLoopP99Ms: 0, heapRatio: 0 },
-      capacity: 1,
-      services: server.services(),
-      protocol: Handshake.protocol,
-      clock: yield* Clock.currentTimeMillis
-    })
-    const { body, head } = encodeNode(info, /* ageMs */ 0)
-    yield* connection.send(head, body)
-  })
-  const announceUntilDrain = Effect.fnUntraced(function* (connection: Connection) {
-    yield* sendReport(connection, "ready")
-    const heartbeat = Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
-    yield* Effect.raceFirst(Effect.forever(heartbeat), awaitDraining)
-    yield* sendReport(connection, "draining")
-  })
-  const context: ServerConnection.ServerContext = {
-    node,
-    cluster: "gateway",
-    server,
-    announce: (connection) =>
-      Effect.andThen(Effect.ignore(announceUntilDrain(connection)), Effect.never),
-    trackClient: identity,
-    onHeartbeat: constUndefined,
-    onClose: constUndefined,
-    onRaftFrame: constUndefined,
-    onReport: constUndefined
+      cluster: "gateway",
+      server,
+      announce: (connection) =>
+        announce(connection, node, server, Effect.raceFirst(awaitDraining, login.ended.await)),
+      trackClient: identity,
+      onHeartbeat: constUndefined,
+      onClose: constUndefined,
+      onRaftFrame: constUndefined,
+      onReport: constUndefined
+    }
   }
-  return context
+  return { contextOf, server }
 })
 
 const makeUpgrader = Effect.map(
@@ -177,22 +162,40 @@ const accept = Effect.fnUntraced(function* (
   id: string
 ) {
   const { socket } = request
+  let opened: WebSocket
+  let onToken: ((answer: string) => void) | undefined
+  const askForToken = Effect.callback<string>((resume) => {
+    onToken = (answer) => resume(Effect.succeed(answer))
+    opened.send(renewal)
+  })
+  const takeText = (text: string) => {
+    const waiting = onToken
+    onToken = undefined
+    waiting?.(text)
+    return waiting !== undefined
+  }
   const upgrade = Effect.callback<ByteSocket>((resume) =>
     upgrader.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
+      opened = webSocket
       response.detachSocket(socket)
       // The response is detached, so this sends nothing. It records the status for the request's telemetry.
       response.writeHead(101)
       // With the proof of a client, the handshake refuses a caller that claims to be a node.
       const proof = { _tag: "Client", id: id as PeerId, name: id } as const
-      resume(Effect.succeed({ ...withBackpressure(webSocket, socket), proof }))
+      resume(
+        Effect.succeed({
+          ...withBackpressure(toByteSocket(webSocket, takeText), webSocket, socket),
+          proof
+        })
+      )
     })
   )
   const limits = { ...(yield* TransportLimits.current), outgoingMaxBytes: messageBytesMax }
-  return yield* FramedSocket.make(upgrade, { remote: "a WebSocket client", limits })
+  const connection = yield* FramedSocket.make(upgrade, { remote: "a WebSocket client", limits })
+  return { askForToken, connection }
 })
 
-const withBackpressure = (webSocket: WebSocket, socket: Socket): ByteSocket => {
-  const base = toByteSocket(webSocket)
+const withBackpressure = (base: ByteSocket, webSocket: WebSocket, socket: Socket): ByteSocket => {
   webSocket.pause() // A `ByteSocket` reads nothing until `resume` is called.
   // Skips the pong while the send buffer is full. Otherwise a client that never reads could make it grow.
   webSocket.on("ping", (data) => {

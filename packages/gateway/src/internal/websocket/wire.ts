@@ -14,9 +14,18 @@ export const address = Address.make("gateway:0")
 
 const tokenPrefix = "bearer."
 
+/** As a subprotocol, it offers new tokens. As a text message, the gateway asks for one. */
+export const renewal = "renew"
+
 /** Browsers cannot set WebSocket headers, and URLs end up in logs, so a subprotocol carries the token. */
-export const protocolsFor = (token: string | undefined): Array<string> =>
-  token ? [subprotocol, tokenPrefix + Base64Url.encode(token)] : [subprotocol]
+export const protocolsFor = (token: string | undefined, canRenew = false): Array<string> => [
+  subprotocol,
+  ...(token ? [tokenPrefix + Base64Url.encode(token)] : []),
+  ...(canRenew ? [renewal] : [])
+]
+
+export const offersRenewal = (protocolHeader = ""): boolean =>
+  protocolHeader.split(/[ ,]+/).includes(renewal)
 
 /** The inverse of `protocolsFor`: finds the token in the header `Sec-WebSocket-Protocol`. */
 export const tokenIn = (protocolHeader = ""): string | undefined => {
@@ -32,14 +41,21 @@ interface StandardSocket {
   addEventListener(type: "message" | "close" | "error", listener: (event: object) => void): void
 }
 
-/** The standard interface has no backpressure. In a browser, RPC flow control bounds the buffers. */
-export const toByteSocket = (socket: StandardSocket): ByteSocket => ({
+/**
+ * The standard interface has no backpressure. In a browser, RPC flow control bounds the buffers. `takeText`
+ * returns whether a text message was expected.
+ */
+export const toByteSocket = (
+  socket: StandardSocket,
+  takeText: (text: string) => boolean
+): ByteSocket => ({
   start: ({ onError, onData, onEnd }) => {
     socket.binaryType = "arraybuffer"
     socket.addEventListener("message", (event) => {
       const { data } = event as { readonly data: ArrayBuffer | string }
-      if (typeof data === "string") onError("it sent a text message")
-      else if (data.byteLength > 0) onData(new Uint8Array(data))
+      if (typeof data === "string") {
+        if (!takeText(data)) onError("it sent a text message")
+      } else if (data.byteLength > 0) onData(new Uint8Array(data))
     })
     socket.addEventListener("close", onEnd)
     socket.addEventListener("error", () => onError("the WebSocket failed"))

@@ -1,0 +1,57 @@
+/** The options that fit a gateway to the proxy or load balancer in front of it. */
+import * as Address from "@distri/core/transport/Address"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { GatewayOptions } from "../../GatewayOptions.ts"
+
+export const make = Effect.fnUntraced(function* (
+  options: GatewayOptions,
+  address: Address.Address,
+  exposesData: boolean
+) {
+  const { authenticate, basePath = "", hosts = [] } = options
+  if (typeof basePath !== "string" || !/^(?:\/(?!\.+(?:\/|$))[\w.~-]+)*\/?$/.test(basePath))
+    throw new TypeError(`the option basePath is a path like "/api", not "${basePath}"`)
+  const hasProxy = hosts.length > 0 || options.basePath !== undefined
+  if (exposesData && hasProxy && authenticate === undefined) yield* warnOfNoLogin
+  const isBalanced = exposesData && (hasProxy || !Address.isLoopback(address))
+  return {
+    basePath: basePath.replace(/\/$/, ""),
+    stopDelay: durationOf("stopDelay", options.stopDelay ?? (isBalanced ? "5 seconds" : 0)),
+    // Longer than the 600 s of Google's load balancers, which would otherwise reuse a closing connection.
+    keepAliveTimeout: durationOf("keepAliveTimeout", options.keepAliveTimeout ?? "620 seconds")
+  }
+})
+
+const warnOfNoLogin = Effect.logWarning(
+  `everyone who reaches the proxy of this gateway can use it without a login; give it the option authenticate (a function, or "anyone")`
+)
+
+const durationOf = (name: string, input: Duration.Input) => {
+  const duration = Option.getOrUndefined(Duration.fromInput(input))
+  // A timer of Node.js takes at most 24 days.
+  if (duration && Duration.between(duration, { minimum: Duration.zero, maximum: Duration.days(1) }))
+    return duration
+  throw new TypeError(`the option ${name} is a duration like "5 seconds", of at most a day`)
+}
+
+/**
+ * A request's target as the routes know it: without the origin, which a proxy may send (RFC 9112, 3.2.2),
+ * and without `basePath`, which a proxy may have removed already.
+ */
+export const localTarget = (target: string, basePath: string): string => {
+  const path = target.startsWith("/")
+    ? target
+    : withoutPrefix(target, originPattern.exec(target)?.[0])
+  return withoutPrefix(path, basePath)
+}
+
+const originPattern = /^https?:\/\/[^/?]*/i
+
+const withoutPrefix = (target: string, prefix = "") => {
+  if (prefix === "" || !target.startsWith(prefix)) return target
+  const rest = target.slice(prefix.length)
+  if (rest.startsWith("/")) return rest
+  return rest === "" || rest.startsWith("?") ? `/${rest}` : target
+}

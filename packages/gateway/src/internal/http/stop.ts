@@ -1,0 +1,71 @@
+/**
+ * Stops the HTTP server so that no request of a proxy is lost (GW9).
+ *
+ * A proxy takes a request elsewhere if its connection is refused. It cannot do so if the connection closes
+ * after it has sent the request, which may have run. So an open connection is closed by a response.
+ */
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type * as http from "node:http"
+import * as net from "node:net"
+import type { Settings } from "../settings.ts"
+import type { Resources } from "./resources.ts"
+
+/** How long an idle connection may still bring a request. A busy proxy uses all of its connections sooner. */
+const idleGrace = "1 second"
+
+export const stop = Effect.fnUntraced(function* (
+  server: http.Server,
+  { drainTimeout, stopDelay }: Settings,
+  resources: Resources,
+  runningCount: () => number
+) {
+  resources.isStopping = true
+  yield* Effect.sleep(stopDelay)
+  const allClosed = yield* stopListening(server)
+  yield* resources.draining.open
+  yield* Effect.timeoutOption(allClosed, idleGrace).pipe(
+    Effect.andThen(
+      Effect.repeat(Effect.sync(runningCount), {
+        until: (count) => count === 0,
+        schedule: Schedule.spaced("10 millis")
+      })
+    ),
+    Effect.timeoutOrElse({
+      duration: drainTimeout,
+      orElse: () =>
+        runningCount() === 0
+          ? Effect.void
+          : Effect.logWarning(
+              `the gateway interrupted ${runningCount()} requests at its drainTimeout`
+            )
+    })
+  )
+  // Node.js passes the last responses to their sockets at the end of this tick.
+  yield* Effect.yieldNow
+  server.close()
+  server.closeAllConnections()
+})
+
+/** Bounds the wait for an empty queue of connections. */
+const turnsMax = 1000
+
+/**
+ * Closing the port resets the connections that wait to be accepted, so this waits for a turn of the event
+ * loop that accepts none. Returns an effect that completes when all connections have closed.
+ */
+const stopListening = (server: http.Server) =>
+  Effect.callback<Effect.Effect<void>>((resume) => {
+    let hasAccepted = true
+    server.on("connection", () => (hasAccepted = true))
+    const closeIfQuiet = (turns: number) => {
+      if (hasAccepted && turns < turnsMax) {
+        hasAccepted = false
+        return void setImmediate(closeIfQuiet, turns + 1)
+      }
+      // The HTTP server's own `close` would also close the idle connections.
+      const closed = new Promise((resolve) => net.Server.prototype.close.call(server, resolve))
+      resume(Effect.succeed(Effect.asVoid(Effect.promise(() => closed))))
+    }
+    setImmediate(closeIfQuiet, 0)
+  })

@@ -1,0 +1,49 @@
+/** Clients expect reports and heartbeats from a node, so the gateway reports itself as an idle replica. */
+import * as Handshake from "@distri/core/rpc/Handshake"
+import type { Server } from "@distri/core/rpc/Server"
+import { Incarnation, type NodeId, type NodeState, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import { encodeAlive, encodeNode } from "@distri/core/rpc/Wire"
+import type { Connection } from "@distri/core/transport/Transport"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { address } from "./wire.ts"
+
+/** Below 3 s, the silence after which a client marks a node as suspect. */
+const heartbeatInterval = "2 seconds"
+
+/** After `awaitEnd` the client dials again, and closes this connection when its running calls are answered. */
+export const announce = Effect.fnUntraced(
+  function* (
+    connection: Connection,
+    node: NodeId,
+    server: Server["Service"],
+    awaitEnd: Effect.Effect<void>
+  ) {
+    const sendReport = Effect.fnUntraced(function* (seq: number, state: NodeState) {
+      const info = new UpdateInfo({
+        node,
+        address,
+        incarnation: Incarnation.make(0),
+        seq,
+        state,
+        role: "replica",
+        version: 0,
+        load: { inFlight: 0, queued: 0, eventLoopP99Ms: 0, heapRatio: 0 },
+        capacity: 1,
+        services: server.services(),
+        protocol: Handshake.protocol,
+        clock: yield* Clock.currentTimeMillis
+      })
+      const { body, head } = encodeNode(info, /* ageMs */ 0)
+      yield* connection.send(head, body)
+    })
+    const heartbeats = Effect.forever(
+      Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
+    )
+    yield* sendReport(0, "ready")
+    yield* Effect.raceFirst(heartbeats, awaitEnd)
+    yield* sendReport(1, "draining")
+    return yield* heartbeats
+  },
+  Effect.catch(() => Effect.never)
+)

@@ -1,0 +1,74 @@
+import { Client } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Latch, Layer } from "effect"
+import { once } from "node:events"
+import * as GatewayClient from "../src/GatewayClient.ts"
+import { localTarget } from "../src/internal/http/deployment.ts"
+import { Inspect, poll, start, test } from "./support.ts"
+
+const changes = "GET /collections/notes/changes"
+
+it.each([
+  ["/api/docs?a", "/docs?a"],
+  ["/api?a", "/?a"],
+  ["/apiary", "/apiary"],
+  ["/docs", "/docs"],
+  ["http://example.com:80/api/docs", "/docs"]
+])("under /api, the target %s is %s", (target, expected) =>
+  assert.strictEqual(localTarget(target, "/api"), expected)
+)
+
+test("under a path prefix, Location, OpenAPI and the WebSocket keep it", function* () {
+  const { send, url } = yield* start({ basePath: "/api/" })
+  const { headers } = yield* send("POST /collections/notes", { _id: "a", text: "" })
+  assert.include(headers, { location: "/api/collections/notes/a", "keep-alive": "timeout=620" })
+  assert.strictEqual((yield* send(`GET ${headers.location}`)).status, 200)
+  const [server] = (yield* send("GET /api/openapi.json")).json.servers
+  assert.strictEqual(new URL(server.url, `${url}/api/openapi.json`).pathname, "/api/")
+  const page = yield* Layer.build(GatewayClient.layer({ url: `${url}/api/?v=1` }))
+  yield* Context.get(page, Client).call(Inspect, undefined)
+})
+
+test("[GW2] a form is refused, with the cure", function* () {
+  const form = { "content-type": "multipart/form-data; boundary=x" }
+  yield* (yield* start()).refuses(415, "--data-binary", "POST /call/Echo", "--x--", form)
+})
+
+test("[GW16] to an EventSource, a failure that may pass is an event, and any other a status", function* () {
+  const { events, open, refuses } = yield* start({ limits: { streamsMax: 1 } })
+  const eventSource = { accept: "text/event-stream" }
+  yield* refuses(400, "FilterError", `${changes}?filter=1`, "", eventSource)
+  assert.include((yield* open(changes)).headers["cache-control"], "no-transform")
+  const { data, event } = yield* yield* events(changes, "", eventSource)
+  assert.deepEqual([event, data.status], ["problem", 503])
+})
+
+test("[GW9] a gateway that stops is not ready, but serves for its stopDelay", function* () {
+  const delay = Latch.makeUnsafe(false)
+  const time = "7 seconds"
+  const { send, stop } = yield* start({ stopDelay: time, hold: { time, until: delay.await } })
+  const stopping = yield* Effect.forkChild(stop, { startImmediately: true })
+  const [ready, read] = yield* Effect.all(
+    [send("GET /health/ready"), send("GET /collections/notes")],
+    { concurrency: 2 }
+  )
+  assert.deepEqual([ready.json.detail, read.status], ["the gateway is shutting down", 200])
+  yield* delay.open
+  yield* Fiber.join(stopping)
+})
+
+test("[GW9] after its port has closed, a gateway answers a request on an idle connection", function* () {
+  const { raw, send, stop } = yield* start({ hold: { time: "1 second", until: Effect.never } })
+  const request = "GET /health/live HTTP/1.1\r\n\r\n"
+  const socket = yield* raw(request)
+  const reply = Effect.map(
+    Effect.promise(() => once(socket, "data")),
+    String
+  )
+  yield* reply
+  const stopping = yield* Effect.forkChild(stop)
+  yield* poll(Effect.isSuccess(send("GET /health/live")), (isOpen) => !isOpen)
+  socket.write(request)
+  assert.match(yield* reply, /^HTTP\/1.1 200[^]*connection: close/)
+  yield* Fiber.join(stopping)
+})
