@@ -14,14 +14,14 @@ const executablePath =
     .flatMap((name) => PATH.split(delimiter).map((folder) => join(folder, name)))
     .find((file) => existsSync(file))
 
+/** What to install, if Chromium is missing. */
+export const missing =
+  executablePath === undefined
+    ? "needs Chromium: apt-get install chromium, or set CHROMIUM"
+    : undefined
+
 /** Call it first in a test, outside its effect. */
-export const skipIfMissing = (context: TestContext) =>
-  skipOrFail(
-    context,
-    executablePath === undefined
-      ? "needs Chromium: apt-get install chromium, or set CHROMIUM"
-      : undefined
-  )
+export const skipIfMissing = (context: TestContext) => skipOrFail(context, missing)
 
 /** The browser reaches only this machine. */
 const args = [

@@ -1,0 +1,43 @@
+/** The node and the gateways of `main.ts`. Run as a program, this is one gateway. */
+import { Client, CloudNode, Collection, db, Query, Service } from "@distri/core"
+import { DistriNode } from "../../../node/src/index.ts"
+import { Effect, Layer, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { Gateway } from "../../src/index.ts"
+
+export class Notes extends Collection.make("notes", {
+  document: Schema.Struct({ _id: Schema.String, text: Schema.String })
+}) {}
+/** Is never retried, so a lost connection fails it. */
+export class Double extends Service.make("Double", { payload: Schema.Int, success: Schema.Int }) {}
+class CountNotes extends Query.make("CountNotes", { success: Schema.Int }) {}
+const Api = RpcGroup.make(Double, CountNotes)
+
+export const token = "check-proxy"
+
+export const nodeLayer = (listen: string) =>
+  Layer.provide(CloudNode.layer(Api, { listen, collections: [Notes] }), [
+    Double.toLayer((number) => Effect.delay(Effect.succeed(2 * number), "20 millis")),
+    CountNotes.toLayer(() => db(Notes).count())
+  ])
+
+if (process.argv[1] === import.meta.filename) {
+  const [listen, seed] = process.argv.slice(2)
+  const Http = Gateway.layer({
+    listen,
+    basePath: "/api",
+    // nginx does not probe `/health/ready`, so a delay would only lengthen the check.
+    stopDelay: 0,
+    services: Api,
+    collections: [Notes],
+    authenticate: async ({ cookies, token: sent = cookies["token"] }) =>
+      sent === token ? { id: "ada" } : undefined
+  }).pipe(Layer.provide(Client.layer({ seeds: [seed!] })), Layer.provide(DistriNode.layer))
+  const announce = Effect.sync(() => process.send!("ready"))
+  DistriNode.runMain(
+    Effect.andThen(announce, Effect.never).pipe(
+      Effect.provide(Http),
+      Effect.ensuring(Effect.sync(() => process.disconnect!()))
+    )
+  )
+}
