@@ -1,10 +1,10 @@
 import { Client } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Latch, Layer } from "effect"
+import { Context, Effect, Fiber, Latch, Layer, Stream } from "effect"
 import { once } from "node:events"
 import * as GatewayClient from "../src/GatewayClient.ts"
 import { localTarget } from "../src/internal/http/deployment.ts"
-import { Inspect, poll, start, test } from "./support.ts"
+import { Inspect, poll, start, startGateway, startNode, test } from "./support.ts"
 
 const changes = "GET /collections/notes/changes"
 
@@ -41,6 +41,23 @@ test("[GW16] to an EventSource, a failure that may pass is an event, and any oth
   assert.include((yield* open(changes)).headers["cache-control"], "no-transform")
   const { data, event } = yield* yield* events(changes, "", eventSource)
   assert.deepEqual([event, data.status], ["problem", 503])
+})
+
+test("[GW16] a quiet stream sends its newest position as an id without an event", function* () {
+  const { client } = yield* startNode
+  const watch = ({ progress }: { readonly progress?: boolean }) =>
+    Stream.map(Stream.fromArray(progress ? ["a", "b"] : ["a"]), (token) => ({
+      kind: "ready",
+      token
+    }))
+  const { send } = yield* startGateway({
+    ...client,
+    collection: () => ({ watch, operations: {} }) as never
+  })
+  assert.strictEqual(
+    (yield* send(changes)).text,
+    'id: a\ndata: {"kind":"ready","token":"a"}\n\nid: b\n\n'
+  )
 })
 
 test("[GW9] a gateway that stops is not ready, but serves for its stopDelay", function* () {

@@ -55,9 +55,16 @@ export const changesRoute = (
       (queue) => {
         const onUndecodable = ({ id }: { readonly id: string }) =>
           Effect.asVoid(Queue.offer(queue, event(toJson({ kind: "undecodable", id }))))
+        let isReady = from !== "now" && from !== "start"
+        const format = (change: ChangeEvent<{ readonly _id: string }>) => {
+          // An id without data moves `Last-Event-ID`, and is no event to the page.
+          if (change.kind === "ready" && isReady) return Effect.succeed(`id: ${change.token}\n\n`)
+          isReady ||= change.kind === "ready"
+          return formatEvent(change)
+        }
         return collection
-          .watch({ filter: filter as never, from, onUndecodable })
-          .pipe(Stream.mapEffect(formatEvent), Stream.runIntoQueue(queue))
+          .watch({ filter: filter as never, from, onUndecodable, progress: true })
+          .pipe(Stream.mapEffect(format), Stream.runIntoQueue(queue))
       },
       { bufferSize: 1 }
     )
