@@ -1,13 +1,13 @@
 /** The gateway's HTTP server without its routes, for `@distri/dashboard`. Not a stable API. */
 import * as Effect from "effect/Effect"
 import type { GatewayOptions } from "./GatewayOptions.ts"
+import * as Deployment from "./internal/http/deployment.ts"
 import * as Dispatcher from "./internal/http/dispatcher.ts"
 import type { Exchange } from "./internal/http/exchange.ts"
 import { Problem } from "./internal/http/problem.ts"
 import { makeResources } from "./internal/http/resources.ts"
 import type { Route } from "./internal/http/route.ts"
 import * as Server from "./internal/http/server.ts"
-import * as Settings from "./internal/settings.ts"
 
 export { bytesType, event, eventsType, type Exchange } from "./internal/http/exchange.ts"
 export { queryDecoder } from "./internal/http/parameters.ts"
@@ -23,7 +23,7 @@ export const serve = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
   options: GatewayOptions
 ) {
-  const settings = yield* Settings.make(options)
+  const settings = yield* Deployment.make(options)
   const dispatch = yield* Dispatcher.make(routes, notFound, settings)
   return yield* Server.listen(settings, makeResources(settings.limits), dispatch)
 })

@@ -43,13 +43,14 @@ test("[GW16] to an EventSource, a failure that may pass is an event, and any oth
   assert.deepEqual([event, data.status], ["problem", 503])
 })
 
+const watch = ({ progress }: { readonly progress?: boolean }) =>
+  Stream.map(Stream.fromArray(progress ? ["a", "b"] : ["a"]), (token) => ({
+    kind: "ready",
+    token
+  }))
+
 test("[GW16] a quiet stream sends its newest position as an id without an event", function* () {
   const { client } = yield* startNode
-  const watch = ({ progress }: { readonly progress?: boolean }) =>
-    Stream.map(Stream.fromArray(progress ? ["a", "b"] : ["a"]), (token) => ({
-      kind: "ready",
-      token
-    }))
   const { send } = yield* startGateway({
     ...client,
     collection: () => ({ watch, operations: {} }) as never

@@ -4,23 +4,26 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
+import * as Settings from "../settings.ts"
 
-export const make = Effect.fnUntraced(function* (
-  options: GatewayOptions,
-  address: Address.Address,
-  exposesData: boolean
-) {
-  const { authenticate, basePath = "", hosts = [] } = options
+export type Deployment = Effect.Success<ReturnType<typeof make>>
+
+/** The settings of a gateway, with those of its HTTP server. */
+export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
+  const { basePath = "", keepAliveTimeout, stopDelay, ...options } = given
+  const settings = yield* Settings.make(options)
+  const exposesData = settings.services.length + settings.collections.length > 0
   if (typeof basePath !== "string" || !/^(?:\/(?!\.+(?:\/|$))[\w.~-]+)*\/?$/.test(basePath))
     throw new TypeError(`the option basePath is a path like "/api", not "${basePath}"`)
-  const hasProxy = hosts.length > 0 || options.basePath !== undefined
-  if (exposesData && hasProxy && authenticate === undefined) yield* warnOfNoLogin
-  const isBalanced = exposesData && (hasProxy || !Address.isLoopback(address))
+  const hasProxy = settings.hosts.size > 0 || basePath !== ""
+  if (exposesData && hasProxy && options.authenticate === undefined) yield* warnOfNoLogin
+  const isBalanced = exposesData && (hasProxy || !Address.isLoopback(settings.address))
   return {
+    ...settings,
     basePath: basePath.replace(/\/$/, ""),
-    stopDelay: durationOf("stopDelay", options.stopDelay ?? (isBalanced ? "5 seconds" : 0)),
+    stopDelay: durationOf("stopDelay", stopDelay ?? (isBalanced ? "5 seconds" : 0)),
     // Longer than the 600 s of Google's load balancers, which would otherwise reuse a closing connection.
-    keepAliveTimeout: durationOf("keepAliveTimeout", options.keepAliveTimeout ?? "620 seconds")
+    keepAliveTimeout: durationOf("keepAliveTimeout", keepAliveTimeout ?? "620 seconds")
   }
 })
 

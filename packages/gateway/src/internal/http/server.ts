@@ -7,9 +7,8 @@ import type * as Fiber from "effect/Fiber"
 import * as http from "node:http"
 import * as https from "node:https"
 import type { AddressInfo, Socket } from "node:net"
-import type { Settings } from "../settings.ts"
 import { path as webSocketPath } from "../websocket/wire.ts"
-import { localTarget } from "./deployment.ts"
+import { type Deployment, localTarget } from "./deployment.ts"
 import type { Dispatch } from "./dispatcher.ts"
 import { Exchange } from "./exchange.ts"
 import { badRequest, Problem, problemMediaType } from "./problem.ts"
@@ -27,7 +26,7 @@ const serverOptions = {
 const isWebSocket = ({ url = "" }: http.IncomingMessage, basePath: string) =>
   localTarget(url, basePath).split("?", 1)[0] === webSocketPath
 
-const createServer = ({ basePath, keepAliveTimeout, limits, tls }: Settings) => {
+const createServer = ({ basePath, keepAliveTimeout, limits, tls }: Deployment) => {
   const options = {
     ...serverOptions,
     keepAliveTimeout: Math.ceil(Duration.toMillis(keepAliveTimeout)),
@@ -41,7 +40,7 @@ const createServer = ({ basePath, keepAliveTimeout, limits, tls }: Settings) => 
 
 /** Returns the gateway's URL. Drains when the scope closes. */
 export const listen = Effect.fnUntraced(function* (
-  settings: Settings,
+  settings: Deployment,
   resources: Resources,
   dispatch: Dispatch
 ) {

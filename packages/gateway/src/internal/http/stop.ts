@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as http from "node:http"
 import * as net from "node:net"
-import type { Settings } from "../settings.ts"
+import type { Deployment } from "./deployment.ts"
 import type { Resources } from "./resources.ts"
 
 /** How long an idle connection may still bring a request. A busy proxy uses all of its connections sooner. */
@@ -16,7 +16,7 @@ const idleGrace = "1 second"
 
 export const stop = Effect.fnUntraced(function* (
   server: http.Server,
-  { drainTimeout, stopDelay }: Settings,
+  { drainTimeout, stopDelay }: Deployment,
   resources: Resources,
   runningCount: () => number
 ) {
