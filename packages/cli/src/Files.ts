@@ -1,5 +1,4 @@
 /** Reads and writes the files that commands name. The name `-` stands for standard input or output. */
-import { sanitize } from "@distri/core/peer/pure/sanitize"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Stream from "effect/Stream"
@@ -7,6 +6,7 @@ import * as fs from "node:fs"
 import { open, realpath, rename, rm, stat } from "node:fs/promises"
 import * as path from "node:path"
 import { getSystemErrorMap } from "node:util"
+import { escapeControls } from "./escapeControls.ts"
 import { StandardStreams, UserError, failCommand } from "./Program.ts"
 
 export type Bytes = Stream.Stream<Uint8Array, UserError>
@@ -64,13 +64,15 @@ type Write = (data: Uint8Array | string) => Effect.Effect<void, UserError>
 
 /**
  * Waits until the data is written, so that a slow reader applies backpressure. If stdout is a terminal,
- * replaces a string's control characters, except line feeds (CM7). Bytes are written as they are.
+ * escapes a string's control characters, except tabs and line ends (CM7). Bytes are written as they are.
  */
 export const toStdout: Write = (data) =>
   Effect.flatMap(StandardStreams, ({ stdout }) =>
     Effect.callback<void>((resume) => {
       const safe =
-        stdout.isTTY && typeof data === "string" ? data.split("\n").map(sanitize).join("\n") : data
+        stdout.isTTY && typeof data === "string"
+          ? data.replaceAll("\r\n", "\n").replaceAll(/[^\t]+/g, escapeControls)
+          : data
       // After an error, waits for `Program.run`, which handles the error and interrupts the command.
       stdout.write(safe, (error) => resume(error ? Effect.never : Effect.void))
     })

@@ -1,9 +1,9 @@
 /** Formats what commands print: results as text or JSON, tables, quantities, help and suggestions. */
-import { sanitize } from "@distri/core/peer/pure/sanitize"
 import { displayWidth } from "effect/cli/CliOutput"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
 import * as Effect from "effect/Effect"
+import { escapeControls } from "./escapeControls.ts"
 import { booleanFlag } from "./Flags.ts"
 import { stringify } from "./formats/extendedJson.ts"
 import { print, failCommand, warn } from "./Program.ts"
@@ -14,13 +14,26 @@ export const JsonFlag = GlobalFlag.Setting("json")({
 
 /**
  * Prints a result: `value` as JSON if `--json` is set, otherwise `text`. A command whose stdout carries data
- * passes `warn` as `output`, which prints to stderr.
+ * passes `warn` as `output`, which prints to stderr. No control character but the line feed gets through (CM7).
  */
 export const report = (value: unknown, text: string, output = print) =>
-  Effect.flatMap(JsonFlag, (json) => output(json ? stringify(value) : text))
+  Effect.flatMap(JsonFlag, (json) => output(json ? stringify(value) : escapeControls(text)))
+
+const oneLine = (text: string) => escapeControls(text).replaceAll("\n", " ")
 
 /** Prints a remark to stderr. */
-export const note = (text: string) => report({ note: text }, sanitize(text), warn)
+export const note = (text: string) => report({ note: text }, oneLine(text), warn)
+
+/**
+ * Says which of `flags` were given although they have no effect. `when` completes the sentence. It is no error,
+ * since scripts may pass them.
+ */
+export const noteIgnored = (flags: Record<string, boolean>, when: string) =>
+  Effect.forEach(
+    Object.keys(flags).filter((name) => flags[name]),
+    (name) => note(`--${name} has no effect ${when}`),
+    { discard: true }
+  )
 
 /** The heading of each column, and its cell for an item. */
 export type Columns<A> = Record<string, (item: A) => string | number>
@@ -41,7 +54,7 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
   const paddedColumns = Object.entries(columns).map(([heading, cellOf]) => {
     const cells = items
       .map(cellOf)
-      .map((cell) => (typeof cell === "number" ? formatNumber(cell) : sanitize(cell)))
+      .map((cell) => (typeof cell === "number" ? formatNumber(cell) : oneLine(cell)))
     // A quantity is a number with an optional unit, such as `1,024 kB`, or `-` for none.
     const areQuantities = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
     const width = Math.max(heading.length, ...cells.map(displayWidth))

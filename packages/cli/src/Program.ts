@@ -5,7 +5,6 @@
  * printed with its stack.
  */
 import { release } from "@distri/core"
-import { sanitize } from "@distri/core/peer/pure/sanitize"
 import { KeyFileDamaged } from "@distri/node/KeyFile"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -21,6 +20,7 @@ import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import type { Readable, Writable } from "node:stream"
+import { escapeControls } from "./escapeControls.ts"
 
 /** A user error, such as a wrong argument or an unreadable input. `issue` explains how to fix it. */
 export class UserError extends Schema.TaggedError<UserError>()("Unusable", {
@@ -106,13 +106,15 @@ export const warn = (line: string) =>
 const printError = (args: ReadonlyArray<string>, error: unknown) =>
   warn(
     args.includes("--json") && error instanceof Error
-      ? JSON.stringify({
-          error: {
-            // The `issue` of a `UserError` would only repeat `message`.
-            ...(error instanceof UserError ? { _tag: error._tag } : error),
-            message: error.message
-          }
-        })
+      ? escapeControls(
+          JSON.stringify({
+            error: {
+              // The `issue` of a `UserError` would only repeat `message`.
+              ...(error instanceof UserError ? { _tag: error._tag } : error),
+              message: error.message
+            }
+          })
+        )
       : errorLine(error)
   )
 
@@ -124,15 +126,18 @@ const printFailure = (
   const error = Cause.squash(cause)
   // A damaged key file is not a bug, but the layer that reads it can report it only as a defect.
   if (Cause.hasDies(cause) && !(error instanceof KeyFileDamaged))
-    return warn(`internal error (a bug):\n${Cause.pretty(cause)}`)
+    return warn(`internal error (a bug):\n${escapeControls(Cause.pretty(cause))}`)
   // `usageErrorPresenter`, below, has already printed usage errors.
   const isPrinted = error instanceof Object && "_tag" in error && error._tag === "ShowHelp"
   return isPrinted ? Effect.void : printError(args, error)
 }
 
-/** Indents further lines, and replaces control characters: the message may come from another process. */
+/** Indents further lines, and escapes control characters: the message may come from another process. */
 export const errorLine = (error: unknown): string =>
-  `error: ${error instanceof Error ? error.message : error}`.split("\n").map(sanitize).join("\n  ")
+  escapeControls(`error: ${error instanceof Error ? error.message : error}`).replaceAll(
+    "\n",
+    "\n  "
+  )
 
 const collapseWhitespace = (text: string) => text.replaceAll(/\s+/g, " ")
 

@@ -13,6 +13,7 @@ import {
   type Unreachable,
   withClient
 } from "./Connection.ts"
+import { escapeControls } from "./escapeControls.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
 import { type Columns, describe, JsonFlag, plural, report, reportAll, table } from "./Output.ts"
 import { print, StandardStreams } from "./Program.ts"
@@ -72,7 +73,7 @@ export const nodes = Command.make(
       STORAGE: cellOrDash(({ durability }) => durability),
       RELEASE: cellOrDash(({ release }) => release)
     })
-    if (!(yield* JsonFlag)) yield* print(`\n${describeHealth(all)}`)
+    if (!(yield* JsonFlag)) yield* print(`\n${escapeControls(describeHealth(all))}`)
   })
 ).pipe(
   describe(
@@ -153,6 +154,7 @@ export const top = Command.make(
   },
   Effect.fnUntraced(function* ({ count = Infinity, interval = Duration.seconds(2) }) {
     const { stdout } = yield* StandardStreams
+    const clears = stdout.isTTY && !(yield* JsonFlag)
     yield* discover // Fills the node table that `currentStats` reads.
     let before: ReadonlyArray<Stats.Stats> = []
     for (let sample = 0; sample < count; sample += 1) {
@@ -164,7 +166,8 @@ export const top = Command.make(
         .map((line) => line.slice(0, stdout.columns || undefined))
       yield* report(
         { time: new Date().toISOString(), nodes: all },
-        stdout.isTTY ? clearScreen + linesThatFit.join("\n") : text
+        stdout.isTTY ? linesThatFit.join("\n") : text,
+        (output) => print(clears ? clearScreen + output : output)
       )
       before = all.filter(hasReplied)
     }
