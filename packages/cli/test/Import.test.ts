@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import { gzipSync } from "node:zlib"
 import { commands } from "./inProcess.ts"
 
-const { error, json, text } = commands("--dry-run")
+const { error, json, succeed, text } = commands("--dry-run")
 
 const sold = { $date: "2026-01-31T00:00:00.000Z" }
 const lamp = { name: "Lämp", price: 1234.5, sold }
@@ -35,12 +35,37 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     "semicolons and a title",
     "\uFEFFStock, 2026;;\nAs of:;May;\n;;\nname;price;sold\nLämp;1.234,50;31.01.2026\n;;\n"
   ],
-  ["tabs and US notation", "name\tprice\tsold\nLämp\t1,234.50\t1/31/26 12:00 AM"],
-  ["dots and a short year", "sold\n01.02.26", { sold: { $date: "2026-02-01T00:00:00.000Z" } }],
+  ["tabs and US notation", "name\tprice\tsold\nLämp\t1,234.50\t1/31/2026 12:00 AM"],
+  ["a short year first", "sold\n26/01/31", { sold }, "--date-order ymd"],
   ["dots and a short year, month first", "sold\n01.31.26", { sold }, "--date-order mdy"],
   ["padding and month names", "sep=|\nname | price | sold\nLämp | 1234.5 | Jan 31, 2026"],
-  ["a time zone", "sold\n31-Jan-26 01:00", { sold }, "--time-zone Europe/Berlin"],
-  ["a notation that another column shows", "a;b\n1.234;0,5", { a: 1234, b: 0.5 }],
+  ["a time zone", "sold\n31-Jan-26 01:00", { sold }, "--time-zone Europe/Berlin --date-order dmy"],
+  ["a NUL in a cell", "name,n\nAda\0,1\n", { name: "Ada\0", n: 1 }],
+  ["the row labels of pandas", ",name,n\n0,Ada,1", { column1: 0, name: "Ada", n: 1 }],
+  ["the row labels of R, and one column", '"","n"\n"Ada",1', { column1: "Ada", n: 1 }],
+  ["a row without its last cells", "a,b,c\n1,2", { a: 1, b: 2 }, "--ragged"],
+  ["an apostrophe outside an export", "a\n'=1", { a: "'=1" }],
+  ["spaces beside a padded column", "a, b\n x, y", { a: " x", b: "y" }],
+  ["a second header", "a,b\n1,x\na,b", { a: 1, b: "x" }],
+  ["a row of an export that equals the header", "_id,v\n_id,v", { _id: "_id", v: "v" }],
+  ["two exports in one file", "\uFEFF_id,v\na,b\n\uFEFF_id,v", { _id: "a", v: "b" }],
+  [
+    "the typed headings of mongoimport",
+    "a.int32();b.double();c.int64();d.decimal();e.auto();f.binary(hex)\n1;1.234;9007199254740993;0.1234567890123456789;2;01",
+    {
+      a: 1,
+      b: 1.234,
+      c: "9007199254740993",
+      d: "0.1234567890123456789",
+      e: 2,
+      f: { $binary: { base64: "AQ==", subType: "00" } }
+    }
+  ],
+  [
+    "the date layouts of mongoimport",
+    "a.date(2006-01-02),b.date_go(02/01/06),c.date_ms(MM/dd/yyyy H:mm),d.date_oracle(YY/MM/DD)\n2026-01-31,31/01/26,01/31/2026 0:00,26/01/31",
+    { a: sold, b: sold, c: sold, d: sold }
+  ],
   [
     "codes",
     "zip,phone,long,ip\n01234,+4930123,9007199254740993,10.100.100.100",
@@ -69,8 +94,22 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     "JSON of mongoexport",
     `{"_id":{"$oid":"${oid}"},"n":{"$numberLong":"5"},"d":{"$numberDecimal":"1.10"},"sold":{"$date":"2026-01-31T01:00:00+0100"},"b":{"$binary":"AQ==","$type":"00"}}`,
     { _id: oid, n: 5, d: 1.1, sold, b: { $binary: { base64: "AQ==", subType: "00" } } }
+  ],
+  [
+    "64-bit numbers",
+    '{"_id":9007199254740993,"a":{"$numberLong":"9007199254740993"},"b":[1e-400,9007199254740992]}',
+    { _id: "9007199254740993", a: "9007199254740993", b: ["1e-400", 9007199254740992] }
+  ],
+  [
+    "an old UUID, a DBRef and a regular expression",
+    '{"_id":{"$binary":{"base64":"AAECAwQFBgcICQoLDA0ODw==","subType":"03"}},"to":{"$ref":"users","$id":7,"$db":"shop"},"r":{"$regex":"^a","$options":"i"}}',
+    {
+      _id: "00010203-0405-0607-0809-0a0b0c0d0e0f",
+      to: { ref: "users", id: "7", db: "shop" },
+      r: { pattern: "^a", options: "i" }
+    }
   ]
-])("[CM6] reads %s", ([, stdin, document = lamp, flags = ""]) =>
+])("[CM6] [CM11] reads %s", ([, stdin, document = lamp, flags = ""]) =>
   Effect.map(json(`db import items ${flags}`.trim(), { stdin }), (all) =>
     assert.deepStrictEqual(all, [document])
   )
@@ -79,8 +118,22 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
 it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ['line 2, column "a": "01/02/2026" is ambiguous; add --date-order', "a\n01/02/2026"],
   ['"1.234" is ambiguous; add --decimal', "a;b\n1.234;x"],
-  ['line 5, column "a": "N/A" does not fit', 'a,b\n1,"x\ny"\n2,x\nN/A,x'],
-  ['"2026-02-30" does not fit', "a\n2026-01-30\n2026-02-30\n2026-03-30"],
+  ['column "a": "1.234" is ambiguous', "a\tb\n1.234\t0,5"],
+  ['"1,7" is ambiguous; add --decimal comma, or keep', 'a,b\n"1,7",47.376'],
+  ['"1,234" is ambiguous; add --decimal point or --decimal comma', 'a\n"1,234"'],
+  ['column "a": "01/02/2026" is ambiguous', "a,b\n01/02/2026,31/01/2026"],
+  ["add --date-order dmy or --date-order ymd", "a.date()\n26/01/31"],
+  ['03-29 02:30" is skipped or repeated', "a\n2026-03-29 02:30", "--time-zone Europe/Berlin"],
+  ['10-25 02:30" is skipped or repeated', "a\n2026-10-25 02:30", "--time-zone Europe/Berlin"],
+  ["unknown type or layout", "a.int()\n1"],
+  ["unknown type or layout", "a.date(2006-02-01)\n2026-01-02"],
+  ["may be data or a second header", "a,b\nx,y\na,b"],
+  ["add --encoding utf-16le", Buffer.from("имя,город\nя,тут", "utf16le")],
+  ["leave out --encoding", `\uFEFF${csv}`, "--encoding windows-1252"],
+  ['b: the field "a" occurs twice', '{"b":{"a":1,"\\u0061":2}}'],
+  ["is invalid", '{"a":{"$numberDouble":"0x10"}}'],
+  ['line 5, column "a": "N/A" does not fit', 'a.number(),b\n1,"x\ny"\n2,x\nN/A,x'],
+  ['"2026-02-30" does not fit', "a.date()\n2026-01-30\n2026-02-30\n2026-03-30"],
   ['line 3: "z" has no column name', "a,b\nv,w\nx,y,z"],
   ["looks like data", "lamp,1\ndesk,2"],
   ["is reserved", "__proto__.a,b\n1,2"],
@@ -90,22 +143,45 @@ it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ["--last-line 2, or import it with --last-line 4", "a,b\nx,1\nTotal,1\nAll in euros"],
   ["line 1 may be a title or the header", "city\nParis, France\nRome, Italy"],
   ['line 5: "z" has no column name', "_id,a\nu,v\nw,v\n\nx,y,z"],
-  ['"9007199254740993.00" does not fit', "a\n1.5\n2.5\n9007199254740993.00"],
+  ['"9007199254740993.00" does not fit', "a.number()\n1.5\n2.5\n9007199254740993.00"],
   ['13:00 AM" does not fit', "a.date()\n2026-01-31 13:00 AM"],
   ['09:00-17:00" does not fit', "a.date()\n2026-01-31 09:00-17:00"],
   ["is invalid", '{"a":{"$date":"2026-02-30T00:00:00Z"}}'],
   ["would have no effect", '{"zip":1}', "--type zip=string"],
   ["would add all of them as new", csv, "--on-conflict replace"],
-  ["convert it with --type FIELD=number", "a\n1.5\n2\n(4.25)"],
   ["Markdown", "```csv\na\nx\n```"],
-  ["is empty", ""],
   ["at line 3, column 5", '{}\n{\n"a":}'],
   ["the array is not closed", "[{},"],
-  ["cannot be stored exactly", '{"n":{"$numberLong":"9007199254740993"}}'],
   ["is also in line 1", '{"_id":1}\n{"_id":"1"}'],
   ['with a list "data"', '{"data":[{}]}']
 ])("[CM6] rejects a file with: %s", ([says, stdin, flags = ""]) =>
   Effect.map(error(`db import items ${flags}`.trim(), { stdin }), (message) =>
     assert.include(message, says)
   )
+)
+
+it.live.each([
+  ["line 3 has 2 cells, but line 1 has 3", "a,b,c\n1,2,3\n4,5\n6,7,8", ""],
+  ["line 3 has 2 cells", "a,b,c\n1,2,3\n4,5\n6,7,8\nTotal,,11", "--last-line 4"],
+  ["line 3 has 4 cells, but line 2 has 3", "a,b,c\nAda,1,\nStone, Bob,2,", ""],
+  ["line 3 looks like a total or a footnote, or is cut short", "a,b,c\n1,2,3\n4,5", ""]
+] as const)("[CM12] rejects a row whose cells may be shifted: %s", ([says, stdin, flags]) =>
+  Effect.map(error(`db import items ${flags}`.trim(), { stdin }), (message) =>
+    assert.include(message, says)
+  )
+)
+
+it.live("[CM13] says what it inferred, and why a column stays text", () =>
+  Effect.gen(function* () {
+    const stdin = "Stock\nprice;sold;n;zip\n1,5;31.01.2026;1;01234\n2;01.02.2026;N/A;12345"
+    assert.deepStrictEqual((yield* succeed("db import items", { stdin })).stderr.split("\n"), [
+      "reading CSV in UTF-8",
+      'columns in line 2, separated by ";": price (number, decimal comma), sold (date, dmy), n (string), zip (string)',
+      "dates without an offset are read in UTC; --time-zone names another zone",
+      'line 4, column "n": "N/A" keeps the column as text; if it stands for no value, name it with --empty',
+      'line 3, column "zip": "01234" keeps the column as text; to convert it, add --type zip=number'
+    ])
+    const { stderr } = yield* succeed("db import items", { stdin: '{}\n{"a":[9007199254740993]}' })
+    assert.include(stderr, 'stay text in 1 document, first "a.0" in line 2')
+  })
 )

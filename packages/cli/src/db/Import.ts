@@ -18,9 +18,9 @@ import * as Stream from "effect/Stream"
 import { clientLayer } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { booleanFlag, onConflict, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
-import { csvFlags, fromCsv } from "../formats/csvReader.ts"
+import { csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
-import { openText } from "../formats/text.ts"
+import { openText, type Text } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
@@ -28,6 +28,13 @@ import { collection, createIfMissing } from "./Arguments.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<LocatedDocument, UserError>
+
+interface ReadOptions {
+  readonly csv: CsvOptions
+  readonly encoding: string | undefined
+  readonly format: string | undefined
+  readonly idField: string | undefined
+}
 
 export const importCommand = Command.make(
   "import",
@@ -65,25 +72,7 @@ export const importCommand = Command.make(
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
-    const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
-    const { start: firstChunk, text } = yield* openText(
-      isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file)),
-      encoding,
-      "import it with its encoding, such as --encoding windows-1252"
-    )
-    // A failed command earlier in a pipe must not look like a successful import.
-    if (firstChunk.trim() === "") return yield* failCommand(`${Files.inputNameOf(file)} is empty`)
-    if (firstChunk.trimStart().startsWith("```"))
-      return yield* failCommand("the input is a Markdown code block; remove the lines with ```")
-    const isCsv = format ? format === "csv" : looksLikeCsv(file, firstChunk)
-    const hasCsvFlags = Object.values(csv)
-      .flat()
-      .some((flag) => flag !== undefined)
-    if (!isCsv && hasCsvFlags)
-      return yield* failCommand(
-        "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
-      )
-    const parsed = isCsv ? yield* fromCsv(text, firstChunk, csv, idField) : fromJson(text)
+    const { isCsv, parsed } = yield* openRecords(file, { csv, encoding, format, idField })
     const records = Stream.mapArrayEffect(parsed, (batch) =>
       Effect.forEach(batch, (record) => withId(record, idField))
     )
@@ -110,6 +99,39 @@ export const importCommand = Command.make(
   )
 )
 
+/** Detects the encoding and the format, and says on stderr what it found (CM13). */
+const openRecords = Effect.fnUntraced(function* (
+  file: string,
+  { csv, encoding: givenEncoding, format, idField }: ReadOptions
+) {
+  const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
+  const { encoding, start, text } = yield* openText(
+    isRegularFile ? Files.read(file) : yield* Files.spool(Files.read(file)),
+    givenEncoding,
+    "import it with its encoding, such as --encoding windows-1252"
+  )
+  // An export of no documents is empty. So is the output of a command that failed, hence the note.
+  if (yield* isBlank(text)) {
+    yield* note(`${Files.inputNameOf(file)} is empty`)
+    return { isCsv: false, parsed: Stream.empty as Records }
+  }
+  if (start.trimStart().startsWith("```"))
+    return yield* failCommand("the input is a Markdown code block; remove the lines with ```")
+  const isCsv = format ? format === "csv" : looksLikeCsv(file, start)
+  const hasCsvFlags = Object.values(csv)
+    .flat()
+    .some((flag) => flag !== undefined && flag !== false)
+  if (!isCsv && hasCsvFlags)
+    return yield* failCommand(
+      "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
+    )
+  yield* note(`reading ${isCsv ? "CSV" : "JSON"} in ${encoding.toUpperCase()}`)
+  return { isCsv, parsed: isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text) }
+})
+
+const isBlank = (text: Text) =>
+  Effect.map(Stream.runHead(Stream.filter(text, (chunk) => chunk.trim() !== "")), Option.isNone)
+
 /** The extension decides. Without a known one, input that begins with `[`, `{` or a comment is JSON. */
 const looksLikeCsv = (file: string, firstChunk: string) =>
   /\.[ct]sv(\.gz)?$/i.test(file) ||
@@ -125,7 +147,7 @@ const withId = (
   const { document, line } = record
   const id = document[field ?? "_id"]
   if (typeof id === "string" || typeof id === "number")
-    return Effect.succeed({ line, document: { ...document, _id: String(id) } })
+    return Effect.succeed({ ...record, document: { ...document, _id: String(id) } })
   return id === undefined && field === undefined
     ? Effect.succeed(record)
     : failCommand(
@@ -137,7 +159,11 @@ const withId = (
 const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
   const lineOfId = new Map<unknown, number>()
   const counts = { total: 0, withoutId: 0 }
-  yield* Stream.runForEach(Progress.ofItems(records, "checking"), ({ document, line }) => {
+  const asText = { count: 0, first: "" }
+  yield* Stream.runForEach(Progress.ofItems(records, "checking"), (record) => {
+    const { document, line, numberAsText } = record
+    if (numberAsText !== undefined && asText.count++ === 0)
+      asText.first = `"${numberAsText}" in line ${line}`
     const refused = Validate.check({
       _tag: "AddDocument",
       collection: "any",
@@ -157,6 +183,10 @@ const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUni
     else if (needsUniqueIds) lineOfId.set(Buffer.from(String(_id)).toString(), line)
     return Effect.void
   })
+  if (asText.count > 0)
+    yield* note(
+      `numbers that would lose digits stay text in ${plural(asText.count, "document")}, first ${asText.first}`
+    )
   return counts
 })
 

@@ -5,20 +5,24 @@ import type * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import { countFlag, listFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
-import { note, notFound } from "../Output.ts"
+import {
+  booleanFlag,
+  countFlag,
+  listFlag,
+  optionalFlag,
+  repeatableFlag,
+  textFlag
+} from "../Flags.ts"
+import { note, notFound, plural } from "../Output.ts"
 import { type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { countFilledCells, openTable, type Row } from "./csvTable.ts"
-import {
-  ColumnProfile,
-  type Parser,
-  parsersFor,
-  type Type,
-  types,
-  unescapeFormula
-} from "./csvTypes.ts"
+import { ColumnProfile, looksLikeValue, type Reading } from "./csvColumn.ts"
+import { type Heading, parseHeading } from "./csvHeading.ts"
+import { makeShapeCheck, openTable, type Row, type Table } from "./csvTable.ts"
+import { decimals, type Type, types, unescapeFormula } from "./csvTypes.ts"
+import { dateOrders } from "./dates.ts"
 import type { LocatedDocument } from "./jsonRecords.ts"
 import type { Text } from "./text.ts"
 
@@ -29,19 +33,17 @@ export const csvFlags = {
     "CSV: the line with the names of the columns. Default: detected"
   ),
   lastLine: countFlag("last-line", "CSV: the last line of data, above any totals"),
+  ragged: booleanFlag("ragged", "CSV: accepts rows that leave out their last cells"),
   declared: listFlag(
     "type",
     "FIELD=TYPE",
     `CSV: ${types.join(", ")}; * is every field. Default: inferred`
   ),
   empty: repeatableFlag("empty", "TEXT", "CSV: treats this text, such as N/A, as an empty cell"),
-  decimal: optionalFlag(
-    Flag.Literals("decimal", ["point", "comma"]),
-    "CSV: how to read 1.234 and 1,234"
-  ),
+  decimal: optionalFlag(Flag.Literals("decimal", decimals), "CSV: how to read 1.234 and 1,234"),
   dateOrder: optionalFlag(
-    Flag.Literals("date-order", ["dmy", "mdy"]),
-    "CSV: how to read 01/02/2026"
+    Flag.Literals("date-order", dateOrders),
+    "CSV: how to read 01/02/2026, and years of two digits"
   ),
   timeZone: optionalFlag(
     Flag.String("time-zone").pipe(
@@ -52,159 +54,158 @@ export const csvFlags = {
   )
 }
 
-type Options = Command.Command.Config.Infer<typeof csvFlags>
+export type CsvOptions = Command.Command.Config.Infer<typeof csvFlags>
+
+interface Column extends Heading, Reading {
+  readonly index: number
+}
 
 /**
- * Returns the documents of `text`, which is read more than once. `firstChunk` is its beginning. The columns
- * `_id` and `idField` are read as strings, unless `--type` names them.
+ * Returns the documents of `text`, which is read more than once, and says on stderr how it reads them.
+ * `firstChunk` is its beginning. The columns `_id` and `idField` are read as strings, unless `--type` names them.
  */
 export const fromCsv = Effect.fnUntraced(function* (
   text: Text,
   firstChunk: string,
-  options: Options,
+  options: CsvOptions,
   idField = "_id"
 ) {
-  const { delimiter, header, rows: rawRows, title } = yield* openTable(text, firstChunk, options)
-  const columns = yield* readHeader(header, options, idField)
-  // Spaces belong to a cell, unless the header shows that the file pads its cells.
-  const isPadded = header.cells.some((cell) => cell !== cell.trim())
-  const clean = (cell: string) => {
-    if (options.empty.includes(cell.trim())) return ""
-    return isPadded ? cell.trim() : cell
-  }
-  const rows = Stream.map(rawRows, ({ cells, line }) => ({ line, cells: cells.map(clean) }))
-
-  const looksLikeFooter = makeFooterTest(header)
-  /** The first and last line of the trailing rows that do not look like data. */
-  let footer: { readonly first: number; readonly last: number } | undefined
-  yield* Stream.runForEach(Progress.ofItems(rows, "reading"), (row) => {
-    const { cells, line } = row
-    footer = looksLikeFooter(row) ? { first: footer?.first ?? line, last: line } : undefined
-    for (const { index, profile } of columns) {
-      const cell = cells[index]?.trim()
-      if (cell) profile.add({ text: cell, line })
-    }
-    const strayCell = cells.find(
-      (cell, index) => cell.trim() !== "" && !header.cells[index]?.trim()
-    )
-    return strayCell === undefined
-      ? Effect.void
-      : failCommand(
-          `line ${line}: "${strayCell.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
-        )
+  const table = yield* openTable(text, firstChunk, options)
+  const { delimiter, header, isExport, title } = table
+  const profiled = yield* readHeader(table, options, idField)
+  const shape = makeShapeCheck(table, new Set(profiled.map(({ index }) => index)), options)
+  const cellsOf = makeCleaner(header, options)
+  let firstRepeat: Row | undefined
+  yield* Stream.runForEach(Progress.ofItems(table.rows, "reading"), (row) => {
+    if (repeats(header, row)) return Effect.sync(() => (firstRepeat ??= row))
+    const cells = cellsOf(row)
+    for (const { index, profile } of profiled) profile.add(cells[index] ?? "", row.line)
+    return failIf(shape.add(row))
   })
-  if (options.lastLine === undefined && footer !== undefined)
-    return yield* failCommand(
-      `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
-    )
-
-  // If only one parser fits a column, its flag (such as `--decimal comma`) also decides ambiguous columns.
-  const impliedFlags = new Set(
-    columns.map(({ profile: { fittingParsers } }) =>
-      fittingParsers.length === 1 ? fittingParsers[0]!.flag : undefined
-    )
+  yield* failIf(shape.end())
+  const columns = yield* Effect.forEach(profiled, ({ profile, ...column }) =>
+    Result.match(profile.decide(delimiter), {
+      onFailure: failCommand,
+      onSuccess: (reading) => Effect.succeed<Column>({ ...column, ...reading })
+    })
   )
-  const typedColumns = yield* Effect.forEach(columns, ({ profile, ...column }) => {
-    const parserOrIssue = profile.resolve(impliedFlags, delimiter)
-    return typeof parserOrIssue === "string"
-      ? failCommand(parserOrIssue)
-      : Effect.succeed({ ...column, parser: parserOrIssue })
-  })
-  // `title` is a skipped row above the header. If every column is text, it may be the real header.
-  if (title !== undefined && typedColumns.every(({ parser }) => parser.type === "string"))
+
+  // Only a column of another type than text tells a header from data.
+  const isAllText = columns.every(({ parser }) => parser.type === "string")
+  if (isAllText && title !== undefined)
     return yield* failCommand(
       `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
     )
-  yield* note(
-    `columns in line ${header.line}: ${typedColumns.map(({ parser, path }) => `${path.join(".")} (${parser.type})`).join(", ")}`
-  )
-  return Stream.mapArrayEffect(rows, (batch) =>
-    Effect.forEach(batch, (row) => toDocument(row, typedColumns))
+  if (isAllText && firstRepeat !== undefined && !isExport && options.headerLine === undefined)
+    return yield* failCommand(
+      `line ${firstRepeat.line} may be data or a second header; remove it, or import it with --header-line ${header.line}`
+    )
+  // A byte order mark shows where a second file was appended.
+  const isSecondHeader = (row: Row) =>
+    repeats(header, row) && (!isAllText || row.cells[0] !== header.cells[0])
+  yield* explain(table, columns, options)
+  if (firstRepeat !== undefined)
+    yield* note(
+      `${isSecondHeader(firstRepeat) ? "skipping" : "importing"} rows that equal the header, as in line ${firstRepeat.line}`
+    )
+  return table.rows.pipe(
+    Stream.filter((row) => !isSecondHeader(row)),
+    Stream.mapArrayEffect((batch) =>
+      Effect.forEach(batch, (row) => toDocument(cellsOf(row), row.line, columns, isExport))
+    )
   )
 })
 
-const isTotal = (row: Row) => /^\s*(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" "))
+const failIf = (issue: string | undefined) =>
+  issue === undefined ? Effect.void : failCommand(issue)
 
-/**
- * Returns a test for truncated rows, totals and footnotes. A table with an `_id` column is an export, which
- * has no totals or footnotes.
- */
-const makeFooterTest = (header: Row) => {
-  const columnCount = countFilledCells(header)
-  const isExport = header.cells.includes("_id")
-  const isFootnote = (row: Row) => columnCount > 2 && countFilledCells(row) === 1
-  return (row: Row) =>
-    row.cells.length < columnCount || (!isExport && (isTotal(row) || isFootnote(row)))
+/** A single cell that equals the header is data. */
+const repeats = (header: Row, { cells }: Row) =>
+  cells.length > 1 &&
+  cells.every((cell, at) => (at === 0 ? cell.replace(/^\uFEFF/, "") : cell) === header.cells[at])
+
+/** Applies `--empty`. Spaces belong to a cell, unless its heading shows that the column is padded. */
+const makeCleaner = (header: Row, { empty }: CsvOptions) => {
+  const isPadded = header.cells.map((cell) => cell !== cell.trim())
+  return ({ cells }: Row) =>
+    cells.map((cell, at) => (empty.includes(cell.trim()) ? "" : isPadded[at] ? cell.trim() : cell))
 }
 
-/** A heading may declare its type as in `zip.string()`, the notation of mongoimport. */
-const typedHeading = new RegExp(String.raw`^(.*?)(?:\.(${types.join("|")})\(\))?$`, "s")
+const remarksMax = 10
+
+/** Says what was inferred (CM13). */
+const explain = Effect.fnUntraced(function* (
+  { delimiter, header }: Table,
+  columns: ReadonlyArray<Column>,
+  { timeZone }: CsvOptions
+) {
+  const labels = columns.map(({ label, path }) => `${path.join(".")} (${label})`)
+  yield* note(
+    `columns in line ${header.line}, separated by ${JSON.stringify(delimiter)}: ${labels.join(", ")}`
+  )
+  if (timeZone === undefined && columns.some(({ parser }) => parser.type === "date"))
+    yield* note("dates without an offset are read in UTC; --time-zone names another zone")
+  const remarks = columns.flatMap(({ remark }) => remark ?? [])
+  for (const remark of remarks.slice(0, remarksMax)) yield* note(remark)
+  if (remarks.length > remarksMax)
+    yield* note(`the same holds for ${plural(remarks.length - remarksMax, "more column")}`)
+})
+
+/** The field for a first column without a heading, where pandas and R write the labels of the rows. */
+const unnamedFirstColumn = "column1"
 
 const readHeader = Effect.fnUntraced(function* (
-  { cells, line }: Row,
-  options: Options,
+  { header: { cells, line }, isExport }: Table,
+  options: CsvOptions,
   idField: string
 ) {
-  const headings = cells.flatMap((cell, index) => {
-    const [, name = "", type] = typedHeading.exec(unescapeFormula(cell.trim()))!
-    return name === "" ? [] : [{ index, name, path: pathOf(name), type: type as Type | undefined }]
-  })
-  const names = headings.map(({ name }) => name)
-  // A heading that parses as a number, a date or another value suggests that the file has no header.
-  const dataLikeName = names.find((name) =>
-    parsersFor({}).some(({ parse }) => parse(name) !== undefined)
-  )
-  const isHeaderCertain = options.headerLine !== undefined || names.includes("_id")
-  if (dataLikeName !== undefined && !isHeaderCertain)
-    return yield* failCommand(
-      `line ${line} has "${dataLikeName}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
-    )
-  const duplicateName = names.find((name, index) => names.indexOf(name) < index)
-  if (duplicateName !== undefined)
-    return yield* failCommand(`line ${line}: two columns are named "${duplicateName}"; rename one`)
+  const headings: Array<Heading & { readonly index: number }> = []
+  const names = new Set<string>()
+  for (const [index, cell] of cells.entries()) {
+    const text = cell.trim() || (index === 0 ? unnamedFirstColumn : "")
+    if (text === "") continue
+    const parsed = parseHeading(isExport ? unescapeFormula(text) : text)
+    if (Result.isFailure(parsed)) return yield* failCommand(`line ${line}: ${parsed.failure}`)
+    const { name } = parsed.success
+    if (!isExport && options.headerLine === undefined && looksLikeValue(name))
+      return yield* failCommand(
+        `line ${line} has "${name}", which looks like data instead of a column name; add a header, or say where it is with --header-line N`
+      )
+    if (names.has(name))
+      return yield* failCommand(`line ${line}: two columns are named "${name}"; rename one`)
+    names.add(name)
+    headings.push({ ...parsed.success, index })
+  }
 
-  const declaredTypes = new Map<string, Type>([
-    ["_id", "string"],
-    [idField, "string"]
-  ])
+  const declaredTypes = new Map<string, Type>()
   for (const pair of options.declared) {
     // Splits at the last `=`, because a column's name may contain one.
     const [name = "", typeName = ""] = pair.split(/=(?=[^=]*$)/)
-    if (name !== "*" && !names.includes(name)) yield* notFound("column", name, names)
+    if (name !== "*" && !names.has(name)) yield* notFound("column", name, [...names])
     declaredTypes.set(
       name,
       types.find((type) => type === typeName) ?? (yield* notFound("type", typeName, types))
     )
   }
-  return headings.map(({ index, name, path, type }) => ({
-    index,
-    path,
-    profile: new ColumnProfile(
-      name,
-      options,
-      declaredTypes.get(name) ?? type ?? declaredTypes.get("*")
-    )
-  }))
+  return headings.map((heading) => {
+    const { locale, name, path, type } = heading
+    const isId = ["_id", idField].includes(path.join("."))
+    const declared = declaredTypes.get(name) ?? (isId ? "string" : (type ?? declaredTypes.get("*")))
+    return { ...heading, profile: new ColumnProfile(name, { ...options, ...locale }, declared) }
+  })
 })
 
-/** `address.city` is a nested field. A dot that ends a word, as in `No.`, is dropped: names have no dots. */
-const pathOf = (heading: string) => heading.replaceAll(/\.+(?=[\s)]|$)/g, "").split(".")
-
-interface Column {
-  readonly index: number
-  readonly path: ReadonlyArray<string>
-  readonly parser: Parser
-}
-
-/** An empty cell is a missing field. */
 const toDocument = (
-  { cells, line }: Row,
-  columns: ReadonlyArray<Column>
+  cells: ReadonlyArray<string>,
+  line: number,
+  columns: ReadonlyArray<Column>,
+  isExport: boolean
 ): Effect.Effect<LocatedDocument, UserError> => {
   const document: Record<string, Value> = {}
-  for (const { index, parser, path } of columns) {
-    const text = parser.type === "string" ? cells[index] : cells[index]?.trim()
-    if (!text) continue
+  for (const column of columns) {
+    const { path } = column
+    const value = valueOf(cells[column.index] ?? "", column, isExport)
+    if (value === undefined) continue
     let parent = document
     for (const [depth, name] of path.entries()) {
       const isLast = depth === path.length - 1
@@ -214,9 +215,18 @@ const toDocument = (
         return failCommand(
           `line ${line}: the field "${path.join(".")}" is reserved, or overlaps another column; rename its column`
         )
-      if (!exists) parent[name] = isLast ? parser.parse(text)! : {}
+      if (!exists) parent[name] = isLast ? value : {}
       parent = parent[name] as Record<string, Value>
     }
   }
   return Effect.succeed({ document, line })
+}
+
+/** Undefined for a missing field. Only an export has escaped formulas: elsewhere, an apostrophe is data. */
+const valueOf = (cell: string, { blank, parser }: Column, isExport: boolean): Value | undefined => {
+  const isText = parser.type === "string"
+  const text = isText ? cell : cell.trim()
+  if (text === "") return blank
+  const value = parser.parse(text)
+  return isText && isExport ? unescapeFormula(value as string) : value
 }

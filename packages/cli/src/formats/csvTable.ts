@@ -2,8 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
 import * as Stream from "effect/Stream"
+import { plural } from "../Output.ts"
 import { UserError, failCommand } from "../Program.ts"
-import type { Text } from "./text.ts"
+import { recordMaxLength, type Text } from "./text.ts"
 
 export interface Row {
   readonly cells: ReadonlyArray<string>
@@ -15,8 +16,8 @@ const sampleRows = 50
 
 /**
  * Detects the delimiter (from `prefix`, the beginning of `text`) and the header, unless `flags` sets them.
- * In the result, `rows` omits empty rows and repeated headers, and `title` is the first row of text that was
- * skipped above a detected header.
+ * In the result, `rows` omits empty rows, and `title` is the first row of text that was skipped above a
+ * detected header. A table with the column `_id` is taken for an export, of Distri or of MongoDB.
  */
 export const openTable = Effect.fnUntraced(function* (
   text: Text,
@@ -40,19 +41,63 @@ export const openTable = Effect.fnUntraced(function* (
   const header = headerLine === undefined ? findHeader(sample) : sample[0]
   if (header === undefined)
     return yield* failCommand("the input has no header; --header-line N says where it is")
-  // A single cell that equals the header may be data.
-  const repeatsHeader = ({ cells }: Row) =>
-    cells.length > 1 && cells.every((cell, at) => cell.trim() === header.cells[at]?.trim())
-  const rows = Stream.filter(
-    allRows,
-    (row) => row.line > header.line && countFilledCells(row) > 0 && !repeatsHeader(row)
-  )
+  const isExport = header.cells.includes("_id")
+  // In an export, a space is a value.
+  const hasData = (row: Row) => (isExport ? row.cells.some(Boolean) : countFilledCells(row) > 0)
+  const rows = Stream.filter(allRows, (row) => row.line > header.line && hasData(row))
   const title = sample.find(
     (row) =>
       row.line < header.line && countFilledCells(row) > 0 && !/^(sep=|# )/.test(row.cells[0]!)
   )
-  return { delimiter, header, rows, title }
+  return { delimiter, header, isExport, rows, title }
 })
+
+export type Table = Effect.Success<ReturnType<typeof openTable>>
+
+/**
+ * Returns a check that the rows line up with the header. `add` takes each row in turn, and `end` follows the
+ * last one. Both return the message that stops the import, if there is one.
+ *
+ * A missing or extra delimiter shifts the cells after it, so all rows must be as wide as the first (CM12).
+ */
+export const makeShapeCheck = (
+  { delimiter, header, isExport }: Table,
+  namedColumns: ReadonlySet<number>,
+  flags: { readonly lastLine: number | undefined; readonly ragged: boolean }
+) => {
+  const widthMin = Math.max(0, ...namedColumns) + 1
+  /** The first row that is wide enough. */
+  let model: Row | undefined
+  /** The rows at the end, so far, that look like totals or footnotes, or are short. */
+  let footer: { readonly first: number; readonly last: number } | undefined
+  let firstShort: Row | undefined
+  const misaligned = ({ cells, line }: Row, other: Row) =>
+    `line ${line} has ${plural(cells.length, "cell")}, but line ${other.line} has ${other.cells.length}, so some may be in the wrong column; correct it, or add --ragged if rows differ only in empty cells at their end`
+  const isNote = (row: Row) =>
+    isTotal(row) || (namedColumns.size > 2 && countFilledCells(row) === 1)
+
+  const add = (row: Row): string | undefined => {
+    const { cells, line } = row
+    const stray = cells.find((cell, index) => cell.trim() !== "" && !namedColumns.has(index))
+    if (stray !== undefined)
+      return `line ${line}: "${stray.slice(0, 60)}" has no column name in line ${header.line}; name the column, put quotes around cells that contain ${JSON.stringify(delimiter)}, or set --header-line or --delimiter`
+    const isShort = !flags.ragged && cells.length < widthMin
+    const isFooter = isShort || (!isExport && isNote(row))
+    footer = isFooter ? { first: footer?.first ?? line, last: line } : undefined
+    if (isShort) firstShort ??= row
+    if (isFooter || flags.ragged) return undefined
+    if (firstShort !== undefined) return misaligned(firstShort, header)
+    model ??= row
+    return cells.length === model.cells.length ? undefined : misaligned(row, model)
+  }
+  const end = (): string | undefined =>
+    footer === undefined || flags.lastLine !== undefined
+      ? undefined
+      : `line ${footer.first} looks like a total or a footnote, or is cut short; skip it with --last-line ${footer.first - 1}, or import it with --last-line ${footer.last}`
+  return { add, end }
+}
+
+const isTotal = (row: Row) => /^(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" ").trim())
 
 /**
  * A Distri export, which begins with `_id`, uses commas. Excel may name the delimiter in a first line such as
@@ -76,7 +121,7 @@ const detectDelimiter = (prefix: string): string => {
 
 const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, UserError> =>
   text.pipe(
-    Stream.pipeThroughChannel(Csv.decodeString({ delimiter })),
+    Stream.pipeThroughChannel(Csv.decodeString({ delimiter, maxRecordSize: recordMaxLength })),
     Stream.mapError((error) =>
       Csv.isCsvError(error)
         ? new UserError({
@@ -94,8 +139,7 @@ const parseRows = (text: Text, delimiter: string): Stream.Stream<Row, UserError>
 const countLines = (cells: ReadonlyArray<string>) => cells.join().split(/\r\n?|\n/).length
 
 /** The number of cells that are not blank. */
-export const countFilledCells = ({ cells }: Row) =>
-  cells.filter((cell) => cell.trim() !== "").length
+const countFilledCells = ({ cells }: Row) => cells.filter((cell) => cell.trim() !== "").length
 
 /** Skips the preamble: comments, single cells above a wider table, and narrower rows above an empty row. */
 const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
@@ -103,6 +147,10 @@ const findHeader = (sample: ReadonlyArray<Row>): Row | undefined => {
   if (isDistriExport) return sample[0]
   const widths = sample.map(countFilledCells)
   const tableWidth = Math.max(...widths)
+  // pandas and R leave the first heading empty. Beside one other column, that would pass for a title.
+  const [first] = sample
+  if (tableWidth === 2 && widths[0] === 1 && first!.cells.length === 2 && first!.cells[0] === "")
+    return first
   const lastEmptyAt = widths.slice(0, widths.indexOf(tableWidth)).lastIndexOf(0)
   const isPreamble = (row: Row) =>
     countFilledCells(row) < tableWidth &&

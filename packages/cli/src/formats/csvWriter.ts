@@ -1,5 +1,5 @@
 /**
- * Writes documents as CSV that `csvReader.ts` reads back with the same types.
+ * Writes documents as CSV that `csvReader.ts` reads back as the same documents (CM4).
  *
  * The header depends on all documents, so they are written to a temporary file first.
  */
@@ -7,11 +7,13 @@ import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Csv from "effect/encoding/Csv"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { spool } from "../Files.ts"
-import { note } from "../Output.ts"
 import { failCommand } from "../Program.ts"
-import { escapeFormula, parsersFor, type Type } from "./csvTypes.ts"
+import { ColumnProfile } from "./csvColumn.ts"
+import { formatHeading } from "./csvHeading.ts"
+import { escapeFormula, type Type } from "./csvTypes.ts"
 import { stringify } from "./extendedJson.ts"
 import { fromJson, toLines } from "./jsonRecords.ts"
 import { decode } from "./text.ts"
@@ -21,17 +23,15 @@ const columnsMax = 1000
 /** Without it, Excel does not read the file as UTF-8. */
 const byteOrderMark = "\uFEFF"
 
-/**
- * Matches paths that the reader may alter. It trims headings, skips empty ones, drops a dot that ends a word,
- * and strips a declared type such as `.string()`.
- */
-const changedOnImport = /^\s|\.[\s)]|(^|[\s.]|\(\))$/
-
-interface Column {
-  /** Undefined as long as all values of the column are blank. */
-  type: Type | undefined
-  /** Whether the heading declares the type, as in `zip.string()`, because the reader would infer another. */
-  isTypeDeclared: boolean
+/** What the documents have at one path. */
+interface Observed {
+  /** How many documents have the path. */
+  count: number
+  /** The types of the values other than `blanks`. */
+  readonly types: Set<Type>
+  readonly blanks: Set<null | "">
+  /** The reader's view of the strings, which tells whether the heading must declare the type. */
+  readonly profile: ColumnProfile
 }
 
 /**
@@ -42,14 +42,13 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
   documents: Stream.Stream<Fields, E, R>,
   fieldOrder: ReadonlyArray<string>
 ) {
-  const columns = new Map<string, Column>([["_id", { type: "string", isTypeDeclared: false }]])
-  let hasBlanks = false
+  const columns = new Map([["_id", unobserved("_id")]])
+  let documentCount = 0
   const observe = (document: Fields) => {
+    documentCount += 1
     for (const [path, value] of flatten(document)) {
-      const column = columns.get(path) ?? { type: undefined, isTypeDeclared: false }
-      columns.set(path, column)
-      if (isBlank(value)) hasBlanks = true
-      else if (path !== "_id") widen(column, value)
+      if (!columns.has(path)) columns.set(path, unobserved(path))
+      if (path !== "_id") observeValue(columns.get(path)!, value)
     }
     return columns.size > columnsMax
       ? failCommand(
@@ -60,27 +59,21 @@ export const toCsv = Effect.fnUntraced(function* <E, R>(
   const spooled = yield* spool(
     toLines(Stream.mapArrayEffect(documents, (page) => Effect.forEach(page, observe)))
   )
-  const renamed = [...columns.keys()].find((path) => changedOnImport.test(path))
-  if (renamed !== undefined)
-    yield* note(`the field "${renamed}" would import under another name; JSON keeps it`)
-  if (hasBlanks)
-    yield* note(
-      "nulls and empty strings became empty cells, which import as missing fields; JSON keeps them"
-    )
 
   // `findIndex` returns -1 for a path that is not covered, so `_id` needs -2.
   const rank = (path: string) =>
     path === "_id" ? -2 : fieldOrder.findIndex((field) => `${path}.`.startsWith(`${field}.`))
-  const sortedColumns = [...columns].toSorted(
-    ([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en")
-  )
-  const header = sortedColumns.map(([path, { isTypeDeclared, type }]) =>
-    escapeFormula(isTypeDeclared ? `${path}.${type}()` : path)
-  )
+  const sortedColumns = [...columns]
+    .toSorted(([a], [b]) => rank(a) - rank(b) || a.localeCompare(b, "en"))
+    .map(([path, observed]) => ({ path, ...layOut(observed, documentCount) }))
+  const header = sortedColumns.map((column) => escapeFormula(formatHeading(column.path, column)))
   return fromJson(decode(spooled, "utf-8")).pipe(
     Stream.map(({ document }) => {
       const values = new Map(flatten(document))
-      return sortedColumns.map(([path, { type }]) => toCell(values.get(path) ?? null, type))
+      return sortedColumns.map(({ blank, path, type }) => {
+        const value = values.get(path)
+        return value === undefined || value === blank ? "" : toCell(value, type)
+      })
     }),
     Stream.prepend([header]),
     Stream.pipeThroughChannel(Csv.encodeString()),
@@ -97,26 +90,42 @@ const flatten = (fields: Fields, prefix = ""): Array<readonly [string, Value]> =
       : [[prefix + name, value] as const]
   )
 
-const isBlank = (value: Value) => value === null || value === ""
+const unobserved = (path: string): Observed => ({
+  count: 0,
+  types: new Set(),
+  blanks: new Set(),
+  profile: new ColumnProfile(path, {})
+})
 
-const nonStringParsers = parsersFor({})
-
-/** Whether the reader could infer a number, boolean, date or JSON from this text. */
-const looksLikeOtherType = (text: string) =>
-  nonStringParsers.some(({ parse }) => parse(text.trim()) !== undefined)
-
-/** Widens the column's type to include `value`. A column with values of several types holds JSON. */
-const widen = (column: Column, value: Value): void => {
+const observeValue = (column: Observed, value: Value): void => {
+  column.count += 1
+  if (value === null || value === "") return void column.blanks.add(value)
   // A year outside 0 to 9999 is written with a sign. Such a date is exported as JSON.
   const isPlainDate = value instanceof Date && /^\d/.test(value.toISOString())
   const type = isPlainDate ? "date" : typeof value === "object" ? "json" : (typeof value as Type)
-  const isMixed = (column.type ?? type) !== type
-  column.type = isMixed ? "json" : type
-  column.isTypeDeclared ||= isMixed || (typeof value === "string" && looksLikeOtherType(value))
+  column.types.add(type)
+  // The reader always infers the other types from the way they are written.
+  if (type === "string") column.profile.add(toCell(value, type), column.count)
 }
 
-const toCell = (value: Value, type: Type | undefined): string => {
-  if (isBlank(value)) return ""
+/**
+ * An empty cell can stand for only one of a missing field, `null` and `""`. A column that needs more of them,
+ * or has values of several types, holds JSON.
+ */
+const layOut = ({ blanks, count, profile, types }: Observed, documentCount: number) => {
+  const [type = "string"] = types
+  const [blank] = blanks
+  const fitsEmptyCell =
+    blanks.size === 0 ||
+    (blanks.size === 1 && count === documentCount && (blank === null || type === "string"))
+  if (types.size > 1 || !fitsEmptyCell)
+    return { type: "json", blank: undefined, isInferred: false } as const
+  const isInferred =
+    type !== "string" || Result.getOrUndefined(profile.decide(","))?.parser.type === type
+  return { type, blank, isInferred }
+}
+
+const toCell = (value: Value, type: Type): string => {
   if (type === "string") return escapeFormula(value as string)
   return type === "date" ? (value as Date).toISOString() : stringify(value)
 }

@@ -3,8 +3,8 @@
  *
  * Output is the relaxed form of version 2. Input may also be canonical, version 1, or the `{"$date": ms}` and
  * `{"$bytes": base64}` of Distri's services. A BSON type that Distri lacks, such as `$oid`, becomes the
- * nearest plain value and loses its type; `$minKey` and `$maxKey` have none, and are errors. An integer or a
- * `$numberDecimal` that would lose digits is an error too.
+ * nearest plain value and loses its type; `$minKey` and `$maxKey` have none, and are errors. So is a field name
+ * that occurs twice in an object.
  */
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import * as Base64 from "@distri/store/value/Base64"
@@ -12,14 +12,13 @@ import { isObject, sortedNames } from "@distri/store/value/Compare"
 import { nestingMax } from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
+import { escapeControls } from "../escapeControls.ts"
 import { parseDate } from "./dates.ts"
+import { parseExactNumber, parseFiniteNumber } from "./numbers.ts"
 
 /** Unlike `JSON.stringify`, escapes DEL, C1 controls, line separators and bidi overrides, for terminals. */
 export const stringify = (value: unknown, indent?: number): string =>
-  JSON.stringify(toJson(value), undefined, indent).replaceAll(
-    /[\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
-  )
+  escapeControls(JSON.stringify(toJson(value), undefined, indent))
 
 /**
  * Wraps dates and bytes. In a document (an object with an `_id`, and all below it) it also sorts the fields,
@@ -46,81 +45,127 @@ const toJson = (value: unknown, isInDocument = false): unknown => {
   return fields
 }
 
+/**
+ * Marks the text as a document from another database, which nobody can correct by hand. What Distri cannot
+ * store as it is then becomes a plain value instead of an error (CM11).
+ */
+export interface Foreign {
+  /** Called for each number that stays text, because a double would lose some of its digits. */
+  readonly onNumberAsText: (path: string) => void
+}
+
 /** Parses any value. The error message says where and why the text is invalid. */
-export const parseValue = (text: string): Effect.Effect<Value, string> =>
-  Effect.flatMap(jsonOf(text), (json) =>
-    Effect.try({
-      try: () => fromJson(needsHex(text) ? JSON.parse(hexEncodeNames(text)) : json, []),
-      catch: (error) => (error as Error).message
-    })
+export const parseValue = (text: string, foreign?: Foreign): Effect.Effect<Value, string> => {
+  // `jsonOf` explains a syntax error, and also rejects an integer that would be rounded.
+  const checkSyntax = foreign
+    ? Effect.try((): unknown => JSON.parse(text)).pipe(Effect.catch(() => jsonOf(text)))
+    : jsonOf(text)
+  return Effect.andThen(
+    checkSyntax,
+    Effect.try({ try: () => read(text, foreign), catch: (error) => (error as Error).message })
   )
+}
 
 /** Like `parseValue`, for a document or a filter. */
-export const parse = (text: string): Effect.Effect<Fields, string> =>
+export const parse = (text: string, foreign?: Foreign): Effect.Effect<Fields, string> =>
   Effect.filterOrFail(
-    parseValue(text),
+    parseValue(text, foreign),
     isObject,
     () => `expected a JSON object, found ${text.trim().slice(0, 40)}`
   )
 
-const hexPrefix = "$hex:"
+/** A string, a bracket, or a number or keyword. In valid JSON, the commas and colons can be skipped. */
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:\]}]+/g
+
+const unquote = (token: string): string =>
+  token.includes("\\") ? JSON.parse(token) : token.slice(1, -1)
 
 /**
- * V8 can misread a field name that contains an escape (nodejs/node#63785), so such names are hex-encoded
- * before parsing. A name that contains `hexPrefix` is encoded too, so that decoding restores it. `source` is
- * the JSON text of one name, or of a whole value that may contain such a name.
+ * Builds the value of valid JSON. The result of `JSON.parse` would not do: it hides repeated names and the
+ * digits of numbers, and V8 can misread a name that contains an escape (nodejs/node#63785).
  */
-const needsHex = (source: string) => source.includes("\\") || source.includes(hexPrefix)
+const read = (text: string, foreign: Foreign | undefined): Value => {
+  const all = text.match(tokens)!
+  let at = 0
+  const path: Array<string | number> = []
+  const fail = (issue: string): never => {
+    throw new Error(path.length > 0 ? `${path.join(".")}: ${issue}` : issue)
+  }
+  const keepAsText = (digits: string) => {
+    foreign?.onNumberAsText(path.join("."))
+    return foreign && digits
+  }
+  const readMember = (key: string | number) => {
+    if (path.push(key) > nestingMax) throw new Error(`more than ${nestingMax} levels`)
+    const member = readValue()
+    path.pop()
+    return member
+  }
+  const readObject = () => {
+    const members = new Map<string, Value>()
+    while (all[at] !== "}") {
+      const name = unquote(all[at++]!)
+      if (members.has(name)) fail(`the field "${name}" occurs twice; keep one of them`)
+      members.set(name, readMember(name))
+    }
+    at += 1
+    const fields = Object.fromEntries(members)
+    if (!Object.keys(fields).some((name) => name.startsWith("$"))) return fields
+    const value = unwrap(foreign ? withoutDollars(fields) : fields, keepAsText)
+    if (value !== undefined) return value
+    return fail(
+      `${stringify(fields).slice(0, 80)} is invalid or cannot be stored exactly; correct it, or write it as a string`
+    )
+  }
+  const readValue = (): Value => {
+    const token = all[at++]!
+    if (token === "{") return readObject()
+    if (token.startsWith('"')) return unquote(token)
+    if (token !== "[") {
+      const mayLoseDigits = foreign && /^-?\d(?:.{15}|.*e)/i.test(token)
+      return mayLoseDigits ? (parseExactNumber(token) ?? keepAsText(token)!) : JSON.parse(token)
+    }
+    const items: Array<Value> = []
+    while (all[at] !== "]") items.push(readMember(items.length))
+    at += 1
+    return items
+  }
+  return readValue()
+}
 
-/** Encodes the field names that need it. A field name is a string literal that a colon follows. */
-const hexEncodeNames = (text: string) =>
-  text.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, literal: string, colon?: string) =>
-    colon !== undefined && needsHex(literal)
-      ? `"${hexPrefix}${Buffer.from(JSON.parse(literal), "utf16le").toString("hex")}":`
-      : all
-  )
+/** Renames the fields of a DBRef, and of a regular expression in version 1: no stored name begins with `$`. */
+const withoutDollars = (fields: Fields): Fields => {
+  const { $db, $id, $ref, ...others } = fields
+  const { $options: options = "", $regex: pattern, ...besidePattern } = fields
+  if (typeof pattern === "string" && Object.keys(besidePattern).length === 0)
+    return { pattern, options }
+  if ($ref === undefined || $id === undefined) return fields
+  // The id is converted like the `_id` that it refers to.
+  const id = typeof $id === "number" ? String($id) : $id
+  const reference = { ref: $ref, id, ...($db !== undefined && { db: $db }) }
+  return Object.keys(reference).some((name) => name in others)
+    ? fields
+    : { ...reference, ...others }
+}
 
-const hexDecodeName = (name: string) =>
-  name.startsWith(hexPrefix)
-    ? Buffer.from(name.slice(hexPrefix.length), "hex").toString("utf16le")
-    : name
-
-const fromJson = (json: unknown, path: ReadonlyArray<string | number>): Value => {
-  if (typeof json !== "object" || json === null) return json as Value
-  if (path.length > nestingMax) throw new Error(`more than ${nestingMax} levels`)
-  if (Array.isArray(json)) return json.map((item, at) => fromJson(item, [...path, at]))
-  const entries = Object.entries(json).map(([encoded, member]) => {
-    const name = hexDecodeName(encoded)
-    return [name, fromJson(member, [...path, name])] as const
-  })
+/** Converts a type wrapper, such as `{"$oid": ...}`. Returns undefined if its operand cannot be stored. */
+const unwrap = (
+  fields: Fields,
+  keepAsText: (digits: string) => string | undefined
+): Value | undefined => {
+  const [name = "", ...otherNames] = Object.keys(fields)
   // Version 1 has the subtype of `$binary` in a second field.
-  if (entries.length === 2 && "$binary" in json && "$type" in json)
-    return fromJson({ $binary: { base64: json.$binary, subType: json.$type } }, path)
-  // A type wrapper, such as `{"$oid": ...}`, has exactly one field.
-  const convert = entries.length === 1 ? converters.get(entries[0]![0]) : undefined
-  if (convert === undefined) return Object.fromEntries(entries)
-  const value = convert(entries[0]![1])
-  if (value !== undefined) return value
-  throw new Error(
-    `${path.join(".")}: ${JSON.stringify(json).slice(0, 80)} is invalid or cannot be stored exactly; correct it, or write it as a string`
-  )
+  if (otherNames.length === 1 && "$binary" in fields && "$type" in fields)
+    return decodeBinary({ base64: fields["$binary"]!, subType: fields["$type"]! })
+  if (otherNames.length > 0) return fields
+  const operand = fields[name]!
+  if (!/^\$number(Int|Long|Decimal|Double)$/.test(name))
+    return converters.has(name) ? converters.get(name)!(operand) : fields
+  const digits = isObject(operand) || Array.isArray(operand) ? "" : String(operand)
+  const number = parseFiniteNumber(digits)
+  if (number === undefined || name === "$numberDouble") return number
+  return parseExactNumber(digits) ?? keepAsText(digits)
 }
-
-const significantDigits = (text: string) =>
-  text
-    .replace(/e.*/i, "")
-    .replaceAll(/\D/g, "")
-    // The lookbehind keeps a long run of zeros from taking quadratic time.
-    .replaceAll(/^0+|(?<!0)0+$/g, "")
-
-/** Parses a decimal number. Returns undefined if its digits do not survive a round trip through a double. */
-export const parseExactNumber = (text: Value) => {
-  const number = parseFiniteNumber(text)
-  return significantDigits(String(number)) === significantDigits(String(text)) ? number : undefined
-}
-
-export const parseFiniteNumber = (text: Value) =>
-  /\d/.test(String(text)) && Number.isFinite(Number(text)) ? Number(text) : undefined
 
 const asString = (text: Value) => (typeof text === "string" ? text : undefined)
 
@@ -129,11 +174,14 @@ const toDate = (operand: Value) => {
   return Number.isFinite(parsed?.getTime()) ? parsed : undefined
 }
 
-/** A UUID (subtype 4) becomes its hyphenated string, so that it can be an id. */
+/**
+ * A UUID becomes its hyphenated string, so that it can be an id. An old one (subtype 3) keeps the order of its
+ * bytes, since the file does not say which driver wrote it.
+ */
 const decodeBinary = (operand: Value) => {
   const { base64, subType } = isObject(operand) ? operand : { base64: operand, subType: "00" }
   const bytes = typeof base64 === "string" ? Base64.decode(base64) : undefined
-  return Number(subType) === 4 && bytes?.length === 16
+  return [3, 4].includes(Number(subType)) && bytes?.length === 16
     ? Buffer.from(bytes)
         .toString("hex")
         .replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-")
@@ -142,7 +190,7 @@ const decodeBinary = (operand: Value) => {
 
 const unsupported = () => undefined
 
-/** The converter for each type wrapper. It returns undefined if the operand cannot be stored. */
+/** The converters of the other type wrappers. Each returns undefined if the operand cannot be stored. */
 const converters = new Map<string, (operand: Value) => Value | undefined>(
   Object.entries({
     $oid: asString,
@@ -151,10 +199,6 @@ const converters = new Map<string, (operand: Value) => Value | undefined>(
     $date: toDate,
     $binary: decodeBinary,
     $bytes: decodeBinary,
-    $numberInt: parseExactNumber,
-    $numberLong: parseExactNumber,
-    $numberDecimal: parseExactNumber,
-    $numberDouble: parseFiniteNumber,
     $undefined: () => null,
     $timestamp: (fields: Value) => fields,
     $regularExpression: (fields: Value) => fields,

@@ -9,12 +9,14 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { UserError, failCommand } from "../Program.ts"
 import { parse, stringify } from "./extendedJson.ts"
-import type { Text } from "./text.ts"
+import { recordMaxLength, type Text } from "./text.ts"
 
 /** A document, and the line of the file where it begins. */
 export interface LocatedDocument {
   readonly document: Fields
   readonly line: number
+  /** The path of a number that stays text, because a double would lose some of its digits. */
+  readonly numberAsText?: string | undefined
 }
 
 export const toLines = <E, R>(documents: Stream.Stream<Fields, E, R>) =>
@@ -45,22 +47,24 @@ export const fromJson = (text: Text): Stream.Stream<LocatedDocument, UserError> 
 /** The text of one document, or a syntax error that the splitter found. */
 type Part = { readonly line: number } & ({ readonly text: string } | { readonly issue: string })
 
-const parsePart = ({ line, ...part }: Part) =>
-  "issue" in part
-    ? failCommand(`line ${line}: ${part.issue}`)
-    : Effect.mapBoth(parse(part.text), {
-        onSuccess: (document): LocatedDocument => ({ document, line }),
-        onFailure: (issue) => new UserError({ issue: `line ${line}: ${withFileLine(issue, line)}` })
-      })
+const parsePart = ({ line, ...part }: Part) => {
+  if ("issue" in part) return failCommand(`line ${line}: ${part.issue}`)
+  let numberAsText: string | undefined
+  const onNumberAsText = (path: string) => {
+    // An id becomes a string anyway.
+    if (!/^_id$|(^|\.)\$id$/.test(path)) numberAsText ??= path
+  }
+  return Effect.mapBoth(parse(part.text, { onNumberAsText }), {
+    onSuccess: (document): LocatedDocument => ({ document, line, numberAsText }),
+    onFailure: (issue) => new UserError({ issue: `line ${line}: ${withFileLine(issue, line)}` })
+  })
+}
 
 /** The parser counts lines from the start of the part. Converts the line in `issue` to one of the file. */
 const withFileLine = (issue: string, firstLine: number) =>
   issue.replace(/(?<=^the data is not JSON: at line )\d+/, (lineInPart) =>
     String(firstLine + Number(lineInPart) - 1)
   )
-
-/** Well above the limit of a stored document, to allow for indentation and escapes. */
-const textMaxLength = 8 * 1024 * 1024
 
 /** Splits text that arrives in chunks into its top-level JSON objects, without parsing them. */
 class Splitter {
@@ -98,7 +102,7 @@ class Splitter {
     }
     if (this.#depth === 0) return parts
     this.#current.text += chunk.slice(documentStart)
-    if (this.#current.text.length > textMaxLength)
+    if (this.#current.text.length > recordMaxLength)
       parts.push({
         line: this.#current.line,
         issue:
