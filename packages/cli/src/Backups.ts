@@ -10,7 +10,16 @@ import * as path from "node:path"
 import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
-import { describe, notFound, formatNumber, plural, report, reportAll, table } from "./Output.ts"
+import {
+  describe,
+  noteIgnored,
+  notFound,
+  formatNumber,
+  plural,
+  report,
+  reportAll,
+  table
+} from "./Output.ts"
 import { print, StandardStreams, failCommand, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
@@ -108,6 +117,11 @@ export const restore = Command.make(
     if (options.drop && options.onConflict)
       return yield* failCommand(
         "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
+      )
+    if (check)
+      yield* noteIgnored(
+        { drop: options.drop, "on-conflict": !!options.onConflict },
+        "with --check"
       )
     const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
     if (data !== undefined) {

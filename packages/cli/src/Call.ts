@@ -7,18 +7,19 @@ import {
   type StreamError,
   User
 } from "@distri/core"
+import { decodeUtf8, jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { streamKindOf } from "@distri/core/rpc/codec/Parts"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
-import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as RpcClient from "effect/rpc/RpcClient"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { isUtf8 } from "node:buffer"
 import { atNode, withClient } from "./Connection.ts"
+import { escapeControls } from "./escapeControls.ts"
 import * as Files from "./Files.ts"
 import {
   argument,
@@ -46,21 +47,12 @@ const flags = {
   service: argument("SERVICE", "A name, as distri services lists it"),
   data: optionalArgument("DATA", "JSON or bytes: the data itself, @FILE, or - for standard input"),
   params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
-  user: optionalFlag(
-    Flag.String("user").pipe(
-      Flag.withMetavar("JSON"),
-      Flag.filterMap(
-        (text) => Schema.decodeOption(Schema.fromJsonString(AnyUser))(text),
-        () => `a JSON object with an id, such as '{"id":"ada"}'`
-      )
-    ),
-    "The user, for a service that needs one"
-  ),
+  user: textFlag("user", "JSON", "The user, for a service that needs one"),
   headers: repeatableFlag("header", "NAME:VALUE", "A header for the service's middleware"),
   live: booleanFlag("live", "Follows a query: prints its result, and again whenever it changes"),
   streamMode: optionalFlag(
     Flag.Literals("stream", ["lines", "bytes"]),
-    "For a service that takes a stream: sends each line of DATA as an item, or its bytes in chunks"
+    "For a service that takes a stream: sends each line of DATA that is not blank as an item, or its bytes in chunks"
   ),
   node: textFlag("node", "NODE", "Calls this node only"),
   timeout: optionalFlag(
@@ -78,18 +70,13 @@ export const call = Command.make(
   "call",
   flags,
   Effect.fnUntraced(function* (given) {
-    const {
-      data = "",
-      idempotencyKey,
-      live,
-      node,
-      params,
-      service,
-      streamMode,
-      timeout,
-      user
-    } = given
-    const headers = yield* Effect.forEach(given.headers, parseHeader)
+    const { data = "", idempotencyKey, live, node, params, service, streamMode, timeout } = given
+    if (idempotencyKey === "")
+      return yield* failCommand(
+        "--idempotency-key is empty, so repeated calls would all take effect"
+      )
+    const user = given.user === undefined ? undefined : yield* parseUser(given.user)
+    const headers = yield* parseHeaders(given.headers)
     const withHeaders = headers.length > 0 ? RpcClient.withHeaders(headers) : identity
     const chunks = Files.readArgument(data)
     if (live) {
@@ -124,12 +111,27 @@ export const call = Command.make(
   withClient
 )
 
-const parseHeader = (text: string): Effect.Effect<readonly [string, string], UserError> => {
-  const [, name, value] = /^([^\s:]+):(.*)$/.exec(text) ?? []
-  return name === undefined
-    ? failCommand(`"${text}" is not a header; write it like --header "x-tenant: acme"`)
-    : Effect.succeed([name, value!.trim()])
-}
+/** `jsonOf` rejects an integer that would be rounded, and so become the id of something else. */
+const parseUser = Effect.fnUntraced(function* (text: string) {
+  const advice = `write a JSON object with an id, such as '{"id":"ada"}'`
+  const json = yield* jsonOf(text).pipe(Effect.catch((issue) => failCommand(`--user: ${issue}`)))
+  return Schema.is(AnyUser)(json) ? json : yield* failCommand(`--user: ${advice}`)
+})
+
+const parseHeaders = Effect.fnUntraced(function* (texts: ReadonlyArray<string>) {
+  const headers = new Map<string, string>()
+  for (const text of texts) {
+    const [, name, value] = /^([^\s:]+):(.*)$/.exec(text) ?? []
+    if (name === undefined)
+      return yield* failCommand(
+        `"${text}" is not a header; write it like --header "x-tenant: acme"`
+      )
+    if (headers.has(name.toLowerCase()))
+      return yield* failCommand(`the header ${name} is given twice; join its values with a comma`)
+    headers.set(name.toLowerCase(), value!.trim())
+  }
+  return [...headers]
+})
 
 const send = Effect.fnUntraced(function* (
   service: string,
@@ -176,15 +178,16 @@ const follow = Effect.fnUntraced(function* (
   data: Uint8Array,
   user: typeof AnyUser.Type | undefined
 ) {
-  const text = Buffer.from(data).toString().trim() || "null"
-  const payload = Schema.decodeOption(Schema.fromJsonString(Schema.Json))(text)
-  if (Option.isNone(payload))
-    return yield* failCommand(
-      `the payload of a query is JSON, such as '"text"' or '{"room":"red"}'`
+  const payload = yield* decodeUtf8(data).pipe(
+    Effect.flatMap((text) => jsonOf(text.trim() || "null")),
+    Effect.catch((issue) =>
+      failCommand(`the payload of a query is JSON, such as '"text"' or '{"room":"red"}'; ${issue}`)
     )
+  )
   const query = Query.make(service, { payload: Schema.Json, success: Schema.Json, user: Caller })
-  const print = Stream.runForEach((yield* Client).live(query, payload.value), ({ value }) =>
-    Files.toStdout(`${JSON.stringify(value)}\n`)
+  const print = Stream.runForEach(
+    (yield* Client).live(query, payload as Schema.Json),
+    ({ value }) => Files.toStdout(`${escapeControls(JSON.stringify(value))}\n`)
   )
   yield* (user === undefined ? print : Caller.as(user)(print)).pipe(
     Effect.catchIf(lacksUser, () => askForUser(service)),

@@ -12,7 +12,7 @@ import { prepareFolder, summarize } from "./Backups.ts"
 import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
-import { describe, formatBytes, report } from "./Output.ts"
+import { describe, formatBytes, noteIgnored, report } from "./Output.ts"
 import { UserError, failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
@@ -115,6 +115,13 @@ const copy = Command.make(
       return yield* failCommand(
         "--to looks like an address; write a stream as nats://HOST:PORT/STREAM"
       )
+    if (!isUrl(args.to)) {
+      const { creds, from = "", maxBytes, replicas } = args
+      yield* noteIgnored(
+        { creds: !!creds && !isUrl(from), "max-bytes": !!maxBytes, replicas: !!replicas },
+        "when copying to a folder"
+      )
+    }
     // The copy has no backup file, so the report omits `file`.
     const { json, text } = summarize("", yield* copyDatabase(args))
     const nextStep = isUrl(args.to)

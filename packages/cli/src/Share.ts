@@ -16,7 +16,7 @@ import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { createInterface } from "node:readline"
 import { durationFlag, repeatableFlag } from "./Flags.ts"
-import { describe, formatBytes, note, report } from "./Output.ts"
+import { describe, formatBytes, note, noteIgnored, report } from "./Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
 import { errorLine, failCommand } from "./Program.ts"
 
@@ -61,6 +61,7 @@ export const share = Command.make(
     const peer = yield* Peer
     if (viewersToGrant.length > 0 && files.length === 0)
       return yield* failCommand("--with grants views of files; name them")
+    if (viewersToGrant.length === 0) yield* noteIgnored({ views: views !== 1 }, "without --with")
     const findPeers = (flagValues: ReadonlyArray<string>) =>
       Effect.forEach(
         flagValues.flatMap((list) => list.split(",")),

@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { describe, formatBytes, note, report } from "./Output.ts"
+import { describe, formatBytes, note, noteIgnored, report } from "./Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
 import { failCommand, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
@@ -43,6 +43,7 @@ export const view = Command.make(
     const write = yield* Option.match(out, { onSome: openFile, onNone: () => openStdout })
     const owner = yield* peer.findPeer(args.owner)
     if (Option.isSome(ask)) yield* requestGrantAndWait(owner, name, ask.value, args.note)
+    else yield* noteIgnored({ note: args.note !== "" }, "without --ask")
     const download = yield* Effect.flatMap(Progress.line, (showProgress) =>
       peer.accessResource(owner.id, name, {
         onProgress: ({ path: route, received, total }) =>

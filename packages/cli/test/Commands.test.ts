@@ -170,8 +170,53 @@ it.live(
         assert.deepStrictEqual(yield* json(`db find ${format}`), documents)
       }
       assert.notInclude(yield* text("db export source --format csv", { isTTY: true }), "\u009b")
-      assert.strictEqual(yield* text("call Echo \u001B[2J", { isTTY: true }), " [2J")
+      assert.strictEqual(yield* text("call Echo \u001B[2J", { isTTY: true }), "\\u001b[2J")
     })
+)
+
+it.live("[CM4] an empty export imports in each format", () =>
+  Effect.gen(function* () {
+    const { text } = yield* startNode()
+    yield* text("db import none")
+    for (const format of ["jsonl", "json", "csv"]) {
+      const stdin = yield* text(`db export none --format ${format}`)
+      assert.strictEqual(
+        yield* text("db import copy", { stdin }),
+        "copy: 0 added, 0 replaced, 0 kept"
+      )
+    }
+  })
+)
+
+it.live("[CM7] prints an id as text, in results and in errors", () =>
+  Effect.gen(function* () {
+    const { error, text } = yield* startNode()
+    const [id, shown] = ["\u001B[2J\u009B", "\\u001b[2J\\u009b"]
+    assert.strictEqual(yield* text(`db add items ${JSON.stringify({ _id: id })}`), shown)
+    assert.strictEqual(yield* text(`db update items ${id} {"n":1}`), `updated ${shown}`)
+    assert.strictEqual(yield* text(`db delete items ${id}`), `deleted ${shown}`)
+    assert.notMatch(yield* error(`db get items ${id}`), /\p{Cc}/u)
+    assert.notMatch(yield* error(`db get items ${id} --json`), /\p{Cc}/u)
+  })
+)
+
+it.live("rejects input of which a part would be dropped, and names flags without effect", () =>
+  Effect.gen(function* () {
+    const { error, succeed } = yield* startNode()
+    for (const [line, says] of [
+      ['db delete items --yes --filter {"n":{"$gt":1},"n":{"$lt":5}}', '"n" occurs twice'],
+      ['db add items {"n":{"$numberLong":"9007199254740993"}}', "cannot be stored exactly"],
+      ["db find items --sort=-n:asc", "cannot sort by"],
+      ["call Echo x --idempotency-key=", "--idempotency-key is empty"],
+      ["call Echo x --header a:1 --header A:2", "given twice"],
+      ['call Echo x --user {"id":"a","org":9007199254740993}', "would become"],
+      ["call Echo 9007199254740993 --live", "would become"]
+    ] as const)
+      assert.include(yield* error(line), says)
+    yield* succeed("db add items {}")
+    const { stderr } = yield* succeed("db find items --count --limit 1")
+    assert.strictEqual(stderr, "--limit has no effect with --count")
+  })
 )
 
 it.live("[CM5] an import checks the whole file first, and says how far it got", () =>

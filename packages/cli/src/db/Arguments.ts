@@ -56,7 +56,8 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
     // Accepts `age`, `-age`, and `age:ORDER` or `age ORDER`, where ORDER is asc, desc, 1 or -1.
     const [, minus, path, order = ""] = /^(-?)([^:{}]+?)(?:[: ](asc|desc|-?1))?$/i.exec(key) ?? []
     const isDescending = minus === "-" || /desc|-1/i.test(order)
-    return path === undefined
+    const isContradictory = minus === "-" && /^(asc|1)$/i.test(order)
+    return path === undefined || isContradictory
       ? failCommand(`cannot sort by "${key}"; write it like --sort age:desc,name`)
       : Effect.succeed([path, isDescending ? -1 : 1] as const)
   })

@@ -9,7 +9,7 @@ import * as Files from "../Files.ts"
 import { force, optionalFlag, textFlag } from "../Flags.ts"
 import { toCsv } from "../formats/csvWriter.ts"
 import { toArray, toLines } from "../formats/jsonRecords.ts"
-import { describe, plural, report } from "../Output.ts"
+import { describe, noteIgnored, plural, report } from "../Output.ts"
 import { print, StandardStreams, failCommand, warn as printToStderr } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import {
@@ -62,6 +62,7 @@ export const exportCommand = Command.make(
       })
     )
     const writesToStdout = out === "-"
+    if (writesToStdout) yield* noteIgnored({ force }, "without --out")
     // A progress display would mix with the documents on the terminal.
     const writesToTerminal = writesToStdout && (yield* StandardStreams).stdout.isTTY
     const documents = writesToTerminal

@@ -13,6 +13,7 @@ import {
   describe,
   JsonFlag,
   note,
+  noteIgnored,
   formatNumber,
   report,
   reportAll,
@@ -56,8 +57,15 @@ export const find = Command.make(
     const query = yield* Arguments.queryOf(flags)
     const options = consistencyOf(local)
     const countMatches = documents.count(query.collection, query.filter, options)
-    if (count) return yield* print(String(yield* countMatches))
-    if (explain) return yield* print(stringify(yield* documents.explain(query, options)))
+    if (count) {
+      const [sort, fields] = [flags.sort.length > 0, flags.fields.length > 0]
+      yield* noteIgnored({ explain, sort, fields, limit: limit !== undefined }, "with --count")
+      return yield* print(String(yield* countMatches))
+    }
+    if (explain) {
+      yield* noteIgnored({ limit: limit !== undefined }, "with --explain")
+      return yield* print(stringify(yield* documents.explain(query, options)))
+    }
     const isLimitedForTty = limit === undefined && (yield* StandardStreams).stdout.isTTY
     const found = Arguments.streamDocuments(
       query,
