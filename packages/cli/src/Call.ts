@@ -114,7 +114,9 @@ export const call = Command.make(
 /** `jsonOf` rejects an integer that would be rounded, and so become the id of something else. */
 const parseUser = Effect.fnUntraced(function* (text: string) {
   const advice = `write a JSON object with an id, such as '{"id":"ada"}'`
-  const json = yield* jsonOf(text).pipe(Effect.catch((issue) => failCommand(`--user: ${issue}`)))
+  const json = yield* jsonOf(text).pipe(
+    Effect.catch((issue) => failCommand(`--user: ${issue}; ${advice}`))
+  )
   return Schema.is(AnyUser)(json) ? json : yield* failCommand(`--user: ${advice}`)
 })
 

@@ -23,7 +23,7 @@ const partsOf = (text: string) => patterns.find((pattern) => pattern.test(text))
 
 /** Whether `text` is a date with a year of two digits, which shows neither its century nor its order. */
 export const hasShortYear = (text: string): boolean => {
-  const parts = isoUtc.test(text) ? undefined : partsOf(text)
+  const parts = /^\d{4}/.test(text) ? undefined : partsOf(text)
   return (parts?.["year"] ?? parts?.["c"])?.length === 2
 }
 

@@ -49,7 +49,7 @@ it.each([
 it("[CM10] a version stays text whatever the order of dates", () =>
   assert.deepStrictEqual(read("1.2.10", ",", { dateOrder: "dmy" }), ["1.2.10"]))
 
-it.each<readonly [cells: string, values: ReadonlyArray<unknown>, delimiter?: string]>([
+it.for<readonly [cells: string, values: ReadonlyArray<unknown>, delimiter?: string]>([
   ["0|1", [0, 1]],
   ["46053", [46_053]],
   ["47.376", [47.376]],
@@ -63,6 +63,6 @@ it.each<readonly [cells: string, values: ReadonlyArray<unknown>, delimiter?: str
   ["TRUE|false", [true, false]],
   ["01.02.2026|31.01.2026", [new Date("2026-02-01"), new Date("2026-01-31")]],
   ["2026-01-31 01:00:00.250000+01", [new Date("2026-01-31T00:00:00.250Z")]]
-])("[CM10] %s is certain", (cells, values, delimiter) =>
+])("[CM10] %s is certain", ([cells, values, delimiter]) =>
   assert.deepStrictEqual(read(cells, delimiter), values)
 )
