@@ -9,11 +9,13 @@ export const isLoopback = (ip: string): boolean => ip.startsWith("127.") || ip =
 
 /** Wraps `lookup` so that it returns only loopback addresses. */
 export const loopbackOnly =
-  (lookup: typeof dns.lookup): net.LookupFunction =>
+  (lookup: net.LookupFunction): net.LookupFunction =>
   (host, options, done) =>
     lookup(host, { ...options, all: true }, (error, addresses) => {
       if (error !== null) return done(error, [])
-      const loopbackAddresses = addresses.filter(({ address }) => isLoopback(address))
+      const loopbackAddresses = (addresses as Array<dns.LookupAddress>).filter(({ address }) =>
+        isLoopback(address)
+      )
       const [first] = loopbackAddresses
       if (first === undefined) return done(new NotLoopback(host), [])
       if (options.all === true) return done(null, loopbackAddresses)

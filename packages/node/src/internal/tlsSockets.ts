@@ -13,6 +13,7 @@ import * as NetSocket from "../NetSocket.ts"
 import * as Credentials from "./credentials.ts"
 import { Lookup } from "./machine.ts"
 import * as NetTransport from "./netTransport.ts"
+import { sharedLookup } from "./sharedLookup.ts"
 
 /** The application protocol that both ends negotiate. */
 const ALPNProtocols = ["distri/1"]
@@ -42,7 +43,7 @@ export const makeTransport = Effect.fnUntraced(function* (
   keyMismatchMessage: string
 ) {
   const limits = yield* TransportLimits.current
-  const lookup = yield* Lookup
+  const lookup = sharedLookup(yield* Lookup)
   const openSocket = Effect.fnUntraced(function* (address: Address.Address) {
     const readBuffer = new NetSocket.ReadBuffer()
     const connectOptions = {
