@@ -8,10 +8,11 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { save, summarize } from "./Backups.ts"
-import { clientLayer, hasReplied, discoverStats } from "./Connection.ts"
-import { argument, force, repeatableFlag } from "./Flags.ts"
+import { clientLayer } from "./Connection.ts"
+import { argument, force, repeatableFlag, textFlag } from "./Flags.ts"
 import { describe, formatNumber, report, table } from "./Output.ts"
 import { failCommand } from "./Program.ts"
+import { findSurvivors } from "./survivors.ts"
 
 export const recover = Command.make(
   "recover",
@@ -22,14 +23,21 @@ export const recover = Command.make(
       "DIR",
       "The data folder of a stopped node, instead of the running nodes"
     ),
+    node: textFlag(
+      "node",
+      "NODE",
+      "If the running nodes are of different clouds: one of that to save"
+    ),
     force
   },
-  Effect.fnUntraced(function* ({ file, folders, force }) {
+  Effect.fnUntraced(function* ({ file, folders, force, node }) {
     if (file === "-") return yield* failCommand("name a file for the backup")
+    if (folders.length > 0 && node !== undefined)
+      return yield* failCommand("--node chooses among running nodes; leave it out, or --from")
     const { backup, caveats, copies } =
       folders.length > 0
         ? yield* saveFromFolders(folders, file, force)
-        : yield* saveFromNodes(file, force)
+        : yield* saveFromNodes(file, force, node)
     // `copies` is sorted, the newest first.
     const newest = copies[0]!
     const { json, text } = summarize(file, backup)
@@ -70,11 +78,12 @@ interface Copy {
  * Saves the copy of the running node with the highest version. Nodes apply only committed entries, so that
  * copy has everything that the others have.
  */
-const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean) {
-  const allStats = yield* Effect.catchTag(discoverStats, "Unusable", ({ issue }) =>
-    failCommand(`${issue}\nto read the folder of a stopped node, use --from DIR`)
-  )
-  const replies = allStats.filter(hasReplied).toSorted((a, b) => b.version - a.version)
+const saveFromNodes = Effect.fnUntraced(function* (
+  file: string,
+  force: boolean,
+  chosen: string | undefined
+) {
+  const { caveat: leftOut, replies } = yield* findSurvivors(chosen)
   const [newest] = replies
   // Version 1 is a cloud's initial, empty snapshot.
   if (newest === undefined || newest.version <= 1)
@@ -93,6 +102,7 @@ const saveFromNodes = Effect.fnUntraced(function* (file: string, force: boolean)
     ({ role, survives }) => role === "leader" && survives >= 0
   )
   const caveats = [
+    leftOut,
     absentVoters.length > 0 &&
       `These voters did not reply, and may be ahead: ${absentVoters.join(", ")}.`,
     newest.durability === "disk" &&
