@@ -73,9 +73,28 @@ export const answerPeer = Effect.fnUntraced(function* ({
 }: Payload<typeof AnswerPeer>) {
   const { connectRequests } = yield* Directory
   const request = yield* orUndefined(connectRequests.get(session))
-  if (request?.document.to === (yield* currentPeer).id && request.document.answer === null)
+  const { id, name } = yield* currentPeer
+  if (request === undefined || request.document.to !== id) return
+  const { answer } = request.document
+  if (answer === null)
     yield* connectRequests.update(session, { set: { answer: addresses } }, { ifRev: request.rev })
+  // A retry repeats its addresses.
+  else if (answer.join() !== addresses.join()) yield* warnOfCopy(name)
 }, handleDatabaseErrors)
+
+/** For each node, the peers that it has warned of. */
+const warnedPeers = new WeakMap<Directory["Service"], Set<string>>()
+
+/** Logs, once, that two devices have answered for one peer (PE17). */
+const warnOfCopy = Effect.fnUntraced(function* (name: string) {
+  const directory = yield* Directory
+  const warned = warnedPeers.get(directory) ?? new Set()
+  if (warned.has(name)) return
+  warnedPeers.set(directory, warned.add(name))
+  yield* Effect.logWarning(
+    `two devices answer with the identity of the peer ${name}, so calls and views may reach the wrong one: its folder was copied. Stop one, and enrol it under another name; if the copy is not yours, run "distri refuse client/${name}"`
+  )
+})
 
 /**
  * Picks the node that forwards frames if the peers cannot dial each other. Avoids the leader, because
