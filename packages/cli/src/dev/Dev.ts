@@ -68,7 +68,7 @@ export const dev = Command.make(
   }, Effect.scoped)
 ).pipe(
   describe(
-    `Runs your program as a cloud on this machine, with the dashboard. When a file that it imports changes, the nodes restart one by one. The program must pass "await DistriNode.settings()" to CloudNode.layer. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored. Their data stays in the folder .distri`,
+    `Runs your program as a cloud on this machine, with the dashboard. When .env or a file that it imports changes, the nodes restart one by one. The program must pass "await DistriNode.settings()" to CloudNode.layer. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored. Their data stays in the folder .distri`,
     "distri dev",
     "distri dev src/node.ts --nodes 5 --address 127.0.0.1:8400"
   ),

@@ -15,11 +15,15 @@ const agentUrl = new URL(`agent${extname(import.meta.url)}`, import.meta.url).hr
 
 /** The agent reports no imports from `node_modules`. Instead, these files show that packages have changed. */
 const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
+/** Libraries such as dotenv read these by default. The agent reports those of `process.loadEnvFile`. */
+const envFiles = [".env", ".env.local"]
 const outputLinesMax = 30
 
 export class ProgramProcess {
   readonly #child: ChildProcess
-  readonly #versionByFile = new Map(manifests.map((file) => [file, versionOf(file)]))
+  readonly #versionByFile = new Map(
+    [...manifests, ...envFiles].map((file) => [file, versionOf(file)])
+  )
   readonly #exit = Deferred.makeUnsafe<number | string>()
   readonly #lastLines: Array<string> = []
 
@@ -84,16 +88,17 @@ export class ProgramProcess {
     this.#child.send(ports, () => {})
   }
 
-  /** Sends SIGTERM, on which a node drains, and SIGKILL if the process still runs after `graceMs`. */
-  stop(graceMs: number): Effect.Effect<unknown> {
-    const endWith = (signal: NodeJS.Signals) =>
-      Effect.andThen(
-        Effect.sync(() => this.signal(signal)),
-        this.exited
-      )
-    return Effect.timeoutOrElse(endWith("SIGTERM"), {
+  /**
+   * Sends SIGTERM, on which a node drains, and SIGKILL if the process still runs after `graceMs`. On Windows
+   * any signal kills at once, so there the agent raises it inside the process (CM9).
+   */
+  stop(graceMs: number, platform = process.platform): Effect.Effect<unknown> {
+    const terminate = () =>
+      platform === "win32" ? this.#child.send("SIGTERM", () => {}) : this.signal("SIGTERM")
+    const endWith = (send: () => unknown) => Effect.andThen(Effect.sync(send), this.exited)
+    return Effect.timeoutOrElse(endWith(terminate), {
       duration: graceMs,
-      orElse: () => endWith("SIGKILL")
+      orElse: () => endWith(() => this.signal("SIGKILL"))
     })
   }
 }

@@ -1,15 +1,16 @@
 /**
  * Preloaded (`--import`) into each process that `distri dev` supervises. Tells the supervisor which files to
- * watch (the program's imports), simulates network partitions on request, and exits with the supervisor.
+ * watch (the program's imports and env files), simulates network partitions on request, and exits with the
+ * supervisor.
  */
 import { subscribe } from "node:diagnostics_channel"
-import { enableCompileCache, registerHooks } from "node:module"
+import { enableCompileCache, registerHooks, syncBuiltinESMExports } from "node:module"
 import type { Socket } from "node:net"
-import { fileURLToPath } from "node:url"
+import { fileURLToPath, pathToFileURL } from "node:url"
 import { isMainThread } from "node:worker_threads"
 import { versionOf } from "./fileVersion.ts"
 
-const reportImports = () => {
+const reportFiles = () => {
   const reported = new Set<string>()
   const report = (url: string | undefined) => {
     if (!url?.startsWith("file:") || url.includes("/node_modules/") || reported.has(url)) return
@@ -26,6 +27,12 @@ const reportImports = () => {
       return resolved
     }
   })
+  const { loadEnvFile } = process
+  process.loadEnvFile = (path = ".env") => {
+    report((path instanceof URL ? path : pathToFileURL(String(path))).href)
+    loadEnvFile(path)
+  }
+  syncBuiltinESMExports()
 }
 
 /**
@@ -43,7 +50,8 @@ const blockOutgoingConnections = () => {
     sockets.add(socket)
     socket.once("connect", () => cutIfBlocked(socket)).once("close", () => sockets.delete(socket))
   })
-  process.on("message", (ports: ReadonlyArray<number>) => {
+  process.on("message", (ports) => {
+    if (!Array.isArray(ports)) return
     blockedPorts = ports
     sockets.forEach(cutIfBlocked)
   })
@@ -53,8 +61,12 @@ if (isMainThread) {
   // Processes that the program forks must not inherit the agent.
   process.execArgv = []
   enableCompileCache()
-  reportImports()
+  reportFiles()
   blockOutgoingConnections()
+  process.on("message", (message) => {
+    // As with the real signal, a program that does not listen for it ends.
+    if (message === "SIGTERM" && !process.emit("SIGTERM", "SIGTERM")) process.exit(143)
+  })
   process.on("disconnect", () => process.exit(1))
   // The channel to the supervisor must not keep a finished program alive.
   process.channel!.unref()
