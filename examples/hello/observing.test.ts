@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 
-it("the trace and the metrics of docs/observing.md reach an OTLP endpoint", async () => {
+it("[OB10] the trace and the metrics of docs/observing.md reach an OTLP endpoint", async () => {
   let received = ""
   const collector = createServer(async (request, response) => {
     const body = await text(request)
@@ -26,6 +26,8 @@ it("the trace and the metrics of docs/observing.md reach an OTLP endpoint", asyn
 
   assert.include(stdout, 'distri_node_ready{distri_node="front"} 1')
   assert.strictEqual(new Set(received.match(/"traceId":"\w+"/g)).size, 1)
+  const instances = received.match(/"service.instance.id","value":\{"stringValue":"[\w-]{36}"/g)
+  assert.strictEqual(instances?.length, received.match(/"resource":/g)!.length)
   for (const name of ["buy tea", "AddDocument orders", "ExecuteAll", "rpc.server.call.duration"])
     assert.include(received, `"name":"${name}"`)
 }, 60_000)

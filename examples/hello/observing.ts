@@ -8,8 +8,12 @@ import { Console, Effect, Layer, Logger, Schema } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { Otlp, OtlpExporter, OtlpSerialization } from "effect/observability"
 import { RpcGroup } from "effect/rpc"
+import { randomUUID } from "node:crypto"
 
-const Telemetry = Otlp.layerFromConfig({ resource: { serviceName: "shop" } }).pipe(
+// Without an instance id, the series of two processes overwrite each other in the collector.
+const resource = { serviceName: "shop", attributes: { "service.instance.id": randomUUID() } }
+
+const Telemetry = Otlp.layerFromConfig({ resource }).pipe(
   Layer.provide([OtlpSerialization.layerJson, FetchHttpClient.layer])
 )
 
