@@ -39,7 +39,9 @@ export const take = (
   Effect.gen(function* () {
     // Runs a temporary database that only reads the log: it never acts as the leader.
     const neverLeader = { leads: Effect.succeed(false), members: Stream.never }
-    const log = Log.make(yield* openStreams(options), new LogState(), neverLeader)
+    const streams = yield* openStreams(options)
+    yield* Streams.checkFetch(streams).pipe(Connection.retryAtStart(streams.settings))
+    const log = Log.make(streams, new LogState(), neverLeader)
     const context = yield* Layer.build(
       Layer.fresh(Layer.provide(Database.layer(), [Layer.effect(ReplicatedLog, log), Halt.layer]))
     )

@@ -47,6 +47,8 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
     return yield* failWithIssue(
       `the stream ${settings.stream} belongs to the cloud "${streams.cluster}", and this node to "${self.cluster}"; name another stream, or correct the option cluster`
     )
+  yield* Streams.checkFetch(streams).pipe(Connection.retryAtStart(settings))
+  yield* Streams.checkPurge(streams)
   if (!settings.syncAlways)
     yield* Effect.logWarning(
       `a power loss can lose acknowledged writes unless every NATS server has "sync_interval: always"; if they have, set the option syncAlways`

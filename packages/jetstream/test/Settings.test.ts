@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import type { ConnectionOptions } from "node:tls"
 import type { JetStreamOptions } from "../src/index.ts"
 import { resolve, serverIssues, streamIssues } from "../src/internal/settings.ts"
 import { streamApi } from "./NatsCluster.ts"
@@ -14,10 +15,11 @@ it.effect("reads servers, login and stream from URLs", () =>
       yield* resolve({ servers: ["tls://u:p%40@a, b:1", "nats://[::1]:2/shop/"] }),
       {
         servers: ["a:4222", "b:1", "[::1]:2"],
-        stream: "shop",
-        connection: { user: "u", pass: "p@", tls: {} }
+        stream: "shop"
       }
     )
+    const { connection } = yield* resolve({ servers: "tls://u:p%40@a" })
+    assert.deepStrictEqual(connection, { user: "u", pass: "p@", tls: {} })
     for (const servers of ["", "http://u:secret@a", "u:secret@a:x", "a/b.c", "a/one,b/two"])
       assert.notInclude((yield* Effect.flip(resolve({ servers }))).message, "secret")
   })
@@ -31,6 +33,36 @@ it.effect("does not quote a password with an unescaped slash as the name of a st
       assert.include(message, "percent-encode")
     }
   })
+)
+
+it.effect("refuses a URL with a space, and a misspelt option", () =>
+  Effect.gen(function* () {
+    for (const servers of ["nats://u:12 secret@a", "secret word@a", "a b"]) {
+      const { message } = yield* Effect.flip(resolve({ servers }))
+      assert.notInclude(message, "secret")
+      assert.include(message, "has a space")
+    }
+    assert.lengthOf((yield* resolve({ servers: " nats://a tls://b ,\nc" })).servers, 3)
+    const misspelt = resolve({ servers: "a", replica: 1 } as JetStreamOptions)
+    assert.include(String(yield* Effect.exit(misspelt)), 'did you mean "replicas"')
+  })
+)
+
+it.effect(
+  "with TLS to an IP address, accepts only a certificate that names one of the servers",
+  () =>
+    Effect.gen(function* () {
+      const servers = "tls://127.0.0.1,[::1],nats-3"
+      const { tls } = (yield* resolve({ servers, connection: { tls: undefined as never } }))
+        .connection
+      const { checkServerIdentity } = tls as ConnectionOptions
+      const accepts = (host: string, subjectaltname: string) =>
+        checkServerIdentity!(host, { subjectaltname, subject: {} } as never) === undefined
+      assert.isTrue(accepts("localhost", "IP Address:127.0.0.1"))
+      assert.isFalse(accepts("localhost", "IP Address:127.0.0.2"))
+      assert.isFalse(accepts("nats-3", "IP Address:127.0.0.1"))
+      assert.isTrue(accepts("nats-3", "DNS:nats-3"))
+    })
 )
 
 it("[JS1] names an old server, and a stream in memory", () => {

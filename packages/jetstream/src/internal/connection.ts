@@ -19,6 +19,7 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { JetStreamError } from "../JetStreamOptions.ts"
 import { ConnectionState } from "./connectionState.ts"
+import * as Permissions from "./permissions.ts"
 import { failWithIssue, serverIssues, type Settings } from "./settings.ts"
 
 /** Short, because a crashed server never replies, and waiting longer would only delay the retry. */
@@ -34,6 +35,8 @@ export const codes = {
   notClustered: 10_074,
   storeFailed: 10_077,
   concurrentWrite: 10_164,
+  maxBytesRequired: 10_113,
+  maxBytesTooLarge: 10_122,
   tooManyRequests: 10_167
 }
 
@@ -56,10 +59,24 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
   get isPermanent() {
     return (
       this.cause instanceof AuthorizationError ||
-      this.cause.cause instanceof PermissionViolationError ||
+      this.violation !== undefined ||
       this.code === codes.notClustered ||
+      this.code === codes.maxBytesTooLarge ||
       this.code === codes.noStorage
     )
+  }
+
+  get violation() {
+    return [this.cause, this.cause.cause].find((each) => each instanceof PermissionViolationError)
+  }
+
+  /** The account's quota or the stream's limit is reached. */
+  get isFull() {
+    return this.code === codes.accountFull || this.isStreamFull
+  }
+
+  get isStreamFull() {
+    return this.code === codes.storeFailed && this.message === "maximum bytes exceeded"
   }
 }
 
@@ -113,6 +130,7 @@ export const open = Effect.fnUntraced(function* (
   const { streams: api } = yield* Effect.promise(() => jetstreamManager(nats, options))
   const connectionState = new ConnectionState()
   void connectionState.follow(nats)
+  yield* Permissions.logViolations(nats)
   return { nats, connectionState, api, client: jetstream(nats, options), settings }
 })
 
@@ -123,7 +141,7 @@ export const retry = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.retry(self, {
     schedule: Schedule.upTo(Schedule.spaced("200 millis"), { duration: durationMs }),
-    while: (error): boolean => error instanceof NatsError && !error.isPermanent
+    while: (error): boolean => error instanceof NatsError && !error.isPermanent && !error.isFull
   })
 
 /** Retries a startup step for `startTimeoutMs`, logs while it waits, and adds a remedy to the final error. */
@@ -143,11 +161,14 @@ export const retryAtStart =
       )
     )
 
-const remedyFor = ({ code, isPermanent, message }: NatsError, replicas: number) => {
+const remedyFor = ({ code, isPermanent, message, violation }: NatsError, replicas: number) => {
+  if (violation !== undefined) return Permissions.remedy(violation)
+  if (code === codes.maxBytesTooLarge)
+    return "lower maxBytes: the stream of the snapshots asks for three times as much"
   if (code === codes.notClustered)
     return `num_replicas must be ${replicas}: run a cluster of ${replicas} servers, or set replicas to 1 for development`
   if (message.includes("insufficient storage"))
-    return "raise max_file_store on the servers, or lower maxBytes"
+    return "raise max_file_store on the servers or max_file of the account, or lower maxBytes"
   return isPermanent
     ? "check the credentials, and the permissions of the NATS user"
     : "check the addresses, and that the servers are running with JetStream enabled"

@@ -26,7 +26,9 @@ const Lease = Schema.Struct({
   holder: Schema.optional(Schema.Struct({ node: Schema.String, address: Address })),
   term: Schema.Natural,
   commit: Schema.Natural,
-  faultTolerance: Schema.Int
+  faultTolerance: Schema.Int,
+  /** As in `LogState`. Earlier releases ignore it. */
+  isShortOfRoom: Schema.optional(Schema.Boolean)
 })
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
@@ -55,6 +57,7 @@ export const start = Effect.fnUntraced(function* (
     if (revision !== seen.revision) seen = { revision, sinceMs: yield* nowMs }
     lease = value
     state.observe(lease.commit)
+    state.isShortOfRoom = lease.isShortOfRoom === true
   })
 
   const acquireOrRenew = Effect.gen(function* () {
@@ -62,9 +65,12 @@ export const start = Effect.fnUntraced(function* (
     const isFree = lease.holder === undefined || (yield* nowMs) - seen.sinceMs > leaseMs
     const hasLostEntries = state.regression !== undefined
     if (hasResigned || hasLostEntries || !(isFree || isHolder())) return
+    // A new holder takes over what its predecessor found, until a snapshot of its own fits.
+    state.snapshotLacksRoom ||= !isHolder() && state.isShortOfRoom
     const faultTolerance = yield* monitor.inspect
     const term = lease.term + (isHolder() ? 0 : 1)
-    const next = { holder: { node, address }, term, commit: state.commitIndex, faultTolerance }
+    const { commitIndex: commit, isShortOfRoom } = state
+    const next = { holder: { node, address }, term, commit, faultTolerance, isShortOfRoom }
     const beforeSwapMs = yield* nowMs
     yield* compareAndSet(seen.revision, next)
     lease = next

@@ -11,6 +11,10 @@ export class LogState {
   regression: LogRegressed | undefined = undefined
   /** Opens when the stream needs to be compacted. */
   readonly needsCompaction = Latch.makeUnsafe()
+  /** Whether NATS had no room for the last snapshot that this node tried to write. */
+  snapshotLacksRoom = false
+  /** Whether the log is nearly full, and cannot be compacted until the database has shrunk (JS9). */
+  isShortOfRoom = false
 
   observe(committedIndex: number): void {
     this.commitIndex = Math.max(this.commitIndex, committedIndex)

@@ -42,6 +42,7 @@ export const make = ({ api, id, log, nats, offset }: Streams, state: LogState) =
     // Records the committed index. The index of an entry is `offset` plus its sequence number in the stream.
     state.observe(offset + info.state.last_seq)
     const needsCompaction = max_bytes > 0 && info.state.bytes > max_bytes * compactAtRatio
+    state.isShortOfRoom = needsCompaction && state.snapshotLacksRoom
     if (needsCompaction) yield* state.needsCompaction.open
     return faultToleranceOf(info)
   }).pipe(

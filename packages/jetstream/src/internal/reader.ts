@@ -161,13 +161,6 @@ const detectRollback = Effect.fnUntraced(function* (
       schedule: Schedule.spaced(retryDelay),
       while: ({ isPermanent }): boolean => !isPermanent && !state.isClosed && !state.regression
     }),
-    Effect.tapError(({ isPermanent, message }) =>
-      isPermanent
-        ? Effect.logWarning(
-            `cannot check the stream ${log.name} for a rollback (${message}); let the NATS user publish to $JS.API.STREAM.MSG.GET.${log.name}`
-          )
-        : Effect.void
-    ),
     Effect.orElseSucceed(() => null)
   )
   if (stored !== null && stored.time.getTime() > time)

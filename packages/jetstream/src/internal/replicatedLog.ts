@@ -27,8 +27,10 @@ export const make = Effect.fnUntraced(function* (
   const readEntries = Reader.make(streams, snapshots, state)
   let lastDelivered: Snapshots.Position | undefined
 
-  const toUnavailable = (error: NatsError | Unavailable) =>
-    error._tag === "NatsError" ? state.makeUnavailableError() : error
+  const toUnavailable = (error: NatsError | Unavailable) => {
+    if (error._tag !== "NatsError") return error
+    return error.isFull ? new Unavailable({ reason: "StorageFull" }) : state.makeUnavailableError()
+  }
   /** Runs `self` only if the log is running, and reports a NATS error as `Unavailable`. */
   const orUnavailable = <A>(self: Effect.Effect<A, NatsError | Unavailable>) =>
     Effect.andThen(state.ensureRunning, Effect.mapError(self, toUnavailable))
@@ -48,11 +50,15 @@ export const make = Effect.fnUntraced(function* (
         Option.getOrThrow(
           yield* Effect.mapError(Stream.runHead(readEntries(at)), state.makeUnavailableError)
         )
-      return yield* snapshots.commit(yield* snapshots.upload(position, yield* random.ulid, data))
+      const uploaded = yield* snapshots.upload(position, yield* random.ulid, data)
+      state.snapshotLacksRoom = false
+      return yield* snapshots.commit(uploaded)
     },
-    Effect.tapErrorTag("NatsError", ({ message }) =>
-      Effect.logWarning(`NATS did not store a snapshot: ${message}`)
-    ),
+    Effect.tapErrorTag("NatsError", ({ isFull, message }) => {
+      state.snapshotLacksRoom ||= isFull
+      const remedy = `; delete documents, or raise the account's max_file and any max_bytes of the stream ${streams.state.name}. Once the log is three quarters full, it takes only writes that delete`
+      return Effect.logWarning(`NATS did not store a snapshot: ${message}${isFull ? remedy : ""}`)
+    }),
     orUnavailable
   )
 

@@ -1,5 +1,6 @@
 /** Checks the options, and the settings of servers and streams (JS1). */
 import { entryMaxBytes } from "@distri/core/log/ReplicatedLog"
+import * as Options from "@distri/core/Options"
 import type { StreamConfig } from "@nats-io/jetstream"
 import {
   credsAuthenticator,
@@ -9,7 +10,9 @@ import {
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { isIP } from "node:net"
 import { unescape } from "node:querystring"
+import { checkServerIdentity, type PeerCertificate } from "node:tls"
 import { isDeepStrictEqual } from "node:util"
 import { JetStreamError, type JetStreamOptions } from "../JetStreamOptions.ts"
 
@@ -19,7 +22,33 @@ export type Settings = Effect.Success<ReturnType<typeof resolve>>
 
 const defaultPort = 4222
 
-const checkOptions = Schema.decodeUnknownEffect(
+const checkNames = Options.checker<JetStreamOptions>(
+  "JetStreamLog.layer",
+  {
+    servers: true,
+    stream: Options.text,
+    replicas: true,
+    maxBytes: true,
+    syncAlways: true,
+    startTimeout: Options.duration,
+    credentials: Options.text,
+    connection: true
+  },
+  {
+    synonyms: {
+      url: "servers",
+      creds: "credentials",
+      sync: "syncAlways",
+      numReplicas: "replicas",
+      tls: 'did you mean "connection: { tls }"?',
+      user: "write USER:PASSWORD@ before a server",
+      password: "write USER:PASSWORD@ before a server",
+      token: "write TOKEN@ before a server"
+    }
+  }
+)
+
+const checkValues = Schema.decodeUnknownEffect(
   Schema.Struct({
     servers: Schema.Union([Schema.String, Schema.Array(Schema.String)]),
     replicas: Schema.optional(Schema.Literals([1, 3, 5])),
@@ -30,10 +59,20 @@ const checkOptions = Schema.decodeUnknownEffect(
 
 /** Validates the options, and fills in the defaults. No error quotes a URL, which may hold a password. */
 export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
-  yield* Effect.catchTag(checkOptions(options), "SchemaError", ({ message }) =>
+  checkNames(options)
+  yield* Effect.catchTag(checkValues(options), "SchemaError", ({ message }) =>
     failWithIssue(`invalid options for JetStream: ${message}`)
   )
-  const addresses = [options.servers].flat().flatMap((list) => list.match(/[^\s,]+/g) ?? [])
+  const addresses = [options.servers]
+    .flat()
+    .flatMap((list) => list.split(/,|\s(?=(?:nats|tls):\/\/)/))
+    .map((address) => address.trim())
+    .filter((address) => address !== "")
+  // The part after a space in a password would be dialled as a host, or the part before it.
+  if (addresses.some((address) => /\s/.test(address)))
+    return yield* failWithIssue(
+      "a NATS server's URL has a space in it; separate servers by commas, and write a space in a password as %20"
+    )
   const urls = addresses.map((address) =>
     URL.parse(address.includes("://") ? address : `nats://${address}`)
   )
@@ -57,8 +96,10 @@ export const resolve = Effect.fnUntraced(function* (options: JetStreamOptions) {
   const connection: NodeConnectionOptions = {
     ...authOptionsOf(urls.find(({ username }) => username !== "")),
     ...(credentials && { authenticator: credsAuthenticator(Buffer.from(credentials)) }),
-    ...(urls.some(({ protocol }) => protocol === "tls:") && { tls: {} }),
-    ...options.connection
+    ...Object.fromEntries(
+      Object.entries(options.connection ?? {}).filter(([, value]) => value !== undefined)
+    ),
+    ...tlsOptionsOf(urls, options.connection?.tls)
   }
   const startTimeoutMs = Duration.toMillis(options.startTimeout ?? "30 seconds")
   return { servers, stream, replicas, maxBytes, syncAlways, startTimeoutMs, connection }
@@ -71,6 +112,20 @@ const isServerUrl = (url: URL | null): url is URL =>
   // An unescaped slash in a password moves the rest of it into the path.
   !url.pathname.includes("@") &&
   url.search + url.hash === ""
+
+/** A `tls://` URL requires TLS, whatever else is set. */
+const tlsOptionsOf = (urls: ReadonlyArray<URL>, given: NodeConnectionOptions["tls"]) => {
+  if (!given && !urls.some(({ protocol }) => protocol === "tls:")) return {}
+  const ips = urls.map(({ hostname }) => hostname.replaceAll(/[[\]]/g, "")).filter(isIP)
+  // The NATS client gives TLS no name for an IP address, and Node.js then expects "localhost". Which address
+  // was dialled is not known here, so any of those that the user has named will do.
+  const checkIdentity = (host: string, certificate: PeerCertificate) => {
+    const names = host === "localhost" ? [...ips, host] : [host]
+    const errors = names.map((name) => checkServerIdentity(name, certificate))
+    return errors.includes(undefined) ? undefined : errors[0]
+  }
+  return { tls: { ...(ips.length > 0 && { checkServerIdentity: checkIdentity }), ...given } }
+}
 
 /** A user name without a password is a NATS token. */
 const authOptionsOf = (url: URL | undefined) => {

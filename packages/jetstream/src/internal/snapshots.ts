@@ -78,6 +78,7 @@ export const make = (streams: Streams) => {
 
 const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
   const subjectOf = (id: string, chunk: number | "*") => `${prefix}.state.chunk.${id}.${chunk}`
+  const purge = (id: string) => api.purge(stateStream.name, { filter: subjectOf(id, "*") })
   return {
     upload: Effect.fnUntraced(function* (
       { index, time }: Position,
@@ -98,8 +99,11 @@ const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
       yield* Stream.runForEach(data, (piece) => {
         unsent = Buffer.concat([unsent, piece])
         return sendWhileAtLeast(chunkBytes)
-      })
-      yield* sendWhileAtLeast(1)
+      }).pipe(
+        Effect.andThen(sendWhileAtLeast(1)),
+        // The chunks may fill the account's quota, which the log shares (JS9).
+        Effect.onError(() => Effect.ignore(attempt(() => purge(id))))
+      )
       return { id, index, time, bytes: sentBytes } satisfies StoredSnapshot
     }),
 
@@ -128,7 +132,7 @@ const makeChunks = ({ api, client, prefix, state: stateStream }: Streams) => {
         )
         for (const id of ids)
           if (Number.parseInt(id, 10) <= kept[0]!.index && !kept.some((one) => one.id === id))
-            await api.purge(stateStream.name, { filter: subjectOf(id, "*") })
+            await purge(id)
       })
   }
 }

@@ -14,7 +14,7 @@ import type { StreamConfig } from "@nats-io/jetstream"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { attempt, codes, type Connection } from "./connection.ts"
+import { attempt, codes, type Connection, requestTimeoutMs } from "./connection.ts"
 import { failWithIssue, type Settings, streamIssues } from "./settings.ts"
 
 /**
@@ -102,7 +102,7 @@ export const open = Effect.fnUntraced(function* (connection: Connection, createA
     )
   const streams: Streams = { ...connection, ...identity, ...layoutOf(settings, identity) }
   yield* requireSettings(logInfo.config, streams.log)
-  const stateInfo = foundState ?? (yield* create(connection, streams.state))
+  const stateInfo = foundState ?? (yield* createState(connection, streams.state))
   yield* requireSettings(stateInfo.config, streams.state)
   return streams
 })
@@ -122,6 +122,38 @@ const find = ({ api }: Connection, name: string) =>
       ({ code }) => code === codes.streamNotFound,
       () => Effect.undefined
     )
+  )
+
+/** Has no limit, unless the account requires one. Then it has room for three snapshots as large as the log. */
+const createState = (connection: Connection, config: Config) =>
+  Effect.catchIf(
+    create(connection, config),
+    ({ code }) => code === codes.maxBytesRequired,
+    () => create(connection, { ...config, max_bytes: 3 * connection.settings.maxBytes })
+  )
+
+/** Fails if the NATS user may not fetch entries, for which a reader would wait forever (JS10). */
+export const checkFetch = ({ log, nats, prefix }: Streams) => {
+  const request = JSON.stringify({ last_by_subj: `${prefix}.log.none` })
+  return attempt(() =>
+    nats.request(`$JS.API.DIRECT.GET.${log.name}`, request, { timeout: requestTimeoutMs })
+  ).pipe(
+    Effect.catchIf(
+      ({ violation }) => violation === undefined,
+      () => Effect.void
+    )
+  )
+}
+
+/** Purges a subject that has no messages, so that a refusal is logged now, and not when a stream is full. */
+export const checkPurge = ({ api, log, prefix, state }: Streams) =>
+  Effect.forEach(
+    [
+      [log, "log"],
+      [state, "state"]
+    ] as const,
+    ([{ name }, part]) =>
+      Effect.ignore(attempt(() => api.purge(name, { filter: `${prefix}.${part}.none` })))
   )
 
 /** If another node creates the stream first, returns that one. */

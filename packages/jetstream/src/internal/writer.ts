@@ -4,6 +4,7 @@
  *
  * Messages have no `Nats-Msg-Id`: an append may be retried with its id (RL8); the database skips duplicates.
  */
+import { mayGrow } from "@distri/core/database/mayGrow"
 import {
   Ambiguous,
   type AppendError,
@@ -37,10 +38,12 @@ const inFlightMax = 256
 const overloaded = () => new Overloaded({ reason: "log", retryAfterMs: 100 })
 
 /** The outcome is unknown, unless the error is one that a server returns before it replicates (RL9). */
-const toAppendError = ({ code, hasNoResponders, message }: NatsError, id: string): AppendError => {
+const toAppendError = (
+  { code, hasNoResponders, isStreamFull }: NatsError,
+  id: string
+): AppendError => {
   if (hasNoResponders) return new Unavailable({ reason: "NoLeader" })
   if (code === codes.accountFull) return new Unavailable({ reason: "StorageFull" })
-  const isStreamFull = code === codes.storeFailed && message === "maximum bytes exceeded"
   return isStreamFull || code === codes.tooManyRequests ? overloaded() : new Ambiguous({ id })
 }
 
@@ -62,6 +65,9 @@ export const make = Effect.fnUntraced(function* (
     if (data.length > entryMaxBytes)
       return yield* new TooLarge({ bytes: data.length, maxBytes: entryMaxBytes })
     if (kind === "command" && pendingBytes > pendingMaxBytes) return yield* overloaded()
+    // The rest of the stream is for barriers, and for the deletes that let a snapshot fit again.
+    if (kind === "command" && state.isShortOfRoom && mayGrow(data))
+      return yield* new Unavailable({ reason: "StorageFull" })
     if (!connectionState.isConnected) return yield* state.makeUnavailableError()
     const commitIndexBefore = state.commitIndex
     const { seq } = yield* attemptWhileConnected(connectionState, () => {

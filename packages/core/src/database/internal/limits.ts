@@ -113,7 +113,7 @@ const tagsThatMayGrow = [
   "AlterCollection"
 ]
 
-const mayGrow = (operation: Operation): boolean =>
+export const mayGrow = (operation: Operation): boolean =>
   operation._tag === "Batch"
     ? operation.operations.some(mayGrow)
     : tagsThatMayGrow.includes(operation._tag)
