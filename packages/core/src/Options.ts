@@ -20,6 +20,8 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { similarName } from "./similarName.ts"
 
+export { withDefaults } from "./withDefaults.ts"
+
 /** Returns `true` for a valid value, or else what a valid value is: "true or false". */
 export type Rule = (value: unknown) => true | string
 
@@ -31,6 +33,9 @@ export type Table<T> = {
   readonly [Name in keyof Required<T>]: true | Rule | Table<NonNullable<T[Name]>>
 }
 
+/** A `Table` without nested tables, for a type whose fields are too intricate to expand, such as a filter. */
+export type FlatTable<T> = { readonly [Name in keyof Required<T>]: true | Rule }
+
 export interface Settings {
   /** Refuses every unknown name, as a write must. */
   readonly strict?: boolean
@@ -39,100 +44,136 @@ export interface Settings {
    * is set too, as in `{ ...config, data: config.dataDir }`, the synonym is only unknown.
    */
   readonly synonyms?: Readonly<Record<string, string>>
+  /**
+   * The names of another argument of the same function, and where that is: "the second argument". One of them
+   * is refused here, unless that argument has it too, as when a program passes one object for both.
+   */
+  readonly sibling?: { readonly table: object; readonly position: string }
+  /** What the messages call a name. Default "option". */
+  readonly noun?: string
 }
 
 type AnyTable = { readonly [name: string]: true | Rule | AnyTable }
 type Values = Readonly<Record<string, unknown>>
+
+/** Returns what is wrong with `options`, if anything. `sibling` is the argument of `Settings.sibling`. */
+export type FindIssue = (options: unknown, sibling?: unknown) => string | undefined
 
 /** Bounds the memory and the log lines of one place, whose callers may generate names. */
 const warningsMax = 64
 
 /**
  * Makes the check for the options of `place`, which names the function as a user writes it. The check throws
- * a `TypeError`, and warns once about each name. For valid options it allocates nothing.
+ * a `TypeError`, and warns once about each name.
  */
-export const checker = <T>(
+export const checker = <T>(place: string, table: Table<T>, settings?: Settings) => {
+  const findIssue = issueFinder(place, table, settings)
+  return (options: unknown): void => throwIfIssue(findIssue(options))
+}
+
+export const throwIfIssue = (issue: string | undefined): void => {
+  if (issue !== undefined) throw new TypeError(issue)
+}
+
+/** Like `checker`, for a function that has a typed error for the issue. Valid options allocate nothing. */
+export const issueFinder = <T>(
   place: string,
   table: Table<T>,
-  { strict = false, synonyms = {} }: Settings = {}
-): ((options: unknown) => void) => {
-  const entries = Object.entries(table as AnyTable)
-  const checks = new Map(
-    entries.map(([name, entry]) => [name, checkOf(place, name, entry, strict)])
+  settings: Settings = {}
+): FindIssue => {
+  const { noun = "option", sibling, strict = false } = settings
+  const finders = new Map(
+    Object.entries(table as AnyTable).map(([name, entry]) => [
+      name,
+      finderOf(`the ${noun} ${name} of ${place}`, entry, strict)
+    ])
   )
-  const names = [...checks.keys()]
-  const warned = new Set<string>()
-  const warnOnce = (about: string, message: string) => {
-    if (warned.has(about) || warned.size >= warningsMax) return
-    warned.add(about)
-    warn(message)
-  }
-
-  const adviceFor = (name: string, options: Values) => {
-    const similar = similarName(name, names)
-    if (similar !== undefined) return `did you mean "${similar}"?`
-    const meant = synonyms[similarName(name, Object.keys(synonyms), { typos: false }) ?? ""]
-    if (meant !== undefined && options[meant] === undefined)
-      return checks.has(meant) ? `did you mean "${meant}"?` : meant
-    const [parent] =
-      entries.find(([, entry]) => typeof entry === "object" && Object.hasOwn(entry, name)) ?? []
-    if (parent !== undefined && options[parent] === undefined)
-      return `did you mean "${parent}: { ${name} }"?`
-    return strict ? `it has ${names.join(", ")}` : undefined
-  }
-
-  /** The names that need no second look: whether a synonym is refused depends on the other options. */
+  const listed = `it has ${[...finders.keys()].join(", ")}`
+  const warnOnce = makeWarnOnce()
+  /** Unknown names that are never refused. Searching for advice on each call would be slow. */
   const harmless = new Set<string>()
-  const onUnknown = (name: string, options: Values) => {
-    const advice = adviceFor(name, options)
-    if (advice !== undefined) throw new TypeError(`${place} has no option "${name}"; ${advice}`)
-    if (harmless.size < warningsMax && adviceFor(name, {}) === undefined) harmless.add(name)
-    warnOnce(name, `${place} has no option "${name}", and ignores it; it has ${names.join(", ")}`)
+
+  const findNameIssue = (name: string, options: Values, other: unknown) => {
+    if (sibling !== undefined && Object.hasOwn(sibling.table, name))
+      return (other as Values | undefined)?.[name] === undefined
+        ? `${place} has no ${noun} "${name}" here; it belongs in ${sibling.position}`
+        : undefined
+    const unknown = `${place} has no ${noun} "${name}"`
+    const advice = adviceFor(name, options, table as AnyTable, settings)
+    if (advice !== undefined || strict) return `${unknown}; ${advice ?? listed}`
+    if (harmless.size < warningsMax && !adviceFor(name, {}, table as AnyTable, settings))
+      harmless.add(name)
+    return warnOnce(`${unknown}, and ignores it; ${listed}`)
   }
 
-  return (options) => {
-    if (options === undefined || options === null) return
+  return (options, other) => {
+    if (options === undefined || options === null) return undefined
     if (typeof options !== "object" || Array.isArray(options)) {
-      const message = `${place} takes its options as an object, and not as ${show(options)}; it has ${names.join(", ")}`
+      const expected = `${place} takes its ${noun}s as an object`
       // `Effect.forEach(ids, users.get)` passes an index.
-      if (typeof options === "number") return warnOnce("", message)
-      throw new TypeError(message)
+      return typeof options === "number"
+        ? warnOnce(`${expected}, and ignores a number; ${listed}`)
+        : `${expected}, and not as ${show(options)}; ${listed}`
     }
     for (const name in options) {
       const value = (options as Values)[name]
       if (value === undefined) continue
-      const check = checks.get(name)
-      if (check !== undefined) check(value)
-      else if (!harmless.has(name)) onUnknown(name, options as Values)
+      const findIssue = finders.get(name)
+      if (findIssue === undefined && harmless.has(name)) continue
+      const issue = findIssue ? findIssue(value) : findNameIssue(name, options as Values, other)
+      if (issue !== undefined) return issue
     }
+    return undefined
   }
 }
 
-const checkOf = (
-  place: string,
-  name: string,
-  entry: AnyTable[string],
-  strict: boolean
-): ((value: unknown) => void) => {
-  if (entry === true) return () => {}
-  const option = `the option ${name} of ${place}`
-  const refuse = (value: unknown, valid: string) => {
-    throw new TypeError(`${option} must be ${valid}, and not ${show(value)}`)
-  }
+/** What the user probably meant by an unknown name. */
+const adviceFor = (name: string, options: Values, table: AnyTable, { synonyms = {} }: Settings) => {
+  const names = Object.keys(table)
+  const synonym = synonyms[similarName(name, Object.keys(synonyms), { typos: false }) ?? ""]
+  if (synonym !== undefined && !names.includes(synonym)) return synonym
+  const meant = similarName(name, names) ?? (options[synonym ?? ""] === undefined && synonym)
+  if (meant) return `did you mean "${meant}"?`
+  const parent = names.find(
+    (each) => typeof table[each] === "object" && Object.hasOwn(table[each], name)
+  )
+  return parent !== undefined && options[parent] === undefined
+    ? `did you mean "${parent}: { ${name} }"?`
+    : undefined
+}
+
+const finderOf = (option: string, entry: AnyTable[string], strict: boolean): FindIssue => {
+  if (entry === true) return () => undefined
+  const invalid = (value: unknown, valid: string) =>
+    `${option} must be ${valid}, and not ${show(value)}`
   if (typeof entry === "function")
     return (value) => {
       // Parsed JSON has `null` for what is not set.
       const verdict = value === null || entry(value)
-      if (verdict !== true) refuse(value, verdict)
+      return verdict === true ? undefined : invalid(value, verdict)
     }
-  const checkNested = checker<Values>(option, entry as Table<Values>, { strict })
-  return (value) => (typeof value === "object" ? checkNested(value) : refuse(value, "an object"))
+  const findNested = issueFinder<Values>(option, entry as Table<Values>, { strict })
+  return (value) =>
+    typeof value === "object" && !ArrayBuffer.isView(value)
+      ? findNested(value)
+      : invalid(value, "an object")
+}
+
+/** Returns a `warn` that logs each message once. */
+export const makeWarnOnce = () => {
+  const logged = new Set<string>()
+  return (message: string): undefined => {
+    if (logged.has(message) || logged.size >= warningsMax) return
+    logged.add(message)
+    warn(message)
+  }
 }
 
 /** Describes a value. A long text is not repeated, since it may be a secret. */
 const show = (value: unknown) => {
   if (typeof value === "string") return value.length <= 20 ? `"${value}"` : "a text"
   if (typeof value === "function") return "a function"
+  if (ArrayBuffer.isView(value)) return "bytes"
   if (typeof value === "object") return Array.isArray(value) ? "a list" : "an object"
   return String(value)
 }
@@ -142,19 +183,9 @@ export const warn = (message: string): void => {
   Effect.runForkWith(Fiber.getCurrent()?.context ?? Context.empty())(Effect.logWarning(message))
 }
 
-/** `defaults`, overridden by those `options` that are set. A spread would let `undefined` remove a default. */
-export const withDefaults = <T extends object>(
-  defaults: T,
-  options: { readonly [Name in keyof T]?: T[Name] | undefined } | undefined
-): T => {
-  const merged = { ...defaults }
-  for (const name in options) merged[name] = options[name] ?? defaults[name]
-  return merged
-}
-
 /** A table that gives each field of `defaults` the same rule. */
-export const each = <T extends object>(defaults: T, rule: true | Rule): Table<T> =>
-  Object.fromEntries(Object.keys(defaults).map((name) => [name, rule])) as Table<T>
+export const each = <T extends object>(defaults: T, rule: true | Rule): FlatTable<T> =>
+  Object.fromEntries(Object.keys(defaults).map((name) => [name, rule])) as FlatTable<T>
 
 export const boolean: Rule = (value) => typeof value === "boolean" || "true or false"
 
@@ -179,4 +210,14 @@ export const duration: Rule = (value) =>
 export const oneOf = (...values: ReadonlyArray<string>): Rule => {
   const valid = `one of ${values.map((value) => `"${value}"`).join(", ")}`
   return (value) => values.includes(value as string) || valid
+}
+
+const keyAdvice = "set DISTRI_KEY, or provide DistriNode.layerKey(key) in place of DistriNode.layer"
+
+/** A program that passes its key as an option would run without one. */
+export const keySynonyms = {
+  key: keyAdvice,
+  cloudKey: keyAdvice,
+  clientKey: keyAdvice,
+  keyFile: keyAdvice
 }

@@ -9,6 +9,7 @@
  * ```
  */
 import { Client } from "@distri/core/client/Client"
+import * as Options from "@distri/core/Options"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Address from "@distri/core/transport/Address"
 import { ListenFailed, Transport } from "@distri/core/transport/Transport"
@@ -63,19 +64,29 @@ export class Dashboard extends Context.Service<
   > => Tracing.detach(Layer.effect(Dashboard, make(options)))
 }
 
+const checkOptions = Options.checker<DashboardOptions>(
+  "Dashboard.layer",
+  {
+    listen: true,
+    token: Options.text,
+    allowCalls: Options.boolean,
+    interval: Options.duration,
+    hosts: Options.list,
+    tls: true
+  },
+  { strict: true, synonyms: { password: "token", secret: "token", port: "listen" } }
+)
+
 const make = Effect.fnUntraced(function* (options: DashboardOptions) {
+  checkOptions(options)
   const {
     allowCalls,
     hosts = [],
     interval = "2 seconds",
     listen = "127.0.0.1:7300",
     tls,
-    token,
-    ...unknownOptions
+    token
   } = options
-  const [unknownName] = Object.keys(unknownOptions)
-  if (unknownName !== undefined)
-    throw new TypeError(`a dashboard has no option named ${unknownName}`)
   const intervalMs = Duration.toMillis(interval)
   if (intervalMs < 100) throw new TypeError("the option interval must be at least 100 ms")
   const address = yield* Effect.fromResult(Address.parse(listen))

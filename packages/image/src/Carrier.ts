@@ -12,6 +12,7 @@
  * With the default options, `hide` neither decodes nor compresses a picture, so time and file size depend on
  * the body, not on the cover. A sample is one colour byte of a pixel. A job is one `hide` or `find`.
  */
+import { throwIfIssue } from "@distri/core/Options"
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
 import * as ByteSize from "effect/ByteSize"
@@ -25,6 +26,7 @@ import * as Admission from "./internal/admission.ts"
 import * as Cover from "./internal/cover.ts"
 import * as CoverCache from "./internal/coverCache.ts"
 import * as Find from "./internal/find.ts"
+import { checkCarrierOptions, findInHideOptions } from "./internal/options.ts"
 import { writeStoredPng, storedPngBytes } from "./internal/pngWriter.ts"
 import * as Sliced from "./internal/sliced.ts"
 import * as Vips from "./internal/vips.ts"
@@ -92,6 +94,7 @@ const inputBytesOf = ({ body }: Envelope.SealedBody, { cover }: HideOptions) =>
   body.length + (cover?.bytes?.length ?? 0)
 
 const make = Effect.fnUntraced(function* (options: CarrierOptions) {
+  checkCarrierOptions(options)
   if (options.hardenSharp === true) yield* Vips.harden
   yield* Vips.limitThreadPoolUse
   const resolveCover = yield* makeCoverResolver(options.cover)
@@ -142,11 +145,14 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
 
   return Carrier.of({
     hide: (sealed, hideOptions = {}) =>
-      hideOptions.carrier === "none"
-        ? Effect.sync(() => Envelope.toBytes(sealed))
-        : admission.run(inputBytesOf(sealed, hideOptions), (reserve) =>
-            hideInPicture(sealed, hideOptions, reserve)
-          ),
+      Effect.suspend(() => {
+        throwIfIssue(findInHideOptions(hideOptions))
+        return hideOptions.carrier === "none"
+          ? Effect.sync(() => Envelope.toBytes(sealed))
+          : admission.run(inputBytesOf(sealed, hideOptions), (reserve) =>
+              hideInPicture(sealed, hideOptions, reserve)
+            )
+      }),
     find: (file) =>
       isBareEnvelope(file)
         ? Envelope.fromBytes(file)

@@ -18,6 +18,7 @@ import * as Semaphore from "effect/Semaphore"
 import { Carrier, type CarrierOptions } from "./Carrier.ts"
 import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
+import { findInHideOptions } from "./internal/options.ts"
 
 /**
  * The default content limit of `Encrypt` and `Hide`: 4 MiB. By default, each colour byte holds 2 bits of
@@ -59,6 +60,8 @@ const decodeRequest = Effect.fnUntraced(function* (
     JsonCodec.jsonOf(parameter),
     (issue) => `the options: ${issue}`
   )
+  const issue = findInHideOptions(json)
+  if (issue !== undefined) return yield* Effect.fail(issue)
   const options = yield* Effect.mapError(decodeOptions(json), ({ message }) => message)
   const coverLength = options.cover?.bytes
   if (typeof coverLength !== "number") return { data, options: options as HideOptions }

@@ -13,6 +13,7 @@
  * it names.
  */
 import { millisOf } from "@distri/core/millisOf"
+import * as Options from "@distri/core/Options"
 import * as Address from "@distri/core/transport/Address"
 import { isClientName } from "@distri/core/transport/Proof"
 import * as Clock from "effect/Clock"
@@ -43,6 +44,14 @@ const Claims = Schema.fromJsonString(
  */
 export type Invite = typeof Claims.Type & { readonly authority: string }
 
+type MakeOptions = { readonly nodes: ReadonlyArray<string>; readonly validFor?: Duration.Input }
+
+const checkOptions = Options.checker<MakeOptions>(
+  "Invite.make",
+  { nodes: Options.list, validFor: true },
+  { synonyms: { seeds: "nodes", expires: "validFor", expiresIn: "validFor", ttl: "validFor" } }
+)
+
 /**
  * Makes an invite for the peer `name`. It needs no running cloud. `nodes`: where the device finds the cloud.
  * `validFor`: default 24 hours.
@@ -53,11 +62,10 @@ export type Invite = typeof Claims.Type & { readonly authority: string }
 export const make = Effect.fnUntraced(function* (
   name: string,
   { signers: [signer] }: KeyFile.CloudKey,
-  {
-    nodes,
-    validFor = "24 hours"
-  }: { readonly nodes: ReadonlyArray<string>; readonly validFor?: Duration.Input }
+  options: MakeOptions
 ) {
+  checkOptions(options)
+  const { nodes, validFor = "24 hours" } = options
   if (!isClientName(name)) return yield* new KeyFile.ClientNameRefused({ name })
   const claimsJson = Schema.encodeSync(Claims)({
     id: crypto.randomBytes(16).toString("hex"),

@@ -11,9 +11,10 @@
  */
 import { Client } from "@distri/core/client/Client"
 import { Disk } from "@distri/core/log/storage/Disk"
+import * as Options from "@distri/core/Options"
 import { cardOf } from "@distri/core/peer/Grant"
 import type { PeerOptions } from "@distri/core/peer/Operations"
-import { Peer, type PeerStartError } from "@distri/core/peer/Peer"
+import { optionTable, Peer, type PeerStartError } from "@distri/core/peer/Peer"
 import { InviteInvalid } from "@distri/core/peer/PeerError"
 import { PeerKeys, PeerTransport } from "@distri/core/peer/PeerPlatform"
 import { CloudName, Enrol } from "@distri/core/peer/Protocol"
@@ -53,6 +54,22 @@ export interface PeerLocation {
   readonly seeds?: ReadonlyArray<string> | undefined
 }
 
+const locationTable: Options.Table<PeerLocation> = { folder: true, seeds: true }
+const settings = {
+  synonyms: { directory: "folder", dir: "folder", data: "folder", nodes: "seeds" }
+}
+const checkEnrolOptions = Options.checker<PeerLocation & { readonly again?: boolean }>(
+  "NodePeer.enrol",
+  { ...locationTable, again: Options.boolean },
+  settings
+)
+const checkLayerOptions = Options.checker<Parameters<typeof layer>[0]>(
+  "NodePeer.layer",
+  { ...optionTable, ...locationTable },
+  settings
+)
+const checkLocation = Options.checker("NodePeer.layerClient", locationTable, settings)
+
 /**
  * Generates the keys of a peer in `folder`, and has the cloud certify them. `text` contains the invite,
  * possibly among other words.
@@ -64,10 +81,9 @@ export interface PeerLocation {
  * @since 0.1.0
  */
 export const enrol = Effect.fnUntraced(
-  function* (
-    text: string,
-    { again = false, folder, seeds }: PeerLocation & { readonly again?: boolean }
-  ) {
+  function* (text: string, options: PeerLocation & { readonly again?: boolean }) {
+    checkEnrolOptions(options)
+    const { again = false, folder, seeds } = options
     const encodedInvite = Invite.extract(String(text)) ?? ""
     const invite = Invite.read(encodedInvite)
     if (invite === undefined) return yield* new InviteInvalid()
@@ -118,11 +134,13 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 > =>
   Layer.unwrap(
     Effect.gen(function* () {
+      checkLayerOptions(options)
+      const { advertise, direct, folder, services } = options
       const { ClientLayer, KeysAndTransportsLayer, seeds } = yield* loadPeer(options)
       const listen =
         options.listen ??
         (seeds.every(Address.isLoopback) ? "127.0.0.1:0" : yield* wildcardAddress(0))
-      return Peer.layer({ ...options, listen }).pipe(
+      return Peer.layer({ advertise, direct, folder, listen, services }).pipe(
         Layer.provide(KeysAndTransportsLayer),
         Layer.provideMerge(ClientLayer)
       )
@@ -138,9 +156,12 @@ export const layer = <Rpcs extends Rpc.Any = never>(
 export const layerClient = (
   location: PeerLocation
 ): Layer.Layer<Client, Address.InvalidAddress | PeerFile.PeerFolderRefused> =>
-  Layer.unwrap(Effect.map(loadPeer(location), ({ ClientLayer }) => ClientLayer)).pipe(
-    Layer.provide(PlatformWithoutTransport)
-  )
+  Layer.unwrap(
+    Effect.gen(function* () {
+      checkLocation(location)
+      return (yield* loadPeer(location)).ClientLayer
+    })
+  ).pipe(Layer.provide(PlatformWithoutTransport))
 
 /**
  * Returns a client that has no certificate and keeps one connection open (`warm`). Dials the seeds first, to

@@ -23,8 +23,9 @@ import type { Document } from "@distri/store/value/Value"
 import { toLogEntry } from "../log/raft/internal/committedEntries.ts"
 import { Disk } from "../log/storage/Disk.ts"
 import { inspectFolder } from "../log/storage/Recovery.ts"
+import * as Options from "../Options.ts"
 import * as Sha256 from "../sha256.ts"
-import { bulkLoad, type LoadOptions } from "./BulkLoad.ts"
+import { bulkLoad, type LoadOptions, loadOptions } from "./BulkLoad.ts"
 import type { Documents } from "./Documents.ts"
 import { decodeAll } from "./internal/replica.ts"
 import * as Snapshots from "./internal/snapshots.ts"
@@ -177,6 +178,12 @@ export interface RestoreOptions extends LoadOptions {
   readonly drop?: boolean | undefined
 }
 
+const checkRestoreOptions = Options.checker<RestoreOptions>(
+  "Backup.restore",
+  { ...loadOptions, drop: Options.boolean },
+  { strict: true }
+)
+
 /**
  * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
  * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
@@ -192,13 +199,15 @@ export const restore = Effect.fnUntraced(function* <E>(
   collections: ReadonlyArray<Collection>,
   options: RestoreOptions = {}
 ) {
-  const { drop = false, onConflict = "fail" } = options
+  checkRestoreOptions(options)
+  const { drop = false, ...loading } = options
+  const onConflict = loading.onConflict ?? "fail"
   if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
       const created = yield* createCollection(target, name, definition, drop)
-      return { collection: name, created, ...(yield* bulkLoad(target, name, documents, options)) }
+      return { collection: name, created, ...(yield* bulkLoad(target, name, documents, loading)) }
     })
   )
 })

@@ -8,6 +8,7 @@ import { batchMax, documentMaxBytes } from "@distri/store/command/Limits"
 import { BatchRefused } from "@distri/store/command/Refusal"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Fields } from "@distri/store/value/Value"
+import * as Options from "../Options.ts"
 import { AddAllFailed } from "./CollectionError.ts"
 import type { Documents } from "./Documents.ts"
 
@@ -22,6 +23,13 @@ export interface LoadOptions {
   readonly onProgress?: ((documents: number) => Effect.Effect<void>) | undefined
 }
 
+/** @internal */
+export const loadOptions: Options.Table<LoadOptions> = {
+  onConflict: Options.oneOf("fail", "keep", "replace"),
+  onProgress: Options.callback
+}
+const checkOptions = Options.checker("bulkLoad", loadOptions, { strict: true })
+
 /**
  * Loads `documents`, and returns how many were added, replaced and kept. Holds one batch in memory. After a
  * failure, `AddAllFailed.added` is the sum of the three counts: to resume, skip that many documents.
@@ -33,8 +41,10 @@ export const bulkLoad = Effect.fnUntraced(function* <E, E2, R>(
   target: Documents<E>,
   collection: string,
   documents: Stream.Stream<Fields, E2, R>,
-  { onConflict = "fail", onProgress }: LoadOptions = {}
+  options: LoadOptions = {}
 ) {
+  checkOptions(options)
+  const { onConflict = "fail", onProgress } = options
   const counts = { added: 0, replaced: 0, kept: 0 }
   const processed = () => counts.added + counts.replaced + counts.kept
   const toOperation = (document: Fields): SingleOperation =>

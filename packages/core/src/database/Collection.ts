@@ -28,10 +28,14 @@ import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
+import * as Checked from "../Options.ts"
 import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
 import type { Documents } from "./Documents.ts"
+import { decoding } from "./internal/checkedDocuments.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
+import { pickDefined } from "./internal/pickDefined.ts"
 import { declaredFieldsOf } from "./internal/schemaFields.ts"
+import { indexFields } from "./internal/writeOptions.ts"
 import type { PathTo } from "./TypedPath.ts"
 
 /**
@@ -135,6 +139,40 @@ export type Encoded<C extends Any> = C["document"]["Encoded"]
 /** @category models @since 0.1.0 */
 export type Client<C extends Any, E = never> = CollectionClient<C["document"], E>
 
+const checkOptions = Checked.checker<Options<DocumentSchema>>(
+  "Collection.make",
+  {
+    document: true,
+    indexes: Checked.list,
+    expires: Checked.text,
+    documentsMax: Checked.nonNegative,
+    bytesMax: Checked.nonNegative,
+    upgrades: Checked.list
+  },
+  {
+    synonyms: {
+      schema: "document",
+      indices: "indexes",
+      ttl: "expires",
+      expiry: "expires",
+      expiresAt: "expires",
+      expireAfter: "expires",
+      migrations: "upgrades",
+      unique: `write indexes: [{ name: "email", keys: ["email"], unique: true }]`
+    }
+  }
+)
+
+const checkIndex = Checked.checker<IndexOf<{}>>("an index", indexFields, {
+  synonyms: {
+    fields: "keys",
+    isUnique: "unique",
+    expireAfter: "use the option expires of the collection"
+  }
+})
+
+const checkDefaults = Checked.checker("Collection.over", decoding)
+
 /**
  * Defines a collection. Nothing is created before `CollectionClient.create`.
  *
@@ -147,8 +185,13 @@ export const make = <const Name extends string, S extends DocumentSchema>(
   name: Name,
   options: Options<S>
 ): Collection<Name, S> => {
+  checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
-  const { indexes = [], ...rest } = options ?? {}
+  const { indexes: given, ...rest } = options ?? {}
+  const indexes = (given ?? []).map((index) => {
+    checkIndex(index)
+    return pickDefined(index, Object.keys(indexFields))
+  })
   // A function, so that a class can extend it and inherit these fields as static members.
   return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
 }
@@ -203,6 +246,7 @@ export const over = <S extends DocumentSchema, E>(
     throw new TypeError(
       `a collection has a name and a schema: class Notes extends Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) }) {}. Without a schema, use documents`
     )
+  checkDefaults(defaults)
   return makeClient(documents, collection, defaults)
 }
 

@@ -21,6 +21,7 @@ import * as JsonApi from "./internal/jsonApi.ts"
 import { livePoll } from "./internal/livePoll.ts"
 import { localChanges } from "./internal/liveQuery.ts"
 import * as Pacer from "./internal/pacer.ts"
+import { pickDefined } from "./internal/pickDefined.ts"
 import {
   consistencyFields,
   pageFields,
@@ -145,7 +146,9 @@ export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]
           ),
           (values) => ({ values })
         ),
-      "distri/LiveQuery": (request) =>
-        serveRead(({ timeout }) => livePoll(source, request, { ...request, timeout }))
+      "distri/LiveQuery": ({ collection, filter, projection, sort, ...options }) => {
+        const query = { collection, ...pickDefined({ filter, projection, sort }) }
+        return serveRead(({ timeout }) => livePoll(source, query, { ...options, timeout }))
+      }
     })
   })

@@ -14,6 +14,11 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type { Any, DocumentSchema } from "../database/Collection.ts"
 import type { QueryOf } from "../database/CollectionClient.ts"
+import {
+  querySynonyms,
+  typedAggregation,
+  typedQuery
+} from "../database/internal/checkedDocuments.ts"
 import type { DocumentCodec } from "../database/internal/documentCodec.ts"
 import { pickDefined } from "../database/internal/pickDefined.ts"
 import type {
@@ -23,6 +28,7 @@ import type {
   GroupByOf,
   GroupOf
 } from "../database/TypedQueries.ts"
+import * as Options from "../Options.ts"
 import { die } from "./internal/die.ts"
 
 /** Reads one version of the database. Queries and mutations provide it. @category services */
@@ -82,11 +88,16 @@ export interface DbReads<S extends DocumentSchema> {
   ) => Effect.Effect<ReadonlyArray<DistinctValue<S["Encoded"], Path>>, never, DbRead>
 }
 
-/** A misspelt `filter` must not read everything. */
-const refuseOthers = (query: object, names: ReadonlyArray<string>) => {
-  const unknown = Object.keys(query).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new TypeError(`"${unknown}" is none of ${names.join(", ")}`)
-}
+// Strict, because the result of a read may decide what a mutation writes.
+const settings = { strict: true, noun: "field", synonyms: querySynonyms }
+type TableOf<Method extends "find" | "page"> = Options.FlatTable<
+  Parameters<DbReads<DocumentSchema>[Method]>[0] & {}
+>
+const ofFind: TableOf<"find"> = { ...typedQuery, limit: true }
+const ofPage: TableOf<"page"> = { ...ofFind, cursor: true }
+const checkFind = Options.checker<{}>("the query of find", ofFind, settings)
+const checkPage = Options.checker<{}>("the query of page", ofPage, settings)
+const checkAggregation = Options.checker<{}>("the query of aggregate", typedAggregation, settings)
 
 export const makeReads = (
   definition: Any,
@@ -104,16 +115,16 @@ export const makeReads = (
     parsed._tag === "Grouping"
       ? DbRead.use((read) => read.group(definition, { ...query, collection }, parsed))
       : die(parsed)
-  const readOf = (query: object, names: ReadonlyArray<string>): Read => {
-    refuseOthers(query, names)
-    const read: Read = { collection, filter: {}, ...pickDefined(query, names) }
+  const readOf = (query: object, check?: typeof checkFind): Read => {
+    check?.(query)
+    const read: Read = { collection, filter: {}, ...pickDefined(query) }
     if (read.limit === undefined || (Number.isSafeInteger(read.limit) && read.limit >= 0))
       return read
     throw new TypeError(`the limit of a read is a whole number from 0, and not ${read.limit}`)
   }
 
   const page = Effect.fnUntraced(function* (query: object = {}) {
-    const read = readOf(query, ["filter", "sort", "limit", "cursor"])
+    const read = readOf(query, checkPage)
     const selection = Selection.parse(read)
     if (selection._tag !== "Selection")
       return yield* "path" in selection && selection.path === "cursor"
@@ -138,16 +149,12 @@ export const makeReads = (
         stored === undefined ? new DocumentNotFound({ collection, id }) : decode(stored)
       ),
     find: (query = {}) =>
-      Effect.flatMap(find(readOf(query, ["filter", "sort", "limit"])), (found) =>
-        Effect.forEach(found, decode)
-      ),
+      Effect.flatMap(find(readOf(query, checkFind)), (found) => Effect.forEach(found, decode)),
     page,
     count: (filter) =>
-      DbRead.use((read) =>
-        read.count(definition, { ...readOf({ filter }, ["filter"]), count: true })
-      ),
+      DbRead.use((read) => read.count(definition, { ...readOf({ filter }), count: true })),
     aggregate: (aggregation: object) => {
-      refuseOthers(aggregation, ["filter", "groupBy", "fields", "sort", "skip", "limit"])
+      checkAggregation(aggregation)
       return group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never
     },
     distinct: (path, filter) =>

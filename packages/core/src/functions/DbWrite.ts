@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import {
   type AddDocument,
   type DeleteDocuments,
-  operatorNames,
   type UpdateDocuments
 } from "@distri/store/command/Command"
 import type { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
@@ -14,6 +13,7 @@ import type { DocumentInput, NewDocument } from "../database/CollectionClient.ts
 import type { DeleteAllOptions } from "../database/CollectionWrites.ts"
 import type { DocumentCodec } from "../database/internal/documentCodec.ts"
 import * as TypedOperations from "../database/internal/typedOperations.ts"
+import { dieWith, guard, ofMutation, type Tables } from "../database/internal/writeOptions.ts"
 import type { TransactionWrite } from "../database/Transaction.ts"
 import type {
   Changes,
@@ -102,46 +102,30 @@ export interface DbWrites<S extends DocumentSchema> {
   ) => Effect.Effect<DbWritten, never, DbWrite>
 }
 
-const optionsOf = {
-  update: ["if", "upsert"],
-  updateOne: ["sort", "due", "upsert"],
-  updateAll: ["sort", "due", "limit", "upsert"],
-  replace: ["if", "upsert"],
-  delete: ["if"],
-  deleteOne: ["sort", "due"],
-  deleteAll: ["sort", "due", "limit"]
-}
+const guardWrites = guard(
+  "a mutation's ",
+  ofMutation satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>,
+  dieWith
+)
 
 export const makeWrites = (
   definition: Any,
   codec: DocumentCodec<DocumentSchema["Type"]>
 ): DbWrites<DocumentSchema> => {
-  const operations = TypedOperations.make(definition, codec)
+  const operations = guardWrites(TypedOperations.make(definition, codec))
   // The casts to `never` narrow the result and the errors to those that the operation can have.
   const write = (build: Effect.Effect<DbOperation, unknown>) =>
     Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
       DbWrite.use((execute) => execute(definition, operation))
     )
-  const checkNames = (method: string, names: ReadonlyArray<string>, given: object = {}) => {
-    const unknown = Object.keys(given).find((name) => !names.includes(name))
-    if (unknown !== undefined)
-      throw new TypeError(
-        `"${unknown}" is none of ${names.join(", ")}, in ${method} of ${definition.collection}`
-      )
-  }
   const update =
     (method: "update" | "updateOne" | "updateAll") =>
-    (target: unknown, changes: object, options?: object) => {
-      checkNames(method, operatorNames, changes)
-      checkNames(method, optionsOf[method], options)
-      return write(operations[method](target as never, changes, options))
-    }
+    (target: unknown, changes: object, options?: object) =>
+      write(operations[method](target as never, changes, options))
   const other =
     (method: "replace" | "delete" | "deleteOne" | "deleteAll") =>
-    (target: unknown, options?: object) => {
-      checkNames(method, optionsOf[method], options)
-      return write(operations[method](target as never, options))
-    }
+    (target: unknown, options?: object) =>
+      write(operations[method](target as never, options))
   const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
 
   return {

@@ -39,6 +39,7 @@ import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
 import { Halt } from "../Halt.ts"
 import { Uptime } from "../Uptime.ts"
+import { withDefaults } from "../withDefaults.ts"
 import { LogMember } from "./LogMember.ts"
 import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
@@ -125,7 +126,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const limits = { ...VoterPolicy.defaultLimits, ...options.membership }
+  const limits = withDefaults(VoterPolicy.defaultLimits, options.membership)
   /** The Raft member id. The incarnation is a random id, which is new whenever the storage starts empty. */
   const id = `${node}/${storage.incarnation}`
   const state: MemberState = {

@@ -27,6 +27,8 @@ import * as Semaphore from "effect/Semaphore"
 import type * as Stream from "effect/Stream"
 import type { StreamBroken } from "../client/CallError.ts"
 import { type CallOptions, Client } from "../client/Client.ts"
+import { offeredIssue } from "../cloud/internal/validation.ts"
+import * as Options from "../Options.ts"
 import type { Load } from "../rpc/Load.ts"
 import type { ResumeToken } from "../database/Documents.ts"
 import { Disk, type DiskFailed } from "../log/storage/Disk.ts"
@@ -42,6 +44,7 @@ import * as Rendezvous from "./device/rendezvous.ts"
 import * as Server from "./device/server.ts"
 import * as Viewer from "./device/viewer.ts"
 import { Card, cardOf } from "./Grant.ts"
+import { checkFilter } from "./internal/peerOptions.ts"
 import type * as Operations from "./Operations.ts"
 import { BadSignature } from "./PeerError.ts"
 import type { PeerId } from "../transport/PeerId.ts"
@@ -219,16 +222,29 @@ export class Peer extends Context.Service<
     )
 }
 
+/** For the layers that take a peer's options among their own. @internal */
+export const optionTable: Options.Table<Parameters<typeof Peer.layer>[0]> = {
+  folder: true,
+  listen: true,
+  advertise: true,
+  direct: Options.boolean,
+  services: true
+}
+const checkOptions = Options.checker("Peer.layer", optionTable)
+
 const make = Effect.fnUntraced(function* (
   options: Operations.PeerOptions,
   services: RpcGroup.RpcGroup<never>
 ) {
+  checkOptions(options)
   // Catches an untyped caller that passes something other than a group, such as a single service.
   if (services.requests === undefined)
     return yield* Effect.die(
       new TypeError("a peer offers a group of services: services: RpcGroup.make(Greet)")
     )
   refuseWhatNeedsANode(services.requests.values())
+  const builtIn = RpcGroup.make(Protocol.ReadResource).requests
+  Options.throwIfIssue(offeredIssue(services.requests, builtIn, "peer"))
   const { folder } = options
   const keys = yield* PeerKeys
   const { call } = yield* Client
@@ -313,10 +329,12 @@ export const directoryOf = ({
   call
 }: Pick<Client["Service"], "call">): Pick<Peer["Service"], "fetchCatalog" | "fetchPeers"> => ({
   fetchPeers: Lists.streamPages((after) => call(Protocol.ListPeers, { after })),
-  fetchCatalog: ({ name, owner } = {}) =>
-    Lists.streamPages((after) =>
-      call(Protocol.ListCatalog, { owner, name: name?.normalize(), after })
-    )
+  fetchCatalog: (filter = {}) =>
+    Lists.streamPages((after) => {
+      checkFilter(filter)
+      const { name, owner } = filter
+      return call(Protocol.ListCatalog, { owner, name: name?.normalize(), after })
+    })
 })
 
 const makeListOperations = (call: Client["Service"]["call"]) => {

@@ -1,5 +1,7 @@
 /** The limits of peers, and of the nodes that serve them. A layer reads them once, when it is built. */
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Options from "../Options.ts"
 
 /**
  * @category configuration
@@ -58,4 +60,15 @@ export const defaultPeerLimits: PeerLimits = {
  */
 export const PeerLimits = Context.Reference<PeerLimits>("@distri/core/peer/PeerLimits", {
   defaultValue: () => defaultPeerLimits
+})
+
+const checkLimits = Options.checker(
+  "PeerLimits",
+  Options.each(defaultPeerLimits, Options.nonNegative)
+)
+
+/** The provided limits, checked, and with a default for each that is not set. @internal */
+export const currentPeerLimits: Effect.Effect<PeerLimits> = Effect.map(PeerLimits, (limits) => {
+  checkLimits(limits)
+  return Options.withDefaults(defaultPeerLimits, limits)
 })

@@ -35,7 +35,7 @@ import { denyRequest, requestViews } from "./cloud/requests.ts"
 import { Vault } from "./cloud/Vault.ts"
 import { RateLimited } from "./PeerError.ts"
 import type { PeerId } from "../transport/PeerId.ts"
-import { PeerLimits } from "./PeerLimits.ts"
+import { currentPeerLimits } from "./PeerLimits.ts"
 import type { Cryptography } from "./PeerPlatform.ts"
 import * as Protocol from "./Protocol.ts"
 
@@ -63,7 +63,7 @@ const Services = RpcGroup.make(
 const Handlers = Services.toLayer(
   Effect.gen(function* () {
     const { cloud: cloudName } = yield* Directory
-    const { connectsPerMinute, viewsPerMinute } = yield* PeerLimits
+    const { connectsPerMinute, viewsPerMinute } = yield* currentPeerLimits
     const checkConnectRate = makeRateLimiter("connections", connectsPerMinute)
     const checkViewRate = makeRateLimiter("views", viewsPerMinute)
     const limitPolls = makeLongPollLimiter()

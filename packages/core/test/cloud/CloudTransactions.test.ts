@@ -229,13 +229,13 @@ describe("transactions", () => {
       const mistakes = [
         [
           untyped.deleteOne({}, { if: { stock: 0 } }),
-          'InvalidCommand: DeleteDocuments has no "if"'
+          'InvalidCommand: deleteOne has no option "if"'
         ],
         [
           untyped.updateOne({}, takeOne, { orderBy: "stock", idempotencyKey: "k" }),
-          'has no "orderBy"'
+          'has no option "orderBy"; did you mean "sort"?'
         ],
-        [untyped.update("lamp", { ...takeOne, $set: { stock: 1 } }), "without the $: set"],
+        [untyped.update("lamp", { ...takeOne, $set: { stock: 1 } }), '"$set"; did you mean "set"?'],
         [untyped.update("lamp", { unset: { stock: "" } }), "expected a list of paths"],
         [untyped.update("lamp", { set: null }), "expected an object"],
         [untyped.updateOne({}, takeOne, { sort: { stock: 1 } }), "expected a list, as in"],

@@ -4,6 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as RpcClient from "effect/rpc/RpcClient"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
@@ -153,8 +154,8 @@ test("a node does not start without the layer of a middleware, or with one that 
     [Outer, "Ping has the middleware Outer: provide its layer"],
     [Signed, "the middleware Signed of Ping has requiredForClient"]
   ] as const) {
-    // `annotate` returns a plain `Rpc`, which only the node can check.
-    const group = RpcGroup.make(Ping.annotate(Tenant, "")).middleware(middleware)
+    // Only the node can check a plain `Rpc`.
+    const group = RpcGroup.make(Rpc.make("Ping")).middleware(middleware)
     const exit = yield* Effect.exit(startNode(group, ping) as Effect.Effect<unknown>)
     assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", words)
     yield* Effect.sleep("1 second")

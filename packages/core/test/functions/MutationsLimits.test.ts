@@ -63,10 +63,10 @@ describe("limits", () => {
       [() => items.deleteAll({ count: undefined } as never), "count"],
       [
         () => items.update("tea", plusOne, { returning: "after" } as never),
-        '"returning" is none of if, upsert'
+        'no option "returning"; it has if, upsert'
       ],
-      [() => items.update("tea", { ...plusOne, sett: {} } as never), '"sett" is none of set'],
-      [() => items.deleteOne({}, { limit: 2 } as never), '"limit" is none of sort, due'],
+      [() => items.update("tea", { ...plusOne, sett: {} } as never), '"sett"; did you mean "set"?'],
+      [() => items.deleteOne({}, { limit: 2 } as never), 'no option "limit"; it has sort, due'],
       [() => DbWrite.use((write) => write(Items, returning)), "has no returning"],
       [() => items.delete("absent"), "has to catch or declare"],
       [() => Effect.succeed(new Map()), "a value that its schema does not allow"]

@@ -218,8 +218,8 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
   test("names what is wrong with a read", function* ({ defectOf, fill, [kind]: call }) {
     yield* fill(1)
     const cases: ReadonlyArray<[Body, string]> = [
-      [() => items.find({ where: {} } as never), '"where" is none of filter, sort, limit'],
-      [() => items.aggregate({ group: "shelf" } as never), '"group" is none of filter, groupBy'],
+      [() => items.find({ where: {} } as never), '"where"; did you mean "filter"?'],
+      [() => items.aggregate({ group: "shelf" } as never), '"group"; it has filter, groupBy'],
       [() => items.find({ limit: -1 }), "not -1"],
       [() => items.get(undefined as never), "an id is a string"],
       [() => items.count({ count: { $greater: 1 } } as never), "$greater"],

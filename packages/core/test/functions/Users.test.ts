@@ -164,6 +164,6 @@ it("User.make and Service.make name their mistakes", () => {
   assert.throws(() => make("Me", id, { trusts: [] }), "the only option")
   class Staff extends Schema.Class<Staff>("Staff")({ id: Schema.NonEmptyString }) {}
   User.make("Me", Schema.Union([Staff, id]))
-  assert.throws(() => Service.make("S", { user: id as never }), "takes a class such as Me")
+  assert.throws(() => Service.make("S", { user: id as never }), "must be a class such as Me")
   assert.throws(() => Service.make("S", { middleware: Me as never }), "a list of classes")
 })

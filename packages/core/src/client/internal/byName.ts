@@ -19,6 +19,7 @@ import { ServiceError } from "../CallError.ts"
 import type { Client, SendOptions } from "../Client.ts"
 import { type DecodeReply, type RunCall, resolveUnknownOutcome } from "./call.ts"
 import { callerByName } from "./caller.ts"
+import { checkSendOptions } from "./clientOptions.ts"
 import * as Streaming from "./streaming.ts"
 
 type Calls = Pick<Client["Service"], "sendData" | "sendDataWithParams" | "streamData">
@@ -50,6 +51,7 @@ export const make = (runCall: RunCall): Calls => {
         throw new TypeError(
           `pass the data, then the name of the service, then its parameters, if any: sendDataWithParams(data, "AddDocument", ["notes"])`
         )
+      checkSendOptions(options)
       if (!isBytes(data)) return Effect.fail(notBytesError(service, data))
       const { codecs, target: defaultTarget } = targetAndCodecsOf(service)
       // An untyped call has no schema to fingerprint, so `fingerprint` carries its stream kind instead.
@@ -92,8 +94,10 @@ export const make = (runCall: RunCall): Calls => {
     sendDataWithParams,
     sendData: (data: unknown, service: string, options?: SendOptions) =>
       sendDataWithParams(data, service, [], options),
-    streamData: (data, service, options) =>
-      Streaming.items(makeStreamingCall(true, [data, service, options?.params ?? [], options]))
+    streamData: (data, service, given) => {
+      const { params, ...options } = given ?? {}
+      return Streaming.items(makeStreamingCall(true, [data, service, params ?? [], options]))
+    }
   } as Calls
 }
 

@@ -101,8 +101,9 @@ export const make = Effect.fnUntraced(function* (
         // Nodes of an earlier release do not offer this service.
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
-    explain: (query, { timeout, ...readOptions } = {}) => {
+    explain: (given, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
+      const query = { ...pickDefined(given), collection: given.collection }
       const explain = searchesText(query.filter)
         ? call(Explain, { ...query, ...consistency }, callOptions(timeout))
         : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))

@@ -15,6 +15,7 @@ import { millisOf } from "../../millisOf.ts"
 import type { OpenStream, Reply } from "../../rpc/ClientConnection.ts"
 import type { Decoder } from "../../rpc/Duplex.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
+import { isTraced } from "../../rpc/internal/rpcFeatures.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
@@ -23,6 +24,8 @@ import type { EncodedRequest } from "../../rpc/codec/ServiceCodec.ts"
 
 export interface StreamingCall {
   readonly service: string
+  /** Default true. */
+  readonly isTraced?: boolean
   /** Sends the request. Returns it in the encoding that the node accepted, with the matching codecs. */
   readonly open: (
     onOpen: (stream: OpenStream) => void
@@ -38,7 +41,9 @@ export const items = (prepared: Effect.Effect<StreamingCall, unknown>) =>
   Stream.unwrap(
     Effect.flatMap(prepared, (call) => {
       const output = Stream.unwrap(Effect.map(openStream(call), ({ output }) => output))
-      return Tracing.withStreamSpan(output, call.service)
+      return call.isTraced === false
+        ? Effect.succeed(output)
+        : Tracing.withStreamSpan(output, call.service)
     })
   )
 
@@ -49,7 +54,7 @@ export const result = (prepared: Effect.Effect<StreamingCall, unknown>) =>
       // `output` has no items, but reading it applies the idle timeout and reports a failure of the input.
       Effect.flatMap(({ output, outcome }) => Effect.andThen(Stream.runDrain(output), outcome)),
       Effect.scoped,
-      (effect) => Tracing.withCallSpan(effect, call.service)
+      (effect) => (call.isTraced === false ? effect : Tracing.withCallSpan(effect, call.service))
     )
   )
 
@@ -124,6 +129,7 @@ export const prepare = (
 ): Effect.Effect<StreamingCall, InvalidPayload> =>
   Effect.map(split(method, service, payload), ({ fields, input }): StreamingCall => ({
     service: service._tag,
+    isTraced: isTraced(service, "client"),
     input,
     timeout,
     open: (onOpen) => send(fields, onOpen)

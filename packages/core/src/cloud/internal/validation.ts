@@ -11,6 +11,7 @@ import type * as Service from "../../rpc/Service.ts"
 import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
+import { findInNodeOptions } from "./nodeOptions.ts"
 
 /** Service names are kept short, because every request includes one. */
 const serviceNameMaxLength = 128
@@ -33,11 +34,20 @@ export const servicesIssue = (
   // `custom` is the `requests` of what should be a group. A JavaScript caller may have passed anything.
   if (custom?.keys === undefined)
     return "a node offers a group of services, even if there is only one: CloudNode.layer(RpcGroup.make(Shout), { ... })"
+  return offeredIssue(custom, builtIn, "node") ?? reportSizeIssue(custom, builtIn)
+}
+
+/** The checks of `servicesIssue` that apply to a peer too. */
+export const offeredIssue = (
+  custom: Services,
+  builtIn: Services,
+  host: "node" | "peer"
+): string | undefined => {
   for (const [name, service] of custom) {
     if (name === "" || name.length > serviceNameMaxLength)
       return `a service has a name of 1 to ${serviceNameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
     if (builtIn.has(name))
-      return `every node has a service ${name} of its own, which would shadow yours; give yours another name`
+      return `every ${host} has a service ${name} of its own, which would shadow yours; give yours another name`
     const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
     // Without `callers`, `access` decides which callers are admitted. Unchecked, a mistake such as
     // `access: "nodes"` would admit all clients.
@@ -50,7 +60,7 @@ export const servicesIssue = (
     if (concurrency !== "cores" && !(concurrency > 0))
       return `${name} has concurrency ${concurrency}, so that none of its calls would start; write a number from 1, or "cores"`
   }
-  return reportSizeIssue(custom, builtIn)
+  return undefined
 }
 
 const reportSizeIssue = (custom: Services, builtIn: Services): string | undefined => {
@@ -129,6 +139,8 @@ const decodeOptions = Schema.decodeUnknownResult(CheckedOptions)
 export const optionsIssue = (options: unknown): string | undefined => {
   if (options === undefined)
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
+  const issue = findInNodeOptions(options)
+  if (issue !== undefined) return issue
   const result = decodeOptions(options)
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`

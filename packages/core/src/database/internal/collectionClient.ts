@@ -8,8 +8,9 @@ import type { Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Added, CollectionClient, DecodeOptions, OnUndecodable } from "../CollectionClient.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
-import type { ChangeEvent, Documents, Found, PageOptions, WriteOptions } from "../Documents.ts"
+import type { ChangeEvent, Documents, Found, PageOptions } from "../Documents.ts"
 import { addAll } from "./addAll.ts"
+import { checked, findInTyped } from "./checkedDocuments.ts"
 import * as CollectionWrites from "./collectionWrites.ts"
 import { create, storedDefinition } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
@@ -33,7 +34,9 @@ export const make = <S extends DocumentSchema, E>(
     query?: Parameters<Client["read"]>[0],
     options?: PageOptions & DecodeOptions
   ) {
-    const page = yield* documents.read(untypedQuery(collection, query), options)
+    const page = yield* checked(findInTyped.read, query, options, () =>
+      documents.read(untypedQuery(collection, query), options)
+    )
     const found: Array<Found<S["Type"]>> = []
     const undecodable: Array<DocumentDecodeError> = []
     for (const stored of page.found) {
@@ -58,7 +61,7 @@ export const make = <S extends DocumentSchema, E>(
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>
-        documents.execute(operation, pickWriteOptions(options))
+        documents.execute(operation, options)
       ) as Effect.Effect<Added<S>, never>,
     addAll: (all, options) => addAll(documents.execute, operations.add, all, options),
     get: (id, options) =>
@@ -74,7 +77,10 @@ export const make = <S extends DocumentSchema, E>(
         ])
       ),
     count: (filter, options) => documents.count(collection, asFilter(filter), options),
-    explain: (query, options) => documents.explain(untypedQuery(collection, query), options),
+    explain: (query, options) =>
+      checked(findInTyped.explain, query, options, () =>
+        documents.explain(untypedQuery(collection, query), options)
+      ),
     watch: ({ filter, onUndecodable = defaultPolicy, ...options } = {}) =>
       documents
         .watch({ ...options, collection, filter: asFilter(filter) })
@@ -120,11 +126,6 @@ const untypedQuery = (
   collection,
   ...(filter === undefined ? {} : { filter: filter as Fields }),
   ...(sort === undefined ? {} : { sort: sort as NonNullable<Query["sort"]> })
-})
-
-const pickWriteOptions = ({ idempotencyKey, timeout }: WriteOptions = {}): WriteOptions => ({
-  idempotencyKey,
-  timeout
 })
 
 const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>

@@ -13,6 +13,10 @@ import type { DocumentCodec } from "./documentCodec.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { declaredFieldsOf } from "./schemaFields.ts"
 import * as TypedOperations from "./typedOperations.ts"
+import { dieWith, failWith, guard, ofCollection, ofOperations } from "./writeOptions.ts"
+
+const guardWrites = guard("", ofCollection, failWith)
+const guardOperations = guard("operations.", ofOperations, dieWith)
 
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,
@@ -48,7 +52,7 @@ export const make = <S extends DocumentSchema, E>(
       found?.[0] === undefined ? Effect.succeedNone : codec.decodeSome(found[0])
     )
 
-  return {
+  return guardWrites<CollectionWrites<S, E>>({
     update: (id, changes, options) => write(operations.update(id, changes, options), options),
     updateOne: (filter, changes, options) =>
       write(operations.updateOne(filter, changes, options), options),
@@ -63,6 +67,6 @@ export const make = <S extends DocumentSchema, E>(
     deleteAll: (filter, options) => write(operations.deleteAll(filter, options), options),
     findOneAndDelete: (filter, options) =>
       findAndModify(operations.deleteOne(filter, { ...options, returning: "before" }), options),
-    operations
-  }
+    operations: guardOperations(operations)
+  })
 }

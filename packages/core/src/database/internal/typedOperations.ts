@@ -1,6 +1,7 @@
 /**
  * Builds the operations of `@distri/store` for a typed collection's writes. Its schema encodes whole
  * documents. Filters and update operands arrive in encoded form, and the schema only validates the operands.
+ * Callers first check the names of operators and options, with `writeOptions.ts`.
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -31,31 +32,14 @@ export const make = <S extends DocumentSchema>(
 ): Operations<S> => {
   const declaredFields = declaredFieldsOf(schema.ast)
   // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
-  const build = (
-    _tag: string,
-    fields: object,
-    options: object | undefined,
-    optionNames: ReadonlyArray<string>
-  ) =>
-    ({
-      _tag,
-      collection,
-      ...fields,
-      ...pickDefined(options, optionNames),
-      ...pickDefined(options, alwaysForwardedOptions)
-    }) as never
+  const build = (_tag: string, fields: object, options: object | undefined) =>
+    ({ _tag, collection, ...fields, ...pickDefined(options, operationOptions) }) as never
   const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
 
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
-    withSchemaEnforced(
-      build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options, [
-        ...byFilterOptions,
-        "upsert",
-        "cursor"
-      ])
-    )
+    withSchemaEnforced(build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options))
   const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
-    Effect.succeed(build("DeleteDocuments", { filter }, options, byFilterOptions))
+    Effect.succeed(build("DeleteDocuments", { filter }, options))
 
   return {
     add: (document) =>
@@ -65,12 +49,7 @@ export const make = <S extends DocumentSchema>(
         document: fields
       })),
     update: (id, changes, options) =>
-      withSchemaEnforced(
-        build("UpdateDocument", { id, ...operatorsOf(changes) }, options, [
-          ...byIdOptions,
-          "upsert"
-        ])
-      ),
+      withSchemaEnforced(build("UpdateDocument", { id, ...operatorsOf(changes) }, options)),
     updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
     updateAll,
     replace: (document, options) =>
@@ -80,7 +59,10 @@ export const make = <S extends DocumentSchema>(
           declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, encoded)
         return ReplaceDocument.buildOperation(collection, encoded, changes, options)
       }),
-    delete: (id, options) => Effect.succeed(build("DeleteDocument", { id }, options, byIdOptions)),
+    delete: (id, options) =>
+      Effect.succeed(
+        build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))
+      ),
     // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with
     // a limit of 1. An empty `sort` keeps the default order, and marks the command as language 2.
     deleteOne: (filter, options) =>
@@ -89,28 +71,11 @@ export const make = <S extends DocumentSchema>(
   }
 }
 
-const byIdOptions = ["returning"]
-const byFilterOptions = ["sort", "limit", "due", "returning"]
-/**
- * Preconditions, and option names from other databases. `build` forwards them, so that validation rejects
- * an unsupported one instead of ignoring it.
- */
-const alwaysForwardedOptions = [
-  "if",
-  "ifRev",
-  "where",
-  "orderBy",
-  "skip",
-  "returnDocument",
-  "arrayFilters"
-]
+/** The options that become fields of an operation. */
+const operationOptions = ["if", "ifRev", "upsert", "returning", "sort", "due", "limit", "cursor"]
 
-/** Picks the update operators. Also keeps names such as `$set`, so that validation rejects them. */
 const operatorsOf = (changes: object): Operators => {
-  const operators: Operators = pickDefined(changes, [
-    ...operatorNames,
-    ...Object.keys(changes).filter((name) => name.startsWith("$"))
-  ])
+  const operators: Operators = pickDefined(changes, operatorNames)
   const { currentDate } = operators
   return !isObject(currentDate)
     ? operators

@@ -5,7 +5,7 @@ import type { Payload } from "../../rpc/Service.ts"
 import { hashParts } from "../internal/bytes.ts"
 import { NoSuchResource, PeerLimitReached } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits } from "../PeerLimits.ts"
 import { Conflict, type Publish } from "../Protocol.ts"
 import { currentPeer, Directory, orUndefined, handleDatabaseErrors } from "./Directory.ts"
 import { getPeer } from "./enrolment.ts"
@@ -22,7 +22,7 @@ export const publish = Effect.fnUntraced(function* ({
   remove
 }: Payload<typeof Publish>) {
   const { commit, peers, resources } = yield* Directory
-  const { resourcesMax } = yield* PeerLimits
+  const { resourcesMax } = yield* currentPeerLimits
   const { id: owner, name: ownerName } = yield* currentPeer
   const { document: peer, rev: peerRev } = yield* getPeer(owner)
   if (peer.edition !== expectedEdition) return yield* new Conflict()

@@ -26,7 +26,7 @@ import {
   NoSuchGrant,
   PeerLimitReached
 } from "../PeerError.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits } from "../PeerLimits.ts"
 import {
   type ChangeGrant,
   Conflict,
@@ -60,7 +60,7 @@ const replyTtlMs = 2 * 60_000
 
 export const createGrant = Effect.fnUntraced(function* (payload: Payload<typeof CreateGrant>) {
   const { cloud, commit, grants, logTimeMs, requests, shares } = yield* Directory
-  const { grantsMax } = yield* PeerLimits
+  const { grantsMax } = yield* currentPeerLimits
   const { _id: owner, name: ownerName } = (yield* getPeer((yield* currentPeer).id)).document
   const terms = yield* Terms.verify(payload.terms, owner, cloud)
   const { contentId, expiresMs, id: _id, name, viewer, views: limit } = terms

@@ -12,7 +12,7 @@ import { Relay } from "../../rpc/ServerConnection.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import { utf8 } from "../internal/bytes.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits, type PeerLimits } from "../PeerLimits.ts"
 import { type ConnectRequest, pairedFrame, relayLimitReason } from "../Protocol.ts"
 import { Directory, orUndefined, monotonicMs } from "./Directory.ts"
 
@@ -33,7 +33,7 @@ export const layer = Layer.effect(
   Relay,
   Effect.gen(function* () {
     const { connectRequests } = yield* Directory
-    const limits = yield* PeerLimits
+    const limits = yield* currentPeerLimits
     const sessions = new Map<string, RelaySession>()
 
     const waitAndForward = Effect.fnUntraced(function* (

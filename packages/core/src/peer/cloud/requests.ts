@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import type { Payload } from "../../rpc/Service.ts"
 import { hashParts } from "../internal/bytes.ts"
 import { AlreadyGranted, NoSuchRequest, PeerLimitReached } from "../PeerError.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits } from "../PeerLimits.ts"
 import type { DenyRequest, RequestViews } from "../Protocol.ts"
 import { getCatalogEntry } from "./catalog.ts"
 import {
@@ -22,7 +22,7 @@ import { findGrantBySlot, statusOf } from "./grants.ts"
 /** Opens a request by the calling peer, or replaces its earlier one for the resource. Returns the id. */
 export const requestViews = Effect.fnUntraced(function* (payload: Payload<typeof RequestViews>) {
   const { appliedTimeMs, commit, requests } = yield* Directory
-  const { requestsMax } = yield* PeerLimits
+  const { requestsMax } = yield* currentPeerLimits
   const { id: viewer, name: viewerName } = yield* currentPeer
   const { contentId, ownerName } = yield* getCatalogEntry(payload.owner, payload.name)
   // A request's id equals the `slot` (the unique key) of the grant that it asks for.

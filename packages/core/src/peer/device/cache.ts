@@ -11,7 +11,7 @@ import { Disk, type DiskFile } from "../../log/storage/Disk.ts"
 import { pathOf, readFile, removeFile } from "../../log/storage/internal/dataFolder.ts"
 import type { Terms } from "../Grant.ts"
 import { sha256Hex, hashParts, textOf, utf8 } from "../internal/bytes.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits } from "../PeerLimits.ts"
 
 export type Cache = Effect.Success<ReturnType<typeof open>>
 
@@ -20,7 +20,7 @@ const keyOf = ({ contentId, name, owner }: Terms) => hashParts(owner, name, cont
 
 export const open = Effect.fnUntraced(function* (directory: string) {
   const disk = yield* Disk
-  const { cacheBytesMax } = yield* PeerLimits
+  const { cacheBytesMax } = yield* currentPeerLimits
   const folder = { disk, directory }
   const withFile = <A, E, R>(fileName: string, use: (file: DiskFile) => Effect.Effect<A, E, R>) =>
     Effect.scoped(Effect.flatMap(disk.open(pathOf(folder, fileName), "create"), use))

@@ -16,6 +16,7 @@ import * as Streaming from "../../client/internal/streaming.ts"
 import * as ServiceCodec from "../../rpc/codec/ServiceCodec.ts"
 import { millisOf } from "../../millisOf.ts"
 import * as ClientConnection from "../../rpc/ClientConnection.ts"
+import { isTraced, refuseInCaller } from "../../rpc/internal/rpcFeatures.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import { timeLeft } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -23,6 +24,7 @@ import * as Tracing from "../../rpc/Tracing.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { Connection } from "../../transport/Transport.ts"
 import { randomId } from "../internal/bytes.ts"
+import { checkCall } from "../internal/peerOptions.ts"
 import type { Path } from "../Operations.ts"
 import { PeerUnreachable } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
@@ -201,7 +203,7 @@ export const makeCallMethods = (connections: Connections) => {
     if (ServiceCodec.of(service).streamKind !== undefined) return yield* upload(...args)
     const sent = Effect.scoped(sendWithReconnect(connections, args))
     const result = Effect.flatMap(sent, ({ request, reply }) => request.codecs.decode(reply))
-    return yield* Tracing.withCallSpan(result, service._tag)
+    return yield* isTraced(service, "client") ? Tracing.withCallSpan(result, service._tag) : result
   })
   return {
     call,
@@ -216,11 +218,14 @@ export const makeCallMethods = (connections: Connections) => {
  */
 const sendWithReconnect = Effect.fnUntraced(function* (
   { invalidate, get }: Connections,
-  [peer, service, payload, { timeout = "30 seconds" } = {}]: CallArguments,
+  [peer, service, payload, options]: CallArguments,
   onOpen?: ClientConnection.Request["onOpen"]
 ) {
+  checkCall(options)
+  const timeout = options?.timeout ?? "30 seconds"
   const timeoutMs = Math.min(millisOf(timeout), millisOf(yield* timeLeft))
   const { repeat } = ServiceCodec.of(service)
+  refuseInCaller(service, yield* Effect.context<never>())
   const mayHaveSideEffects = repeat !== "read" && repeat !== "pure"
   let hasConnected = false
   type RoundTrip = Effect.Success<ReturnType<typeof sendNegotiatingEncoding>>

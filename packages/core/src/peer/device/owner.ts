@@ -11,12 +11,14 @@ import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Client } from "../../client/Client.ts"
+import type { FindIssue } from "../../Options.ts"
 import { PeerIdentity } from "../../rpc/Access.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import type { Payload } from "../../rpc/Service.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import * as Grant from "../Grant.ts"
 import { randomId } from "../internal/bytes.ts"
+import { findInChange, findInGrant, findInPublish } from "../internal/peerOptions.ts"
 import type {
   GrantChange,
   GrantOptions,
@@ -52,9 +54,8 @@ export const publish = Effect.fnUntraced(function* (
   resources: ReadonlyArray<ResourceSource>,
   options: PublishOptions = {}
 ) {
-  const { keep = () => false } = yield* checkOptions("publishInfo", options, "keep")
-  if (typeof keep !== "function")
-    return yield* invalidPayload("publishInfo", "keep is a function, such as () => true")
+  yield* checkOptions("publishInfo", options, findInPublish)
+  const keep = options.keep ?? (() => false)
   const { call } = yield* Client
   const desired = new Map<string, Content>()
   for (const [name, bytes] of yield* validateResources(resources))
@@ -121,7 +122,7 @@ export const grant = Effect.fnUntraced(function* (
   views: number,
   options: GrantOptions = {}
 ) {
-  const { expires = null } = yield* checkOptions("grantResource", options, "expires")
+  const { expires = null } = yield* checkOptions("grantResource", options, findInGrant)
   const { call } = yield* Client
   const ownKeys = yield* PeerKeys
   const name = yield* parseResourceName(rawName)
@@ -160,13 +161,7 @@ export const grant = Effect.fnUntraced(function* (
 })
 
 export const updateGrant = Effect.fnUntraced(function* (id: GrantId, change: GrantChange) {
-  const { expires, revoke, views } = yield* checkOptions(
-    "updatePermissions",
-    change,
-    "views",
-    "expires",
-    "revoke"
-  )
+  const { expires, revoke, views } = yield* checkOptions("updatePermissions", change, findInChange)
   const { call } = yield* Client
   const expiresMs =
     expires === undefined ? undefined : yield* parseExpiryMs("updatePermissions", expires)
@@ -217,20 +212,14 @@ const retryOnConflict = <A, E, R>(write: Effect.Effect<A, E, R>) =>
     )
   )
 
-/**
- * Rejects unknown options. In JavaScript, the typo `{ revoked: true }`, or a bare `Date` in place of
- * `{ expires }`, would otherwise be ignored.
- */
-const checkOptions = <A extends object>(
-  method: string,
-  options: A,
-  ...allowed: ReadonlyArray<keyof A>
-) =>
-  Predicate.isObject(options) &&
-  !Predicate.isDate(options) &&
-  Object.keys(options).every((key) => allowed.includes(key as keyof A))
+/** A bare `Date` or number in place of `{ expires }` has no unknown name, and would be ignored. */
+const checkOptions = <A extends object>(method: string, options: A, findIssue: FindIssue) => {
+  const isPlain = Predicate.isObject(options) && !Predicate.isDate(options)
+  const issue = isPlain ? findIssue(options) : "its options are an object, such as { expires }"
+  return issue === undefined
     ? Effect.succeed<A>(options)
-    : Effect.fail(invalidPayload(method, `its options are { ${allowed.join(", ")} }`))
+    : Effect.fail(invalidPayload(method, issue))
+}
 
 const invalidPayload = (method: string, issue: string) =>
   new InvalidPayload({ service: method, issue })

@@ -27,10 +27,11 @@ import type { Success } from "../../rpc/Service.ts"
 import * as Envelope from "../Envelope.ts"
 import * as Grant from "../Grant.ts"
 import { hashParts, randomId, textOf, utf8 } from "../internal/bytes.ts"
+import { checkAccess } from "../internal/peerOptions.ts"
 import type { AccessError, AccessOptions, Viewed } from "../Operations.ts"
 import { BadSignature, ContentReplaced, GrantUnusable, NoSuchResource } from "../PeerError.ts"
 import type { PeerId } from "../../transport/PeerId.ts"
-import { PeerLimits } from "../PeerLimits.ts"
+import { currentPeerLimits } from "../PeerLimits.ts"
 import { PeerKeys } from "../PeerPlatform.ts"
 import { grantEndedError, FindGrant, ListCatalog, TakeView } from "../Protocol.ts"
 import { RandomId, parseResourceName } from "../Records.ts"
@@ -47,7 +48,7 @@ export const make = Effect.fnUntraced(function* (
   const { cloud: cloudName, exchange: exchangeKey } = yield* PeerKeys
   const cache = yield* Cache.open(`${directory}/cache`)
   const folder = { disk: yield* Disk, directory }
-  const downloadPermits = yield* Semaphore.make((yield* PeerLimits).transfersMax)
+  const downloadPermits = yield* Semaphore.make((yield* currentPeerLimits).transfersMax)
   const locks = yield* RcMap.make({ lookup: (_resource: string) => Semaphore.make(1) })
 
   const view = Effect.fnUntraced(function* (
@@ -101,6 +102,7 @@ export const make = Effect.fnUntraced(function* (
 
   // One view of a resource at a time: concurrent views would share the nonce and the partial download.
   return Effect.fnUntraced(function* (owner: PeerId, rawName: string, options: AccessOptions = {}) {
+    checkAccess(options)
     const name = yield* parseResourceName(rawName)
     const lock = yield* RcMap.get(locks, hashParts(owner, name))
     return yield* lock.withPermit(

@@ -122,6 +122,7 @@ export const admit = (state: State, arrival: Arrival): Decision => {
     deadlineMs,
     expiresAtMs: Math.min(deadlineMs, arrival.nowMs + state.limits.uploadIdleMs),
     phase: "uploading",
+    holdsSlot: false,
     startedMs: 0,
     transferStartMs: arrival.nowMs,
     replyBytes: 0,
@@ -179,11 +180,12 @@ export const finish = (
   request.transferStartMs = nowMs
   state.replyBytes += replyBytes
   usageOf(state, bulkhead, request.connection).replyBytes += replyBytes
-  bulkhead.running--
-  bulkhead.runningBytes -= request.bytes
+  const heldSlot = leaveSlot(request)
   if (ok && request.forcedOutcome === undefined) {
     bulkhead.completed++
-    if (!bulkhead.isLongLived) bulkhead.meanMs = movingAverage(bulkhead.meanMs, elapsedMs)
+    // The mean predicts the wait for a slot.
+    if (heldSlot && !bulkhead.isLongLived)
+      bulkhead.meanMs = movingAverage(bulkhead.meanMs, elapsedMs)
   }
   if (bulkhead.isSheddable) {
     state.running--
@@ -196,6 +198,25 @@ export const finish = (
   startNext(state, bulkhead, nowMs, commands)
   checkInvariants(state)
   return commands
+}
+
+/** Starts the next request of the bulkhead, while this one goes on outside its concurrency limit. */
+export const freeSlot = (state: State, id: number, nowMs: number): ReadonlyArray<Command> => {
+  const request = state.requests.get(id)
+  if (request === undefined || !leaveSlot(request)) return noCommands
+  const commands: Array<Command> = []
+  startNext(state, request.bulkhead, nowMs, commands)
+  checkInvariants(state)
+  return commands
+}
+
+/** Returns false if the request held no slot. */
+const leaveSlot = (request: AdmittedRequest): boolean => {
+  if (!request.holdsSlot) return false
+  request.holdsSlot = false
+  request.bulkhead.running--
+  request.bulkhead.runningBytes -= request.bytes
+  return true
 }
 
 /** Frees a request's memory after its reply was sent or discarded. */
@@ -322,6 +343,7 @@ const startNext = (
     }
     request.phase = "running"
     request.startedMs = nowMs
+    request.holdsSlot = true
     bulkhead.running++
     bulkhead.runningBytes += request.bytes
     if (bulkhead.isSheddable) {

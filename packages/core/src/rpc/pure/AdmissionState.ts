@@ -11,6 +11,7 @@
  * `heldBytesMax`.
  */
 import { invariant } from "../../invariant.ts"
+import { withDefaults } from "../../withDefaults.ts"
 
 /** A subset of `NodeState`. A node that is not ready serves only `always` services. */
 export type Mode = "starting" | "ready" | "draining" | "stopped"
@@ -58,7 +59,7 @@ export const defaultLimits: Limits = {
 export const limitsFor = (bytes: number, overrides?: Partial<Limits>): Limits => {
   const heldBytesMax = Math.max(bytes, 2 * (overrides?.bodyBytesMax ?? defaultLimits.bodyBytesMax))
   const connectionBytesMax = Math.min(defaultLimits.connectionBytesMax, heldBytesMax / 2)
-  return { ...defaultLimits, heldBytesMax, connectionBytesMax, ...overrides }
+  return withDefaults({ ...defaultLimits, heldBytesMax, connectionBytesMax }, overrides)
 }
 
 export type Phase = "uploading" | "queued" | "running" | "replying"
@@ -74,6 +75,8 @@ export interface AdmittedRequest {
   /** When the request expires: at the deadline, or sooner if its upload stalls. */
   expiresAtMs: number
   phase: Phase
+  /** Whether it counts towards the `concurrency` of its bulkhead. */
+  holdsSlot: boolean
   /** When the handler started; 0 until then. */
   startedMs: number
   /** When the upload began, or when the reply became ready to send. */

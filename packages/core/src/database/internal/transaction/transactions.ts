@@ -17,6 +17,7 @@ import { type Batch, Read } from "@distri/store/command/Command"
 import { BatchRefused, InvalidCommand, type Refused } from "@distri/store/command/Refusal"
 import type { Found } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
+import * as Options from "../../../Options.ts"
 import type { Any, DocumentSchema } from "../../Collection.ts"
 import type { WriteError } from "../../DatabaseError.ts"
 import type { Documents } from "../../Documents.ts"
@@ -24,6 +25,7 @@ import {
   type RunTransaction,
   type Transaction,
   type TransactionCollection,
+  type TransactionOptions,
   type TransactionWrite
 } from "../../Transaction.ts"
 import * as DocumentCodec from "../documentCodec.ts"
@@ -31,6 +33,7 @@ import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../pickDefined.ts"
 import { traced } from "../tracedDocuments.ts"
 import * as TypedOperations from "../typedOperations.ts"
+import { dieWith, guard, ofTransaction, refusalOf } from "../writeOptions.ts"
 import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "./protocol.ts"
@@ -38,6 +41,17 @@ import * as ValidatedWrites from "./validatedWrites.ts"
 import { hasValidator, findPendingUpgrades, validate } from "./validators.ts"
 
 type Random = SecureRandom.SecureRandom["Service"]
+
+const checkOptions = Options.checker<TransactionOptions>(
+  "transaction",
+  { timeout: true },
+  {
+    strict: true,
+    synonyms: {
+      idempotencyKey: "a transaction has no key; use a Mutation, or a Batch with execute"
+    }
+  }
+)
 
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const random = yield* SecureRandom.SecureRandom
@@ -84,7 +98,10 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const transaction: RunTransaction<E> = (body, options) =>
     traced(
       guardRead(
-        runAttempts((preview) => prepare(body, preview), options?.timeout),
+        Effect.suspend(() => {
+          checkOptions(options)
+          return runAttempts((preview) => prepare(body, preview), options?.timeout)
+        }),
         "a transaction"
       ),
       "Transaction"
@@ -155,6 +172,8 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       Effect.map(runRead({ collection, filter, count: true }), ({ hash }) => hash),
     execute: Effect.fnUntraced(function* (operation) {
       yield* ensureOpen
+      const misspelt = refusalOf(operation)
+      if (misspelt !== undefined) return yield* misspelt
       const write = (yield* withIds(random, operation)) as TransactionWrite
       const isSingleDocument = write._tag === "AddDocument" || "id" in write
       const refused = isSingleDocument ? Validate.check(write) : notByIdRefusal
@@ -181,9 +200,11 @@ const notByIdRefusal: Refused = {
     "a transaction adds, updates and deletes single documents; find the matches, and change each by its id"
 }
 
+const guardWrites = guard("a transaction's ", ofTransaction, dieWith)
+
 const codecAndOperationsOf = memoize((definition: Any) => {
   const codec = DocumentCodec.make(definition)
-  return { codec, operations: TypedOperations.make(definition, codec) }
+  return { codec, operations: guardWrites(TypedOperations.make(definition, codec)) }
 })
 
 const typedCollection = (

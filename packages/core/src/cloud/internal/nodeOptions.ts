@@ -1,0 +1,59 @@
+/** The names of a node's options (OP1). `validation.ts` checks the values that are listed as `true`. */
+import * as VoterPolicy from "../../log/membership/pure/VoterPolicy.ts"
+import * as Options from "../../Options.ts"
+import * as Admission from "../../rpc/pure/AdmissionState.ts"
+import type { CloudNodeOptions } from "../CloudNode.ts"
+
+export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
+  "CloudNode.layer",
+  {
+    listen: true,
+    advertise: true,
+    name: true,
+    seeds: true,
+    cluster: true,
+    data: true,
+    restore: true,
+    engine: true,
+    log: {
+      retainedMaxBytes: Options.positive,
+      segmentBytes: Options.positive,
+      tick: Options.duration,
+      membership: Options.each(VoterPolicy.defaultLimits, Options.nonNegative),
+      raft: true
+    },
+    leaveOnStop: Options.boolean,
+    capacity: true,
+    collections: true,
+    drainTimeout: true,
+    database: true,
+    backup: true,
+    databaseLimits: { maxBytes: true, maxDocuments: true, maxResultBytes: true, changesMax: true },
+    language: true,
+    limits: Options.each(Admission.defaultLimits, Options.nonNegative)
+  },
+  {
+    synonyms: {
+      ...Options.keySynonyms,
+      address: "listen",
+      port: "listen",
+      nodes: "seeds",
+      peers: "seeds",
+      join: "seeds",
+      cloud: "cluster",
+      clusterName: "cluster",
+      nodeName: "name",
+      dataDir: "data",
+      dataDirectory: "data",
+      dataFolder: "data",
+      dataPath: "data",
+      directory: "data",
+      folder: "data",
+      storage: "data",
+      dbLimits: "databaseLimits",
+      shutdownTimeout: "drainTimeout",
+      callers: "give callers to each service, and database and backup to the node",
+      middleware: "give it to a service, or to the group: Services.middleware(Audit)"
+    }
+  }
+)

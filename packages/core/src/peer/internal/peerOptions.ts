@@ -1,0 +1,49 @@
+/** Checks the options of a peer and of its methods (OP1). */
+import * as Options from "../../Options.ts"
+import type { CallOptions } from "../../client/Client.ts"
+import type {
+  AccessOptions,
+  CatalogFilter,
+  GrantChange,
+  GrantOptions,
+  PublishOptions
+} from "../Operations.ts"
+
+const strict = { strict: true }
+
+export const findInPublish = Options.issueFinder<PublishOptions>(
+  "publishInfo",
+  { keep: (keep) => typeof keep === "function" || "a function, such as () => true" },
+  strict
+)
+
+export const findInGrant = Options.issueFinder<GrantOptions>(
+  "grantResource",
+  { expires: true },
+  strict
+)
+
+export const findInChange = Options.issueFinder<GrantChange>(
+  "updatePermissions",
+  { views: true, expires: true, revoke: Options.boolean },
+  strict
+)
+
+export const checkAccess = Options.checker<AccessOptions>("accessResource", {
+  onProgress: Options.callback
+})
+
+export const checkFilter = Options.checker<CatalogFilter>("fetchCatalog", {
+  owner: true,
+  name: Options.text
+})
+
+export const checkCall = Options.checker<Pick<CallOptions, "timeout">>(
+  "a call of a peer",
+  { timeout: true },
+  {
+    synonyms: {
+      idempotencyKey: "a peer has no database that could keep it; put an id into the payload"
+    }
+  }
+)

@@ -1,0 +1,200 @@
+/** Misspelt and misplaced options, as a program without types passes them. */
+import { assert, it } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Option from "effect/Option"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import {
+  Backup,
+  bulkLoad,
+  Client,
+  Collection,
+  Database,
+  Mutation,
+  Query,
+  Service
+} from "../../src/index.ts"
+import { defaultLimits, limitsFor } from "../../src/rpc/pure/AdmissionState.ts"
+import { json, startNode, test } from "../functions/users.ts"
+import { clientAs, cloudKey } from "./callers.ts"
+
+const document = Schema.Struct({ _id: Schema.String, stock: Schema.Int })
+class Items extends Collection.make("items", { document }) {}
+class Ping extends Service.make("Ping") {}
+
+const start = (options: object = {}) =>
+  startNode(
+    RpcGroup.make(Ping),
+    Ping.toLayer(() => Effect.void),
+    options
+  )
+
+const messageOf = <R>(effect: Effect.Effect<unknown, unknown, R>) =>
+  Effect.map(Effect.exit(effect), (exit) =>
+    Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "it was accepted"
+  )
+
+it.each<readonly [make: (name: string, options: any) => unknown, options: object, cure: string]>([
+  [
+    Service.make,
+    { caller: "nodes" },
+    `Wipe: Service.make has no option "caller"; did you mean "callers"?`
+  ],
+  [Service.make, { middlewares: [] }, `"middleware"?`],
+  [Service.make, { always: "no" }, "must be true or false"],
+  [Service.make, { bodyBytesMax: "1mb" }, "must be a number"],
+  [Service.make, { bytes: { decoder: () => {} } }, `"decode"?`],
+  [Query.make, { consistancy: "session" }, `"consistency"?`],
+  [Query.make, { stream: true }, "client.live"],
+  [Mutation.make, { repeat: "once" }, "takes effect once"],
+  [Mutation.make, { users: {} }, `"user"?`],
+  [Collection.make, { document, index: [] }, `"indexes"?`],
+  [Collection.make, { document, maxDocuments: 1 }, `"documentsMax"?`],
+  [Collection.make, { document, indexes: [{ name: "a", keys: ["a"], uniqe: true }] }, `"unique"?`],
+  [Collection.make, { document, indexes: [{ name: "a", keys: ["a"], unique: 1 }] }, "true or false"]
+])("[OP1] a definition is refused: %#", (make, options, cure) => {
+  assert.throws(() => make("Wipe", options), TypeError, cure)
+})
+
+test("[OP1] a node and a client with a misspelt option do not start", function* () {
+  const cases: ReadonlyArray<readonly [object, string]> = [
+    [{ databse: "nodes" }, `did you mean "database"?`],
+    [{ key: "secret" }, "DistriNode.layerKey"],
+    [{ dataDir: "data" }, `did you mean "data"?`],
+    [{ maxBytes: 1 }, "databaseLimits: { maxBytes }"],
+    [{ databaseLimits: { documentsMax: 1 } }, `"maxDocuments"?`],
+    [{ limits: { queueMax: "many" } }, "must be a number"],
+    [{ log: { membership: { voterMax: 3 } } }, `"votersMax"?`]
+  ]
+  for (const [options, cure] of cases) assert.include(yield* messageOf(start(options)), cure)
+  const client = Client.layer({ seeds: ["127.0.0.1:7401"], clustre: "shop" } as never)
+  assert.include(yield* messageOf(Layer.build(client)), `"cluster"?`)
+})
+
+test("[OP1] a node takes a program's larger configuration, and warns of what it ignores", function* () {
+  const lines: Array<string> = []
+  const logger = Logger.make(({ message }) => void lines.push(String(message)))
+  yield* Effect.provide(start({ smtpHost: "mail", port: 80 }), Logger.layer([logger]))
+  assert.deepStrictEqual(
+    lines.filter((line) => line.includes("ignores it")).map((line) => line.split('"')[1]),
+    ["smtpHost", "port"]
+  )
+})
+
+const takeOne = { inc: { stock: -1 } }
+const inStock = { stock: { $gt: 5 } }
+const deletion = { _tag: "DeleteDocument", collection: "items", id: "tea" }
+
+/** `db` is a client or a node's database. */
+const mistakes = (db: any, items: any): ReadonlyArray<readonly [any, string]> => [
+  [items.update("tea", { ...takeOne, if: inStock }), "it belongs in the options"],
+  [items.update("tea", { set: { stock: 0 }, incr: { stock: 1 } }), `"incr"; did you mean "inc"?`],
+  [items.update("tea", takeOne, { set: { stock: 0 } }), "it belongs in the changes"],
+  [items.update("tea", takeOne, { ifrev: 1 }), `"ifRev"?`],
+  [items.update("tea", takeOne, { colour: 1 }), `no option "colour"`],
+  [items.update("new", takeOne, { upsert: "no" }), "true or false"],
+  [items.updateOne({}, takeOne, { limit: 5 }), `no option "limit"`],
+  [items.updateAll({}, takeOne, { limt: 5 }), `"limit"?`],
+  [items.findOneAndUpdate({}, takeOne, { returnDocument: "after" }), `"returning"?`],
+  [items.replace({ _id: "tea", stock: 0 }, { where: inStock }), `"if"?`],
+  [items.delete("tea", { rev: 1 }), `"ifRev"?`],
+  [items.deleteAll({}, { upsert: true }), `no option "upsert"`],
+  [items.findOneAndDelete({}, { returning: "after" }), `one of "before"`],
+  [items.add({ stock: 1 }, { idempotenceKey: "a" }), `"idempotencyKey"?`],
+  [items.addAll([{ stock: 1 }], { ordered: false }), `no option "ordered"`],
+  [items.operations.delete("tea", { idempotencyKey: "a" }), `no option "idempotencyKey"`],
+  [db.documents.execute(deletion, { ifRev: 1 }), `a write has no option "ifRev"`],
+  [db.documents.execute({ ...deletion, ifrev: 1 }), `"ifRev"?`],
+  [db.documents.execute({ _tag: "Batch", operations: [deletion], if: inStock }), `no field "if"`],
+  [db.documents.execute({ _tag: "Batch", operations: [{ ...deletion, iff: {} }] }), `"if"?`],
+  [
+    db.documents.execute({
+      _tag: "CreateIndex",
+      collection: "items",
+      index: { name: "a", keys: ["a"], uniq: true }
+    }),
+    `no option "uniq"`
+  ],
+  [db.transaction((tx: any) => tx.collection(Items).delete("tea", { iff: inStock })), `"if"?`],
+  [db.transaction((tx: any) => tx.execute(deletion), { idempotencyKey: "a" }), "use a Mutation"],
+  [
+    bulkLoad(db.documents, "items", Stream.make({ stock: 1 }), { onConflict: "skip" as never }),
+    `"keep"`
+  ],
+  [Backup.restore(db.documents, [], { drop: "false" as never }), "true or false"],
+  [items.read({ where: inStock }), `"filter"?`],
+  [items.read({ limit: 1 }), "it belongs in the options"],
+  [items.read({}, { sort: [] }), "it belongs in the query"],
+  [items.explain({ fitler: inStock }), `"filter"?`],
+  [items.get("tea", { consistency: "strong" }), `one of "linearizable"`],
+  [items.count({}, { consistancy: "local" }), `"consistency"?`],
+  [items.distinct("stock", {}, { limits: 1 }), `"limit"?`],
+  [items.aggregate({ groupby: "stock" }), `"groupBy"?`],
+  [Stream.runHead(items.live({ filters: inStock })), `"filter"?`],
+  [Stream.runHead(items.watch({ form: "start" })), `"from"?`],
+  [db.documents.read({ collection: "items", filer: inStock }), `"filter"?`]
+]
+
+test("[OP1] a read or write with a misspelt or misplaced name is refused, and changes nothing", function* () {
+  const { context } = yield* start()
+  const client = yield* Effect.provideService(Client, Client, yield* clientAs(cloudKey))
+  const stored = client.collection(Items)
+  yield* stored.create
+  const { version } = yield* stored.add({ _id: "tea", stock: 1 })
+  for (const db of [client, Context.get(context, Database)])
+    for (const [attempt, cure] of mistakes(
+      db,
+      Collection.over<typeof document, unknown>(db.documents, Items)
+    ))
+      assert.include(yield* messageOf<never>(attempt), cure)
+  assert.deepStrictEqual((yield* stored.read()).found, [
+    { document: { _id: "tea", stock: 1 }, rev: version }
+  ])
+
+  const { call, sendData }: any = client
+  assert.include(yield* messageOf<never>(call(Ping, undefined, { timeoutMs: 5 })), `"timeout"?`)
+  assert.include(yield* messageOf<never>(call(Ping, undefined, { user: {} })), "Me.as(user)")
+  assert.include(
+    yield* messageOf<never>(sendData(json(1), "Ping", { params: [] })),
+    "sendDataWithParams"
+  )
+
+  // One object may serve as both arguments.
+  const both = { ...takeOne, if: inStock }
+  assert.include(yield* messageOf(stored.update("tea", both, both)), "ConditionFailed")
+})
+
+const unset = (...names: ReadonlyArray<string>): any =>
+  Object.fromEntries(names.map((name) => [name, undefined]))
+
+test("[OP2] an option that is undefined has its default", function* () {
+  assert.equal(limitsFor(0, { queueMax: undefined } as never).queueMax, defaultLimits.queueMax)
+  class Echo extends Service.make("Echo", { bytes: unset("decode", "encode") }) {}
+  yield* startNode(
+    RpcGroup.make(Echo),
+    Echo.toLayer(() => Effect.void),
+    {
+      limits: unset(...Object.keys(defaultLimits)),
+      log: { membership: unset("votersMax", "presentMs") }
+    }
+  )
+  const client = yield* clientAs(cloudKey)
+  assert.lengthOf(yield* client.sendData(json(1), "Echo"), 0)
+  const indexes = [{ name: "stock", keys: ["stock"], ...unset("unique") }]
+  const items = client.collection(Collection.make("items", { document, indexes }))
+  yield* items.create
+  yield* items.update(
+    "tea",
+    { set: { stock: 1 }, ...unset("inc") },
+    { upsert: true, ...unset("if", "sort") }
+  )
+  assert.isTrue(Option.isSome(yield* items.get("tea", unset("consistency"))))
+  const query = { collection: "items", ...unset("filter", "sort") }
+  assert.equal((yield* client.documents.explain(query)).scanned, 1)
+})
