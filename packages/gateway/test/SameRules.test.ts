@@ -15,6 +15,7 @@ const Users = Collection.make(collection, {
     name: Text,
     nick: optional(Text),
     born: optional(Schema.Date),
+    seen: optional(Schema.DateFromString),
     home: optional(Struct({ city: Text })),
     pets: optional(Schema.Array(Struct({ kind: Text })))
   }),
@@ -74,6 +75,7 @@ test("[GW14] the same queries and updates have the same outcome over HTTP and We
     ["FilterError", { set: { name: "eve" }, if: { role: "secret" } }],
     ["InvalidDocument", { set: { "home.code": "" } }],
     ["InvalidDocument", { setOnInsert: { role: "" }, upsert: true }],
+    ["InvalidDocument", { set: { seen: "room 7" } }],
     ["InvalidDocument", { unset: ["role"] }],
     ["InvalidDocument", { rename: { role: "nick" } }],
     ["InvalidDocument", { rename: { name: "role" } }],

@@ -2,7 +2,7 @@
  * Converts between plain JSON and stored values. In JSON, a date is an ISO 8601 string and bytes are base64.
  * The collection's schema tells which strings those are, in documents, filters and updates alike.
  */
-import { expectedDate, parseDate } from "@distri/core/rpc/codec/isoDates"
+import { expectedDate, parseDate, withIsoDates } from "@distri/core/rpc/codec/isoDates"
 import { isUntyped } from "@distri/core/rpc/codec/Parts"
 import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
@@ -21,7 +21,8 @@ export const toJson = (stored: unknown): string =>
 /** The types that a value may have. As in filters, a list also stands for its elements. */
 export type Types = ReadonlyArray<SchemaAST.AST>
 
-export const typesOf = ({ ast }: Schema.Top): Types => expand([SchemaAST.toEncoded(ast)])
+export const typesOf = (schema: Schema.Top): Types =>
+  expand([SchemaAST.toEncoded(withIsoDates(schema).ast)])
 
 /** Adds, recursively, the members of unions, the elements of lists and the targets of suspended types. */
 const expand = (types: Types): Types => {
@@ -95,28 +96,49 @@ export const misplacedText = (value: Value, types: Types): string | undefined =>
   return issue
 }
 
-/**
- * A key that the schema does not declare, such as `$gt` or `set`, is treated as an operator, whose operand
- * has the enclosing `types`.
- */
+/** Describes the first string that the schema stores as text and reads as a date, and that is not ISO 8601. */
+export const malformedDateText = (value: Value, types: Types): string | undefined => {
+  let issue: string | undefined
+  mapText(value, types, (text, allowed) => {
+    const strings = allowed.filter(({ _tag }) => _tag === "String" || _tag === "Literal")
+    const isDate = strings.every((type) => SchemaAST.resolve(type)?.["format"] === "date-time")
+    if (strings.length > 0 && isDate && !parseDate(text))
+      issue ??= `"${text.slice(0, 100)}" is not ${expectedDate}`
+    return text
+  })
+  return issue
+}
+
 const mapMisplacedText = (
   json: Value,
   types: Types,
   convert: (text: string, isDate: boolean) => Value
+): Value =>
+  mapText(json, types, (text, allowed) => {
+    const isDate = allowed.some((type) => isType(type, Schema.Date))
+    if (!isDate && !allowed.some((type) => isType(type, Schema.Uint8Array))) return text
+    const isAllowedAsString = allowed.some(
+      (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
+    )
+    return isAllowedAsString ? text : convert(text, isDate)
+  })
+
+/**
+ * A key that the schema does not declare, such as `$gt` or `set`, is treated as an operator, whose operand
+ * has the enclosing `types`.
+ */
+const mapText = (
+  json: Value,
+  types: Types,
+  convert: (text: string, types: Types) => Value
 ): Value => {
-  if (Array.isArray(json)) return json.map((item: Value) => mapMisplacedText(item, types, convert))
-  if (isObject(json))
-    return Record.map(json, (child, name) => {
-      const declared = name.startsWith("$") ? [] : typesAt(types, name)
-      // The operand of `$type` is the name of a type, not a value of the field.
-      if (name === "$type") return child
-      return mapMisplacedText(child, declared.length > 0 ? declared : types, convert)
-    })
-  if (typeof json !== "string") return json
-  const isDate = types.some((type) => isType(type, Schema.Date))
-  if (!isDate && !types.some((type) => isType(type, Schema.Uint8Array))) return json
-  const isAllowedAsString = types.some(
-    (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === json)
-  )
-  return isAllowedAsString ? json : convert(json, isDate)
+  if (typeof json === "string") return convert(json, types)
+  if (Array.isArray(json)) return json.map((item: Value) => mapText(item, types, convert))
+  if (!isObject(json)) return json
+  return Record.map(json, (child, name) => {
+    const declared = name.startsWith("$") ? [] : typesAt(types, name)
+    // The operand of `$type` is the name of a type, not a value of the field.
+    if (name === "$type") return child
+    return mapText(child, declared.length > 0 ? declared : types, convert)
+  })
 }

@@ -4,7 +4,7 @@ import type { Aggregation } from "@distri/store/query/Aggregation"
 import type { Query } from "@distri/store/query/Query"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
-import { misplacedText, type Types, typesAt } from "../storedTypes.ts"
+import { malformedDateText, misplacedText, type Types, typesAt } from "../storedTypes.ts"
 
 type KeysOf<Union> = Union extends unknown ? keyof Union : never
 
@@ -60,13 +60,18 @@ const firstOf = <A, B>(items: ReadonlyArray<A>, find: (item: A) => B | undefined
 
 const operands = (value: Fields, types: Types) => noSuchField(undeclaredIn(value, types))
 
+const operandsWithout =
+  (findIssue: (value: Value, types: Types) => string | undefined) =>
+  (value: Fields, types: Types) => {
+    const undeclared = operands(value, types)
+    if (undeclared !== undefined) return undeclared
+    const issue = findIssue(value, types)
+    return issue === undefined ? undefined : { path: "", issue }
+  }
+
 /** A wrong name, or text in place of a date, would match no document, or with `$ne` all of them. */
-const filter = (value: Fields, types: Types) => {
-  const undeclared = operands(value, types)
-  if (undeclared !== undefined) return undeclared
-  const issue = misplacedText(value, types)
-  return issue === undefined ? undefined : { path: "", issue }
-}
+const filter = operandsWithout(misplacedText)
+const newValues = operandsWithout(malformedDateText)
 
 const onePath = (path: string, types: Types) => paths([path], types)
 
@@ -87,15 +92,15 @@ const checks: Readonly<Record<Member, Check | undefined>> = {
       Object.values(byName).flatMap((field) => Object.values(field ?? {})),
       types
     ),
-  replace: operands,
-  set: operands,
-  setOnInsert: operands,
+  replace: newValues,
+  set: newValues,
+  setOnInsert: newValues,
   inc: operands,
   mul: operands,
-  min: operands,
-  max: operands,
-  push: operands,
-  addToSet: operands,
+  min: newValues,
+  max: newValues,
+  push: newValues,
+  addToSet: newValues,
   pull: operands,
   pop: operands,
   unset: paths,
