@@ -45,7 +45,8 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   --help           prints this help
 
 Except with --peers and --transactions, liveness is checked too: while no fault touches a client and a
-majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s.
+majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s. Half of the
+seeds add 27 s in which only one node stays faulty.
 
 On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
 Otherwise exits with 0. The same options always give the same run.
@@ -119,6 +120,8 @@ const faultsOf = (path: string, run: CloudRun): ReadonlyArray<Fault> => {
 export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
   if (values.peers && values.break.length > 0) complain("--break does not go with --peers")
   if (values.peers && values.transactions) complain("--transactions does not go with --peers")
+  if (values.kinds?.includes("fullDisks") === true && !values.disk && !values.peers)
+    complain("--kinds fullDisks needs --disk")
   const sizes = values.nodes.split(",").map((size) => wholeOf("nodes", size, 1))
   const only = values.seed === undefined ? undefined : wholeOf("seed", values.seed, 0)
   const from = only ?? wholeOf("from", values.from, 0)
