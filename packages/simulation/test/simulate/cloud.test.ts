@@ -26,7 +26,7 @@ describe("simulate cloud", () => {
     [["--nodes", "0"], '--nodes takes a whole number of 1 or more, not "0"'],
     [
       ["--kinds", "ghosts"],
-      '--kinds takes some of partitions, slowness, resets, crashes, blackouts, lostDisks, restarts, moves, pauses, clocks, early, or none, not "ghosts"'
+      '--kinds takes some of partitions, slowness, resets, crashes, blackouts, lostDisks, restarts, moves, pauses, clocks, fullDisks, slowLookups, early, or none, not "ghosts"'
     ],
     [["ship"], '"ship" is not an option; --help lists all']
   ])("refuses %j in one line", (args, line) => {
