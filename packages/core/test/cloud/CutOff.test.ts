@@ -12,14 +12,16 @@ const x = { id: "x", ms: 0 }
 const three = { ports: [1, 2, 3], tick: 100 }
 
 /** The last count of the item `x` that a watch, a live collection and a live query have each shown. */
-const followAll = Effect.fnUntraced(function* (client: FullClient) {
-  const items = client.collection(Items)
+const followAll = Effect.fnUntraced(function* (newClient: ReturnType<typeof connect>) {
+  // A client for each, since one that moves would open a connection for the others.
+  const [watching, listing, client] = yield* Effect.all([newClient, newClient, newClient])
   const counts = { watch: 0, live: 0 }
-  const watch = Stream.runForEach(items.watch(), (event) =>
+  const watch = Stream.runForEach(watching.collection(Items).watch(), (event) =>
     Effect.sync(() => "after" in event && (counts.watch = event.after!.count))
   )
-  const live = Stream.runForEach(items.live({}, { consistency: "local" }), ({ found }) =>
-    Effect.sync(() => (counts.live = found[0]?.document.count ?? 0))
+  const live = Stream.runForEach(
+    listing.collection(Items).live({}, { consistency: "local" }),
+    ({ found }) => Effect.sync(() => (counts.live = found[0]?.document.count ?? 0))
   )
   const fiber = yield* Effect.forkScoped(Effect.all([watch, live], { concurrency: 2 }))
   const results = yield* follow(client, Count, x)
@@ -43,8 +45,7 @@ test(
   function* (cloud) {
     const [voter] = yield* followersOf(cloud)
     yield* cloud.network.start(4, [1], { log: { tick: 100 } })
-    const readers = yield* Effect.all([connect([voter!]), connect([4])])
-    const shown = yield* Effect.forEach(readers, followAll)
+    const shown = yield* Effect.forEach([connect([voter!]), connect([4])], followAll)
     yield* Effect.sleep("2 seconds")
     yield* cutOff(cloud, voter!, 4)
     yield* cloud.set("x", 1)
@@ -73,7 +74,8 @@ test(
   function* (cloud) {
     const { client, probe, set, stored } = cloud
     yield* followersOf(cloud)
-    const shown = yield* Effect.all([followAll(client), followAll(client)])
+    const same = Effect.succeed(client)
+    const shown = yield* Effect.all([followAll(same), followAll(same)])
     const options = { outageTimeout: "15 seconds" } as const
     const impatient = yield* Effect.forEach(
       [Stream.runDrain(stored.watch(options)), Stream.runDrain(stored.live({}, options))],
