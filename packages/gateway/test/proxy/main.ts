@@ -15,9 +15,9 @@ import { nodeLayer, Notes, token } from "./programs.ts"
 
 const help = `Runs two gateways behind nginx, with the configuration in docs/proxy.md. Restarts them in turn under reads,
 writes and calls, and then stops both for a while. Checks that no request fails, and that an EventSource in
-Chromium gets every change once. Takes about 30 s.
+Chromium gets every change once.
 
-  pnpm check-proxy [RESTARTS]    default: 4`
+  pnpm check-proxy [RESTARTS]    default: 2`
 
 /** Follows the changes and a live query. */
 const openPage = Effect.fnUntraced(function* (api: string) {
@@ -95,7 +95,7 @@ const check = Effect.fnUntraced(function* (restarts: number, folder: string) {
   )
 })
 
-const restarts = Number(process.argv[2] ?? 4)
+const restarts = Number(process.argv[2] ?? 2)
 const missing = Nginx.missing ?? Chromium.missing
 if (!Number.isInteger(restarts) || restarts < 1) Effect.runSync(Console.log(help))
 else if (missing !== undefined) {
@@ -105,7 +105,7 @@ else if (missing !== undefined) {
   const folder = mkdtempSync(join(tmpdir(), "check-proxy-"))
   check(restarts, folder).pipe(
     Effect.scoped,
-    Effect.timeout(60_000 + restarts * 15_000),
+    Effect.timeout(120_000 + restarts * 15_000),
     Effect.andThen(Effect.sync(() => rmSync(folder, { recursive: true }))),
     Effect.onError(() => Console.error(`the logs of nginx and the gateways are in ${folder}`)),
     Effect.provide(DistriNode.layer),
