@@ -45,7 +45,7 @@ export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean)
       return yield* Effect.fail(
         badRequest("the parameter service must name a service of the application")
       )
-    const reply = yield* sendData(yield* exchange.readBody(), service).pipe(
+    const reply = yield* sendData(yield* exchange.body.read(), service).pipe(
       Effect.catchTags({
         ServiceNotFound: ({ message }) => Effect.fail(new Problem(404, message)),
         // `sendData` fails with this error if the service takes or returns a stream.
