@@ -37,8 +37,8 @@ export interface GatewayLimits {
   /** Bytes of one request body. Default 1 MiB. The limits of the service and the node also apply. */
   readonly bodyBytesMax: number
   /**
-   * Bytes buffered for all clients together. Default 64 MiB. The limit applies separately to request bodies,
-   * unsent responses and WebSocket requests.
+   * Bytes buffered for all clients together. Default 64 MiB, or a quarter of a smaller heap. The limit applies
+   * separately to request bodies, unsent responses and WebSocket requests.
    */
   readonly bufferBytesMax: number
   /** Open event streams and WebSockets. Default 4,000: a node allows 4,096 per connection by default. */

@@ -167,11 +167,11 @@ test("[GW1] unsafe or mistaken options stop the start, with the remedy", functio
     ["not names", { collections: ["notes"] }],
     ["not an origin", { origins: ["*"] }],
     ["not a host name", { hosts: ["https://api.example"] }],
-    ["no limit is named", { limits: { bodyMax: 1 } }],
+    ['has no option "bodyMax"', { limits: { bodyMax: 1 } }],
     ["whole number", { limits: { bodyBytesMax: "1mb" } }],
     ["a path like", { basePath: "api" }],
     ["a duration like", { stopDelay: "soon" }],
-    ["no option is named authorise", { authorise: () => false }]
+    ['did you mean "authorize"', { authorise: () => false }]
   ] as const)
     assert.include(
       Cause.pretty(yield* Effect.flip(Effect.sandbox(startGateway(client, options as never)))),

@@ -93,7 +93,7 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
   return Effect.flatMap(authenticate, (user) => {
     const readPayload = decode
       ? Effect.flatMap(exchange.body.read(), (body) =>
-          isForm(exchange) ? Effect.fail(formRefused) : decode(body, exchange)
+          isForm(exchange) ? Effect.fail(formRefused) : exchange.body.decode(decode(body, exchange))
         )
       : Effect.void
     return Effect.flatMap(readPayload, (payload) => {
