@@ -6,6 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { withVoters } from "@distri/raft/membership/Configuration"
 import { bootstrapState } from "@distri/raft/Restored"
 import { encodeBatch } from "@distri/raft/wire/RecordCodec"
+import { date } from "@distri/store/value/Compare"
 import * as BigDecimal from "effect/BigDecimal"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -71,7 +72,7 @@ const rich = {
   any: { a: [1] },
   price: Option.some(BigDecimal.make(15n, 1)),
   wait: Duration.seconds(1),
-  at: [new Date(0)]
+  at: [date(0)]
 }
 
 type Case = readonly [name: string, valid: Uint8Array, decode: (bytes: Uint8Array) => unknown]
@@ -94,7 +95,7 @@ const payloadCases = (service: Service.Any, value: unknown): ReadonlyArray<Case>
 }
 
 const cursor = Cursors.encode("cloud", {
-  resume: { uid: 3, query: "q", position: { id: "a", values: [1, new Date(0), utf8("b")] } },
+  resume: { uid: 3, query: "q", position: { id: "a", values: [1, date(0), utf8("b")] } },
   pin: { home: "127.0.0.1:1", id: "p" }
 } as never)
 const { hardState, snapshot } = bootstrapState(withVoters(["n1/x", "n2/y"]))

@@ -85,7 +85,7 @@ export const binaryBody = (
   const encoded = (json: string) => encode(valueOf(service, json))
   const body = new Uint8Array(
     Effect.runSync(
-      Effect.catch(encoded(text.length > 2 ** 20 ? sample : text), () => encoded(sample))
+      encoded(text.length > 2 ** 20 ? sample : text).pipe(Effect.catch(() => encoded(sample)))
     )
   )
   return random.chance(0.5) ? mutate(random, body, bytesMax / 2) : body

@@ -7,7 +7,7 @@ import { parseArgs } from "node:util"
 import { DistriNode } from "../../../node/src/index.ts"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import * as GatewayClient from "../../src/GatewayClient.ts"
-import { generate, type Request, type Targets } from "./requests.ts"
+import { generate, type Request, smallCall, type Targets } from "./requests.ts"
 import type { Report } from "./server.ts"
 
 const help = `Starts a node and a gateway on loopback, each with a heap of 256 MiB, and sends them generated requests.
@@ -24,6 +24,9 @@ const help = `Starts a node and a gateway on loopback, each with a heap of 256 M
 A round sends one request, or up to 40 copies at once: typed, by name, as raw frames, over HTTP or the
 WebSocket; deep, wide, with long numbers, or with changed bytes. The status is 1 if a process ends, an answer
 is late or missing, or a request gets status 500, ServiceFailed or a defect.
+
+Copies of more than 1 MiB together are a flood, and queue behind each other. There the time limit holds from
+one answer to the next, and for the small calls that another client makes meanwhile.
 `
 
 const complain = (problem: string): never => {
@@ -115,10 +118,17 @@ const start = (name: string, ...args: Array<string>) =>
     })
   })
 
-const timed = async ({ send }: Request) => {
+interface Answer {
+  readonly outcome: string
+  readonly ms: number
+}
+
+const timed = async ({ send }: Pick<Request, "send">, copies = 1) => {
   const startedMs = performance.now()
   const timeout = new AbortController()
-  const never = sleep(10 * slowMs, "no answer", { signal: timeout.signal }).catch(() => "")
+  const never = sleep((10 + copies) * slowMs, "no answer", { signal: timeout.signal }).catch(
+    () => ""
+  )
   const outcome = await Promise.race([send(), never])
   timeout.abort()
   return { outcome, ms: performance.now() - startedMs }
@@ -127,14 +137,29 @@ const timed = async ({ send }: Request) => {
 /** The copies of a round have at most this many bytes together. */
 const roundBytesMax = 40 * 2 ** 20
 
+const floodBytesMin = 2 ** 20
+
+/** Times each answer of a flood from the one before it, and adds those of small calls that are made meanwhile. */
+const duringFlood = async (sent: Promise<Array<Answer>>, targets: Targets) => {
+  const small: Array<Answer> = []
+  do small.push(await timed(smallCall(targets)))
+  while ((await Promise.race([sent, sleep(50)])) === undefined)
+  const answers = (await sent).toSorted((one, other) => one.ms - other.ms)
+  return small.concat(
+    answers.map(({ ms, outcome }, at) => ({ outcome, ms: ms - (answers[at - 1]?.ms ?? 0) }))
+  )
+}
+
 const runRound = async (round: number, targets: Targets) => {
   const random = new Random(seed, `round ${round}`)
   const request = generate(random, targets)
   const copies = random.chance(0.1) ? Math.min(40, Math.ceil(roundBytesMax / request.bytes)) : 1
   current = { round, title: `${copies} × ${request.title}, ${request.bytes} bytes`, busyMs: 0 }
-  const answers = await Promise.all(Array.from({ length: copies }, () => timed(request)))
+  const isFlood = copies > 1 && copies * request.bytes > floodBytesMin
+  const sent = Promise.all(Array.from({ length: copies }, () => timed(request, copies)))
+  const answers = await (isFlood ? duringFlood(sent, targets) : sent)
   const slowestMs = Math.round(Math.max(...answers.map(({ ms }) => ms)))
-  totals.requests += copies
+  totals.requests += answers.length
   totals.slowestMs = Math.max(totals.slowestMs, slowestMs)
   for (const { outcome } of answers) {
     const kind = outcome.split(":")[0]!

@@ -4,7 +4,7 @@ import { DatabaseServices } from "@distri/core/database/DatabaseServices"
 import * as Fingerprint from "@distri/core/rpc/codec/Fingerprint"
 import { Cause, Effect, Exit, Stream } from "effect"
 import * as http from "node:http"
-import { json, mutate, utf8 } from "../../../core/test/badInput.ts"
+import { json, mutate, sizeUpTo, utf8 } from "../../../core/test/badInput.ts"
 import type { Random } from "../../../simulation/src/random/Random.ts"
 import { echoes, Keep, Look, Touch, Upload } from "./api.ts"
 import { binaryBody, valueOf } from "./bodies.ts"
@@ -38,6 +38,14 @@ const callable = [
   { service: Touch, sample: "1" }
 ] as typeof echoes
 
+/** Any JSON, or the items of a valid list many times: what is accepted costs the most. */
+const payloadFor = (random: Random, { sample }: (typeof callable)[number], lengthMax: number) => {
+  if (!sample.startsWith("[") || random.chance(0.5)) return json(random, lengthMax)
+  const length = random.chance(0.5) ? lengthMax : sizeUpTo(random, lengthMax)
+  const items = sample.slice(1, -1)
+  return `[${`${items},`.repeat(length / (items.length + 1))}${items}]`
+}
+
 /** JSON with a generated value: by itself, or where a document, an update or a query has one. */
 const inContext = (random: Random, lengthMax: number) =>
   random
@@ -67,10 +75,11 @@ const sendHttp = (url: string, options: http.RequestOptions, body: Uint8Array | 
   })
 
 const httpCall: Generator = (random, { gateway }) => {
-  const path = `/call/${random.pick(callable).service._tag}`
+  const called = random.pick(callable)
+  const path = `/call/${called.service._tag}`
   const body = maybeMutated(
     random,
-    json(random, random.chance(0.05) ? 4 * mebibyte : gatewayBytesMax)
+    payloadFor(random, called, random.chance(0.05) ? 4 * mebibyte : gatewayBytesMax)
   )
   return {
     title: `POST ${path}`,
@@ -78,6 +87,11 @@ const httpCall: Generator = (random, { gateway }) => {
     send: () => sendHttp(gateway, { method: "POST", path }, body)
   }
 }
+
+/** Passes through both the gateway and the node. */
+export const smallCall = ({ gateway }: Targets): Pick<Request, "send"> => ({
+  send: () => sendHttp(gateway, { method: "POST", path: "/call/Rows" }, utf8("[]"))
+})
 
 const parameters = ["filter", "filter", "sort", "limit", "skip", "cursor", "consistency", "maxLag"]
 const headerNames = [
@@ -129,8 +143,9 @@ const outcomeOf = async (call: Effect.Effect<unknown, unknown>) => {
 
 const typedCall: Generator = (random, { clients }) => {
   const way = random.below(2)
-  const { service } = random.pick(callable)
-  const text = json(random, mebibyte / 4)
+  const called = random.pick(callable)
+  const { service } = called
+  const text = payloadFor(random, called, mebibyte / 4)
   const value = valueOf(service, text)
   const isStream = random.chance(0.1)
   const call = isStream
@@ -160,7 +175,7 @@ const rawRequest = (random: Random, bytesMax: number): Frames.Request => {
   const called = random.pick(callable)
   const mode = random.pick(["typed", "compact", "compact", "tolerant", "bytes"] as const)
   const protocol = (mode === "typed" || mode === "bytes") && random.chance(0.3) ? 1 : 2
-  const text = json(random, bytesMax)
+  const text = payloadFor(random, called, bytesMax)
   const service = called.service._tag
   if (protocol === 2 && random.chance(0.05)) {
     const user = `{"id":"a","more":${json(random, 4000)}}`.slice(0, 9000)
