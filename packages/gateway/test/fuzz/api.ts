@@ -15,7 +15,7 @@ const Me = User.make(
 export class Notes extends Collection.make("notes", {
   document: Schema.Struct({
     _id: Schema.String,
-    a: Schema.optionalKey(Schema.Unknown),
+    a: Schema.optionalKey(Schema.Json),
     due: Schema.optionalKey(Schema.Date),
     cents: Schema.optionalKey(Schema.BigIntFromString)
   })
