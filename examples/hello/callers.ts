@@ -2,10 +2,9 @@
 import { Service } from "distri"
 import { Schema } from "effect"
 
-export class Price extends Service.make("Price", {
+export class Restock extends Service.make("Restock", {
   payload: Schema.String,
-  success: Schema.Number,
-  callers: "anyone"
+  callers: "nodes"
 }) {}
 
 export class Bill extends Service.make("Bill", {

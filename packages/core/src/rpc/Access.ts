@@ -68,7 +68,8 @@ export type Identity =
 /**
  * Which callers may use a service.
  *
- * - `anyone`: every caller, including clients without a key.
+ * - `anyone`: also a connection that proves no key, such as that of a peer which enrols. A `Client` needs a key
+ *   even then, to verify the node. Programs without a key go through a gateway.
  * - `clients`: callers with a client key or the cloud key. The default.
  * - `nodes`: only the nodes of the cloud.
  * - a function: returns `undefined` to allow the call, or a reason to reject it. If the function throws, the

@@ -129,6 +129,8 @@ const mistakes = (db: any, items: any): ReadonlyArray<readonly [any, string]> =>
   ],
   [Backup.restore(db.documents, [], { drop: "false" as never }), "true or false"],
   [items.read({ where: inStock }), `"filter"?`],
+  [items.read({ sort: { stock: 1 } }), "a list, as in"],
+  [db.documents.read({ collection: "items", projection: ["stock"] }), "{ include: paths }"],
   [items.read({ limit: 1 }), "it belongs in the options"],
   [items.read({}, { sort: [] }), "it belongs in the query"],
   [items.explain({ fitler: inStock }), `"filter"?`],

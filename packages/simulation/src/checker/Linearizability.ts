@@ -11,6 +11,7 @@
  * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
  * operations per partition and 10 concurrent clients.
  */
+import { checker, nonNegative } from "@distri/core/Options"
 import { validateHistory } from "./validateHistory.ts"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -31,8 +32,10 @@ export interface Options {
   readonly maxSteps?: number
 }
 
+const checkOptions = checker<Options>("Linearizability.check", { maxSteps: nonNegative })
+
 /**
- * Checks a history, whose operations may be listed in any order. Never throws. If the step budget runs out,
+ * Checks a history, whose operations may be listed in any order. Throws only for invalid options. If the step budget runs out,
  * returns `Unknown`.
  *
  * @category constructors
@@ -43,6 +46,7 @@ export const check = <State, Input, Output>(
   history: ReadonlyArray<Operation<Input, Output>>,
   options: Options = {}
 ): Report<State, Input, Output> => {
+  checkOptions(options)
   const maxSteps = options.maxSteps ?? 10_000_000
   const problem = validateHistory(history)
   if (problem !== undefined) return { _tag: "Refused", problem }

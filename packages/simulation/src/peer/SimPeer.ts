@@ -17,6 +17,7 @@
  * name.
  */
 import { Client } from "@distri/core/client/Client"
+import * as Options from "@distri/core/Options"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import { cardOf } from "@distri/core/peer/Grant"
 import type { PeerOptions } from "@distri/core/peer/Operations"
@@ -129,10 +130,22 @@ export const layer = <Rpcs extends Rpc.Any = never>(
   PeerStartError,
   Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs> | Services | Disk
 > =>
-  Peer.layer({ ...options, folder: options.name, listen: "127.0.0.1:0" }).pipe(
-    Layer.provideMerge(Client.layer(options)),
-    Layer.provide(layerKeys(options.name, options.cluster))
-  )
+  Layer.suspend(() => {
+    checkOptions(options)
+    const { cluster, direct, name, seeds, services } = options
+    return Peer.layer({ direct, services, folder: name, listen: "127.0.0.1:0" }).pipe(
+      Layer.provideMerge(Client.layer({ seeds, ...(cluster !== undefined && { cluster }) })),
+      Layer.provide(layerKeys(name, cluster))
+    )
+  })
+
+const checkOptions = Options.checker<Parameters<typeof layer>[0]>("SimPeer.layer", {
+  name: true,
+  seeds: true,
+  cluster: true,
+  direct: true,
+  services: true
+})
 
 const withProofExchange = ({ dial, listen }: Transport["Service"], proof: Proof) =>
   Transport.of({

@@ -8,6 +8,7 @@ import type { Check } from "./Check.ts"
 import { Fault, machinesOf } from "./Fault.ts"
 import { drawFaults, type FaultPlan } from "./FaultPlan.ts"
 import { Random } from "../random/Random.ts"
+import { findInPlan, findInRun } from "./optionNames.ts"
 import type { Hardware, Program } from "./Program.ts"
 
 /**
@@ -99,6 +100,8 @@ export const faultsOf = (options: AnyOptions): ReadonlyArray<Fault> => {
 /** Returns an error message if the options are invalid. */
 export const validateOptions = (options: AnyOptions): string | undefined => {
   const { seed, interleave = seed, nodes, clients, faults, rounds = Infinity } = options
+  const misspelt = findInRun(options) ?? (isFaultList(faults) ? undefined : findInPlan(faults))
+  if (misspelt !== undefined) return misspelt
   const integers = { seed, interleave, clients }
   for (const [name, value] of Object.entries(integers)) {
     if (!Number.isSafeInteger(value) || value < 0) {

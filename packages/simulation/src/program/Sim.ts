@@ -17,6 +17,7 @@
  * A library that uses real promises, timers or sockets stalls in the simulation, and the report names the
  * stalled fiber. Replace such a library with a Layer.
  */
+import { checker, list, nonNegative } from "@distri/core/Options"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -62,9 +63,16 @@ export const seeds = (options: {
   readonly fresh: number
   readonly from?: number
 }): ReadonlyArray<number> => {
+  checkSeeds(options)
   const { pinned = [], fresh, from = 1 } = options
   return [...new Set([...pinned, ...Array.from({ length: fresh }, (_, index) => from + index)])]
 }
+
+const checkSeeds = checker<Parameters<typeof seeds>[0]>("Sim.seeds", {
+  pinned: list,
+  fresh: nonNegative,
+  from: nonNegative
+})
 
 /**
  * Runs one seed. Violations are listed in the report and do not fail the Effect.
@@ -151,6 +159,10 @@ export const search = <Input, Output, Extra = never>(
   options: SearchOptions<Input, Output, Extra>
 ): Effect.Effect<Failure<Input, Output> | undefined, InvalidRun> =>
   Effect.gen(function* () {
+    if (!Array.isArray(options.seeds))
+      return yield* new InvalidRun({
+        problem: "a search takes seeds, a list: Sim.seeds({ fresh: 20 })"
+      })
     const { seeds, shrinkRunsMax, repeat, replayCommand = repeat, ...rest } = options
     const seedOverride = yield* readEnvironmentInt("SEED")
     const interleaveOverride = yield* readEnvironmentInt("INTERLEAVE")

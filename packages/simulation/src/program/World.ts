@@ -2,6 +2,7 @@
  * Builds and holds the parts of one run: kernel (the event loop), network, machines, journal (the last
  * events, as text) and the recorder of the clients' calls.
  */
+import { withDefaults } from "@distri/core/withDefaults"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -40,11 +41,11 @@ export class World {
     this.options = options
     this.kernel = new SimKernel({
       interleaving: new Random(interleave, "interleave"),
-      budget: { ...defaultBudget, ...options.budget },
+      budget: withDefaults(defaultBudget, options.budget),
       realNowMs: realClock.currentTimeMillisUnsafe
     })
     const netProfile = drawNetProfile(new Random(seed, "network"))
-    this.net = new SimNet(this.kernel, seed, { ...netProfile, ...options.network })
+    this.net = new SimNet(this.kernel, seed, withDefaults(netProfile, options.network))
     this.journal = new Journal(this.kernel)
     this.recorder = new HistoryRecorder(this.kernel, this.journal, roundsMax)
     const nodeNames = makeNames("n", options.nodes)

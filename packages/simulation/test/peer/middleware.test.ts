@@ -27,17 +27,21 @@ it.effect("[FN12] a peer runs middleware, with the headers of the call, and is s
   })
 )
 
-it.effect("[FN11] a peer offers no service that needs a user, and no query", () =>
-  story(function* () {
-    yield* join("ben")
-    for (const [service, words] of [
-      [Service.make("Mine", { user: Me }), "no peer may vouch"],
-      [Query.make("Feed"), "a peer has no database"]
-    ] as const) {
-      const exit = yield* Effect.exit(
-        join<never>("ana", { services: RpcGroup.make(service as never) })
-      )
-      assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", words)
-    }
-  })
+it.effect(
+  "[FN11] [OP1] a peer offers no service that needs a user, no query, and none that a node would refuse",
+  () =>
+    story(function* () {
+      yield* join("ben")
+      for (const [service, words] of [
+        [Service.make("Mine", { user: Me }), "no peer may vouch"],
+        [Service.make("Open", { access: "nodes" as never }), 'has access "nodes"'],
+        [Service.make("Stuck", { concurrency: 0 }), "none of its calls would start"],
+        [Query.make("Feed"), "a peer has no database"]
+      ] as const) {
+        const exit = yield* Effect.exit(
+          join<never>("ana", { services: RpcGroup.make(service as never) })
+        )
+        assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", words)
+      }
+    })
 )

@@ -308,6 +308,19 @@ describe("invalid options", () => {
 })
 
 describe("Sim.search", () => {
+  it.effect(
+    "[OP1] refuses a misspelt option or kind of fault, with which every run would pass",
+    () =>
+      Effect.gen(function* () {
+        for (const [changes, meant] of [
+          [{ checks: [] }, "check"],
+          [{ faults: { crash: true } }, "crashes"],
+          [{ shrinkRunMax: 1 }, "shrinkRunsMax"]
+        ] as const)
+          assert.include((yield* Effect.flip(search(changes as never))).message, `mean "${meant}"?`)
+      })
+  )
+
   it.effect("finds no failure in a correct program", () =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search({ node: node() }))

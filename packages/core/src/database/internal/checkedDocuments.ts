@@ -1,9 +1,10 @@
 /** Checks the queries and options that a program passes to `Documents`, on a node and in a client alike (OP1). */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { InvalidQuery } from "@distri/store/command/Refusal"
 import type { Aggregation } from "@distri/store/query/Aggregation"
-import type { Query } from "@distri/store/query/Query"
+import { Query } from "@distri/store/query/Query"
 import * as Options from "../../Options.ts"
 import type { DecodeOptions, QueryOf } from "../CollectionClient.ts"
 import {
@@ -42,13 +43,18 @@ const following: Options.Table<LiveOptions & DecodeOptions> = {
   outageTimeout: Options.duration
 }
 
-export const typedQuery: Options.FlatTable<QueryOf<{}>> = { filter: true, sort: true }
-const query: Options.FlatTable<Query> = { collection: true, ...typedQuery, projection: true }
+const sort: Options.Rule = (value) => Array.isArray(value) || `a list, as in [["age", -1]]`
+const isProjection = Schema.is(Query.fields.projection.schema)
+const projection: Options.Rule = (value) =>
+  isProjection(value) || "{ include: paths } or { exclude: paths }"
+
+export const typedQuery: Options.FlatTable<QueryOf<{}>> = { filter: true, sort }
+const query: Options.FlatTable<Query> = { collection: true, ...typedQuery, projection }
 export const typedAggregation: Options.FlatTable<Omit<Aggregation, "collection">> = {
   filter: true,
   groupBy: true,
   fields: true,
-  sort: true,
+  sort,
   skip: true,
   limit: true
 }
