@@ -161,7 +161,7 @@ export interface OutageOptions {
 /** @category models */
 export interface FollowOptions extends OutageOptions {
   /**
-   * Repeats `ready` with a newer token after every 20 s without a matching change, so that a consumer with a
+   * Repeats `ready` with a newer token after every 10 s without a matching change, so that a consumer with a
    * rare filter always has a token that it can resume from. Default false.
    */
   readonly progress?: boolean | undefined

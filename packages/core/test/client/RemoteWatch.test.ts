@@ -263,7 +263,7 @@ describe("a client's watch", () => {
         const { applyAll, log, nodes, watched } = yield* cloud([10, 10, 10])
         const { events } = yield* watched({ collection: "a", filter: { n: 99 }, progress: true })
         log.append(put("1", 1))
-        yield* Effect.andThen(applyAll, TestClock.adjust("60 seconds"))
+        yield* Effect.andThen(applyAll, TestClock.adjust("5 seconds"))
         const { token } = yield* nodes[0]!.poll({ collection: "a" })
         assert.deepStrictEqual(events.slice(1), [{ kind: "ready", token }])
       }).pipe(Effect.scoped)

@@ -14,7 +14,7 @@ import { type ResumeExpired, SlowConsumer, type WatchError } from "../../databas
 import type { Documents, WatchSpec } from "../../database/Documents.ts"
 import { graceMsOf } from "../../database/internal/freshness.ts"
 import type { OpenChanges } from "../../database/internal/liveQuery.ts"
-import { makeToEvents, startWatch } from "../../database/internal/watchStart.ts"
+import { makeToEvents, progressMs, startWatch } from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { serviceFor as watchServiceFor } from "../../database/WatchService.ts"
@@ -40,7 +40,7 @@ interface PollState {
 }
 
 /** `initialToken` is the token from which the consumer resumed the watch, if any. */
-interface Watcher extends Pick<WatchSpec, "collection" | "filter"> {
+interface Watcher extends Pick<WatchSpec, "collection" | "filter" | "progress"> {
   readonly initialToken: string | undefined
   /** How long it looks for a node after a failed poll. */
   readonly graceMs: number
@@ -187,7 +187,10 @@ const makePoller = (call: Call, table: Pick<NodeTable["Service"], "nodes">, what
     const reply =
       node === undefined
         ? send(poll, watcher)
-        : send(poll, watcher, waitMaxMs, { ...longPollOptions, node })
+        : send(poll, watcher, watcher.progress === true ? progressMs : waitMaxMs, {
+            ...longPollOptions,
+            node
+          })
     return Effect.matchEffect(reply, {
       onSuccess: (success) => Effect.succeed(advance(state, success)),
       onFailure: (failure) =>

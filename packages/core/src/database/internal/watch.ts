@@ -37,7 +37,7 @@ import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
 import type { AppliedState } from "./replica.ts"
-import { makeToEvents, startWatch } from "./watchStart.ts"
+import { makeToEvents, progressMs, startWatch } from "./watchStart.ts"
 
 export interface Options {
   readonly changes: Changes
@@ -105,7 +105,7 @@ export const make = Effect.fnUntraced(function* (
       open(spec.collection, spec.filter, after, chunkEventsMax, Freshness.graceMsOf(spec)),
       (watch) => {
         const resumedFrom = typeof after === "string" ? watch.position : undefined
-        const waitMs = spec.progress === true ? waitMaxMs : Infinity
+        const waitMs = spec.progress === true ? progressMs : Infinity
         const toEvents = makeToEvents(spec, after)
         const nextChunk = awaitEvents(watch, waitMs, Freshness.graceMsOf(spec)).pipe(
           Effect.mapError((error) =>

@@ -35,6 +35,9 @@ export const startWatch = <E>(
   return changesAfter(from === "now" ? undefined : from)
 }
 
+/** How long a watch with `progress` waits for a change: less than the usual interval of SSE heartbeats. */
+export const progressMs = 10_000
+
 /**
  * Turns the replies of one run of a watch into its events. `ready` comes first, unless the watch resumes from
  * a token. With `progress`, it is repeated after a wait in which only the position has advanced (DB32).
