@@ -52,7 +52,7 @@ export interface Changes {
   /** Adds all changes of the entry at `index`, in order. */
   readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
   /** Empties the buffer when the replica is restored from the snapshot at `index`. */
-  readonly reset: ChangeRing["reset"]
+  readonly reset: (...snapshot: Required<Parameters<ChangeRing["reset"]>>) => void
   /** Waits for a change that may match `watch`, and advances the watch up to that change. */
   readonly awaitChange: (watch: Subscription) => Effect.Effect<void, Unavailable>
   /** Fails all present and future waits. */
