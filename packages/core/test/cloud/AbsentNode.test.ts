@@ -59,9 +59,12 @@ describe("[CL30] while the only node that can serve a call is absent", () => {
       Effect.gen(function* () {
         const call = yield* duringRestart
         const waiting = yield* Effect.forkChild(call(service))
-        yield* Effect.sleep("3 seconds")
+        // By then, the client dials the node's address only every 5 s.
+        yield* Effect.sleep("10 seconds")
         yield* startRelease(7402, later)
-        assert.strictEqual((yield* Fiber.join(waiting)).result, "ok")
+        const { result, seconds } = yield* Fiber.join(waiting)
+        assert.strictEqual(result, "ok")
+        assert.isBelow(seconds, 12)
       }).pipe(Effect.provide(Base))
     )
 

@@ -25,7 +25,7 @@ it("[CL1] forgets a discovered address a day after its last use", () => {
   const { book } = makeBook()
   book.pruneUnused(24 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
-  book.resetBackoff(book.getOrAdd(reported, 0), 24 * hourMs)
+  book.resetBackoff("reported", 24 * hourMs)
   book.pruneUnused(48 * hourMs)
   assert.deepStrictEqual(addresses(book), [given, reported, other])
   book.pruneUnused(48 * hourMs + 1)

@@ -133,8 +133,10 @@ export class AddressBook {
       this.#connections.delete(connection.node)
   }
 
-  /** Call it when the node at this address is known to be alive. */
-  resetBackoff(entry: Entry, nowMs: number): void {
+  /** Call it when `node` is known to be alive. Applies to the address that it advertises. */
+  resetBackoff(node: string, nowMs: number): void {
+    const [entry] = this.entriesOf(node, nowMs)
+    if (entry === undefined) return
     this.#touch(entry, nowMs)
     entry.failures = 0
     entry.nextDialMs = 0
