@@ -19,7 +19,11 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       retainedMaxBytes: Options.positive,
       segmentBytes: Options.positive,
       tick: Options.duration,
-      membership: Options.each(VoterPolicy.defaultLimits, Options.nonNegative),
+      // A negative `promotableEntries` keeps learners from being promoted.
+      membership: {
+        ...Options.each(VoterPolicy.defaultLimits, Options.nonNegative),
+        promotableEntries: (value) => typeof value === "number" || "a number"
+      },
       raft: true
     },
     leaveOnStop: Options.boolean,
