@@ -73,13 +73,16 @@ simulated(
       yield* Effect.forEach(nodes, (node, at) => Layer.buildWithScope(node, scopes[at]!), {
         concurrency: 3
       })
-      const { writes } = yield* Effect.provide(
+      const { rollout, writes } = yield* Effect.provide(
         healthChecks,
         yield* Layer.build(Client.layer({ seeds }))
       )
       const probe = Effect.delay(Effect.isSuccess(writes), "2 seconds")
       assert.deepEqual(yield* Effect.replicateEffect(probe, 4), [true, true, true, true])
-      for (const scope of scopes.slice(1)) yield* Scope.close(scope, Exit.void)
+      yield* rollout
+      yield* Scope.close(scopes[2]!, Exit.void)
+      assert.include(yield* Effect.flip(Effect.delay(rollout, "1 second")), "writes would stop")
+      yield* Scope.close(scopes[1]!, Exit.void)
       assert.isFalse(yield* Effect.delay(probe, "2 seconds"))
     }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
 )

@@ -125,5 +125,5 @@ const formRefused = new Problem(
 export const notFound = (path: string) =>
   new Problem(
     404,
-    `${path} matches no route of this gateway, which serves /health/live, /health/ready, /health/writes, and /call/NAME and /collections/NAME for the services and collections in its options`
+    `${path} matches no route of this gateway, which serves /health/live, /health/ready, /health/writes, /health/rollout, and /call/NAME and /collections/NAME for the services and collections in its options`
   )

@@ -1,8 +1,9 @@
 /**
- * Serves the health checks `live`, `ready` and `writes`. A cloud without a majority fails only `writes`: it
+ * Serves the health checks `live`, `ready`, `writes` and `rollout`. A cloud without a majority stays `ready`: it
  * still serves calls and local reads, so its nodes should keep running and stay in the load balancer.
  */
 import { Client } from "@distri/core/client/Client"
+import * as Rollout from "@distri/core/client/Rollout"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { StatsService } from "@distri/core/cloud/PublicServices"
 import { Database } from "@distri/core/database/Database"
@@ -32,6 +33,9 @@ export const healthChecks = Effect.gen(function* () {
     // uninterruptible: if all its probes were interrupted, the cache would start a new write for the next.
     writes: Effect.uninterruptible(
       yield* Effect.cachedWithTTL(checkWritesCommit(documents, client), "500 millis")
+    ),
+    rollout: Effect.uninterruptible(
+      yield* Effect.cachedWithTTL(checkRollout(client, node), "500 millis")
     )
   }
 })
@@ -47,6 +51,24 @@ const checkSomeNodeReady = ({ nodes }: Client["Service"]): Check =>
       ? Effect.void
       : Effect.fail("the gateway reaches no node that is ready")
   )
+
+/** Checks the node in this process. If there is none, checks any node that is ready. */
+const checkRollout = (
+  client: Client["Service"],
+  node: Option.Option<CloudNode["Service"]>
+): Check =>
+  Effect.gen(function* () {
+    const views = Option.getOrUndefined(yield* Stream.runHead(client.nodes))?.values() ?? []
+    const ready = Array.from(views).find(
+      ({ info, status }) => status === "up" && info.state === "ready"
+    )
+    const address = Option.isSome(node)
+      ? node.value.address
+      : (ready?.info.address as Address | undefined)
+    if (address === undefined)
+      return yield* Effect.fail("the gateway reaches no node that is ready")
+    return yield* Effect.mapError(Rollout.check(address), ({ message }) => message)
+  }).pipe(Effect.provideService(Client, client))
 
 /**
  * Commits a log entry that changes nothing: it deletes a document that does not exist, and the refusal proves
@@ -84,11 +106,12 @@ const failIfStopping = (resources: Resources): Check =>
   )
 
 export const healthRoutes = (resources: Resources) =>
-  Effect.map(healthChecks, ({ ready, writes }) => [
+  Effect.map(healthChecks, ({ ready, rollout, writes }) => [
     // Exempt from `requestsMax`: a failed liveness probe would restart a gateway that is only busy.
     { ...route("live", "Whether the process runs", Effect.void), isUnlimited: true },
     route("ready", "Whether requests are served", Effect.andThen(failIfStopping(resources), ready)),
-    route("writes", "Whether writes are committed", writes)
+    route("writes", "Whether writes are committed", writes),
+    route("rollout", "Whether the next node may stop", rollout)
   ])
 
 const route = (name: string, summary: string, check: Check): ApiRoute => ({
