@@ -8,6 +8,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
+import * as Semaphore from "effect/Semaphore"
 import { memoryBudgets } from "../../memoryBudgets.ts"
 import { Load } from "../Load.ts"
 import type { Excess } from "./ValueLimits.ts"
@@ -15,16 +16,22 @@ import type { Excess } from "./ValueLimits.ts"
 /** A binary message up to this decoded size needs no lease, and so no fiber. */
 export const smallBytesMax = 32 * 1024
 
+/** Decoding this much can take some milliseconds. */
+const largeBytesMin = 512 * 1024
+
 /** @category models */
 export interface Budget {
   readonly bytesMax: number
   heldBytes: number
+  /** Large messages wait for it, so that those that arrive together do not add up to one long stall. */
+  readonly turn?: Semaphore.Semaphore
 }
 
 /** A budget that suits the heap of the process. @category constructors */
 export const make = ({ memory }: Load["Service"]): Budget => ({
   bytesMax: memoryBudgets(memory?.heapBytes).decoded,
-  heldBytes: 0
+  heldBytes: 0,
+  turn: Semaphore.makeUnsafe(1)
 })
 
 /**
@@ -77,6 +84,11 @@ export class Lease {
     return undefined
   }
 
+  /** Waits for an iteration of the event loop in which no other large message starts. */
+  get awaitTurn(): Effect.Effect<void> {
+    return this.#budget.turn?.withPermit(Effect.yieldNow) ?? Effect.void
+  }
+
   release(): void {
     this.#budget.heldBytes -= this.#bytes
     this.#bytes = 0
@@ -109,6 +121,11 @@ export const withLease = <A, E>(
 export const hold = (measure: (sizeMax: number) => number | Excess): Effect.Effect<void, Excess> =>
   withLease((lease) => {
     const measured = measure(lease.bytesMax)
-    const excess = typeof measured === "number" ? lease.hold(measured) : measured
-    return excess === undefined ? Effect.void : Effect.fail(excess)
+    if (typeof measured !== "number") return Effect.fail(measured)
+    const take = () => {
+      const excess = lease.hold(measured)
+      return excess === undefined ? Effect.void : Effect.fail(excess)
+    }
+    const isCostly = measured >= largeBytesMin && measured <= lease.availableBytes
+    return isCostly ? Effect.flatMap(lease.awaitTurn, take) : take()
   })

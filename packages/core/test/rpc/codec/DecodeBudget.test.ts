@@ -1,4 +1,4 @@
-import { assert } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Client } from "../../../src/client/Client.ts"
 import { CloudNode } from "../../../src/cloud/CloudNode.ts"
-import { OwnBudget } from "../../../src/rpc/codec/DecodeBudget.ts"
+import { hold, Lease, make, OwnBudget } from "../../../src/rpc/codec/DecodeBudget.ts"
 import { Load } from "../../../src/rpc/Load.ts"
 import * as Service from "../../../src/rpc/Service.ts"
 import * as MemoryTransport from "../../../src/transport/MemoryTransport.ts"
@@ -29,13 +29,13 @@ const rows = (count: number) => Array.from({ length: count }, () => ({}))
 const start = Effect.gen(function* () {
   const budget = { bytesMax: 2 ** 20, heldBytes: 0 }
   const state = { started: 0, gate: Latch.makeUnsafe(false) }
-  const hold = () => Effect.suspend(() => (state.started++, state.gate.await))
+  const keep = () => Effect.suspend(() => (state.started++, state.gate.await))
   const platform = yield* Layer.build(
     Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SeededRandom)
   )
   const node = yield* CloudNode.layer(Services, { listen: "127.0.0.1:0" }).pipe(
     Layer.provide(
-      Services.toLayer({ Compact: hold, Binary: hold, Upload: Stream.runForEach(hold) })
+      Services.toLayer({ Compact: keep, Binary: keep, Upload: Stream.runForEach(keep) })
     ),
     Layer.provide([Layer.succeed(OwnBudget, budget), Layer.succeedContext(platform)]),
     Layer.build
@@ -73,4 +73,19 @@ simulated.each<[string, Send]>([
     assert.strictEqual(state.started, 3)
     assert.strictEqual(budget.heldBytes, 0)
   })
+)
+
+it.live("large messages that arrive together are decoded in turns", () =>
+  Effect.gen(function* () {
+    const budget = make(yield* Load)
+    let decoded = 0
+    const decode = Effect.map(
+      Effect.suspend(() => new Lease(budget).provide(hold(() => 2 ** 20))),
+      () => decoded++
+    )
+    const all = yield* Effect.forkChild(Effect.replicateEffect(decode, 10, { concurrency: 10 }))
+    yield* Effect.repeat(Effect.yieldNow, { until: () => decoded > 0 })
+    assert.isBelow(decoded, 3)
+    yield* Fiber.join(all)
+  }).pipe(Effect.provide(Load.layerNoop))
 )
