@@ -9,6 +9,7 @@
  *   runtimes      an esbuild bundle, Bun and Deno
  *   releases      the programs, names and archives of the previous release, against the tarball
  *   upgrade       a rolling upgrade from the previous release, and its rollback
+ *   proxy         two gateways behind nginx, restarted in turn under load
  *   long          the tests marked @long
  *   conformance   the traces of etcd, the histories of Porcupine and MongoDB's CRUD tests, if DISTRI_DATA has them
  */
@@ -50,6 +51,7 @@ const checks: Record<string, () => Promise<boolean>> = {
   runtimes: () => withTarball("scripts/release/checkRuntimes.ts"),
   releases: () => withTarball("scripts/release/checkReleases.ts"),
   upgrade: () => passes("node", "scripts/release/checkUpgrade.ts"),
+  proxy: () => passes("pnpm", "check-proxy"),
   long: () => passes("pnpm", "test-long"),
   conformance: async () =>
     (await withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path))) &&

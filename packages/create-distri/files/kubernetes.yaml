@@ -55,12 +55,13 @@ spec:
               value: distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400
             - { name: DISTRI_KEY, value: /keys/cloud.key }
             - { name: DISTRI_DATA, value: /data/distri }
-          # The disruption budget counts a new pod once it has caught up: within an hour, for a large database.
+          # The disruption budget counts a new pod once it has caught up. The probe also fails while another
+          # pod is down, so it must never give up: a restart would then cost the majority.
           startupProbe:
             exec: { command: [node_modules/.bin/distri, ready, --rollout] }
             periodSeconds: 5
             timeoutSeconds: 15
-            failureThreshold: 720
+            failureThreshold: 1000000
           volumeMounts:
             - { name: keys, mountPath: /keys, readOnly: true }
             - { name: data, mountPath: /data }
