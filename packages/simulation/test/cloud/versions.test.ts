@@ -24,6 +24,8 @@ const judged = (client: string, kind: Consistency, version: number, maxLagMs = 0
     nowMs: 2_000,
     history: () => history,
     stalled: [],
+    healthyForMs: () => 0,
+    running: () => new Map(),
     digests: new Map(),
     errors: []
   })
