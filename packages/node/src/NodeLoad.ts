@@ -7,7 +7,8 @@
  * disabled when the process is idle, and enabled again by the next sample that finds it busy.
  *
  * **Gotchas**: Node.js records the time between two timer ticks, so the timer's interval is subtracted. A
- * single long stall is one tick among hundreds and does not show: the percentile measures sustained load.
+ * long stall is one tick, and shows for the whole window if there were few others. So `hasCaughtUp` tells a
+ * past stall from a present load.
  */
 import { Load } from "@distri/core/rpc/Load"
 import * as Duration from "effect/Duration"
@@ -42,6 +43,21 @@ const readOrEmpty = (file: string) =>
     () => ""
   )
 
+const idleWindowMinMs = 200
+
+/** Returns a function that tells whether the event loop was mostly idle in the last window that has ended. */
+const makeIdleCheck = () => {
+  const { eventLoopUtilization } = perfHooks.performance
+  let windowStart = eventLoopUtilization()
+  let wasIdle = false
+  return () => {
+    const { active, idle } = eventLoopUtilization(windowStart)
+    if (active + idle < idleWindowMinMs) return wasIdle
+    windowStart = eventLoopUtilization()
+    return (wasIdle = idle > active)
+  }
+}
+
 const make = Effect.gen(function* () {
   const { memory, ratio: heapRatio } = yield* Memory.make()
   const { eventLoopUtilization } = perfHooks.performance
@@ -58,12 +74,15 @@ const make = Effect.gen(function* () {
   })
   yield* rotateHistograms.pipe(Effect.delay(halfWindow), Effect.forever, Effect.forkScoped)
 
+  const hasCaughtUp = makeIdleCheck()
+
   return Load.of({
     sample: Effect.sync(() => {
       if (isBusy()) for (const histogram of [older, newer]) histogram.enable()
       const tickP99Ms = older.count === 0 ? 0 : older.percentile(99) / nanosPerMs
       return {
         eventLoopP99Ms: Math.max(0, tickP99Ms - intervalMs),
+        hasCaughtUp: hasCaughtUp(),
         heapRatio: heapRatio()
       }
     }),

@@ -36,6 +36,8 @@ export class Load extends Context.Service<
     readonly sample: Effect.Effect<{
       /** The 99th percentile of the event loop's delay, over the last few seconds. */
       readonly eventLoopP99Ms: number
+      /** The event loop has just been mostly idle, so that delay is in the past. */
+      readonly hasCaughtUp?: boolean
       /** The used fraction of the heap limit or of the container's memory limit, whichever is higher. */
       readonly heapRatio: number
     }>

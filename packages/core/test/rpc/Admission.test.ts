@@ -233,6 +233,10 @@ describe("Admission", () => {
     assert.match(message, /this connection .* end some, .* try again in 1000 ms/)
   })
 
+  it("a stall of the event loop that is over refuses nothing", () => {
+    take(ready(), 1, { eventLoopP99Ms: 9999, hasCaughtUp: true })
+  })
+
   it("[CL11] an `always` service is accepted in every state, and is not counted", () => {
     const state = ready({ waitingMax: 0 })
     Admission.drain(state)

@@ -66,6 +66,8 @@ export interface Arrival {
   /** The used fraction of the process's memory limit. */
   readonly heapRatio: number
   readonly eventLoopP99Ms: number
+  /** The percentile remembers a stall for seconds, which is no reason to refuse once it is over. */
+  readonly hasCaughtUp?: boolean
 }
 
 export type Decision =
@@ -452,7 +454,8 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   ) {
     return overloaded("memory")
   }
-  if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs) return overloaded("eventLoop")
+  if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs && arrival.hasCaughtUp !== true)
+    return overloaded("eventLoop")
   const mustWait = bulkhead.queue.length > 0 || !canStart(bulkhead, arrival.bytes)
   // Long polls and streams do not queue: one that could answer at once would starve behind the blocked ones.
   const queueMax = bulkhead.isLongLived ? 0 : limits.queueMax
