@@ -131,7 +131,7 @@ it.effect.each<Case>([
     utf8(`00-${"a".repeat(32)}-${"b".repeat(16)}-01`),
     (bytes) => fromTraceparent(text(bytes))
   ]
-])("[LM29] %s: changed input gives a value or a refusal", ([name, valid, decode]) =>
+])("[LI32] %s: changed input gives a value or a refusal", ([name, valid, decode]) =>
   Effect.gen(function* () {
     const random = new Random(seed, name)
     for (let run = 0; run < runs; run++) {
@@ -141,7 +141,7 @@ it.effect.each<Case>([
   })
 )
 
-it.effect("[LM29] any JSON gives the database's services a payload or a refusal", () =>
+it.effect("[LI32] any JSON gives the database's services a payload or a refusal", () =>
   Effect.gen(function* () {
     const random = new Random(seed, "by name")
     const services = Array.from(DatabaseServices.requests.values()) as ReadonlyArray<Service.Any>

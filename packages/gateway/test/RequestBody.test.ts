@@ -13,7 +13,7 @@ class Keep extends Service.make("Keep", { payload: Schema.Array(Schema.Unknown) 
 const memory = { heapBytes: 6 * 2 ** 20, spare: () => ({ bytes: Infinity }), collect: () => {} }
 const rows = (count: number) => Array.from({ length: count }, () => ({}))
 
-test("[LM28] HTTP and the WebSocket share a budget for decoded bodies, which follows the heap", function* () {
+test("[LI31] HTTP and the WebSocket share a budget for decoded bodies, which follows the heap", function* () {
   const state = { started: 0, gate: Latch.makeUnsafe(false) }
   const Node = Layer.provide(
     CloudNode.layer(RpcGroup.make(Keep), { listen: "127.0.0.1:0" }),
@@ -36,7 +36,7 @@ test("[LM28] HTTP and the WebSocket share a budget for decoded bodies, which fol
     assert.strictEqual((yield* send("POST /call/Keep", rows(8000))).status, 204)
 })
 
-test("[LM30] a client that writes its whole body before it reads gets the refusal", function* () {
+test("[LI33] a client that writes its whole body before it reads gets the refusal", function* () {
   const { raw } = yield* start(byToken)
   const body = Buffer.alloc(20_000_000)
   const chunked = [
@@ -60,7 +60,7 @@ test("[LM30] a client that writes its whole body before it reads gets the refusa
   }
 })
 
-test("[LM29] changed query parameters and bodies get an answer or a refusal", function* () {
+test("[LI32] changed query parameters and bodies get an answer or a refusal", function* () {
   const { send } = yield* start()
   const random = new Random(Number(process.env["SEED"] ?? 1), "gateway")
   const changed = (valid: string) =>

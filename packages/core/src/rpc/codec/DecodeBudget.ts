@@ -1,5 +1,5 @@
 /**
- * Limits the heap that the decoded requests of one server take together (LM28).
+ * Limits the heap that the decoded requests of one server take together (LI31).
  *
  * A decoder estimates the size of a message (`ValueLimits.ts`), and has the request's `Lease` hold it before it
  * builds the value. A message that exceeds the whole budget is invalid. One that does not fit now is refused as

@@ -1,5 +1,5 @@
 /**
- * The limits on a value that travels between processes, in every encoding (LM27): its depth, and the digits of
+ * The limits on a value that travels between processes, in every encoding (LI30): its depth, and the digits of
  * its numbers. Also estimates the heap that a message takes once decoded, which `DecodeBudget.ts` limits.
  *
  * A limit on bytes is not enough: 30 kB can nest deeper than the stack, a `bigint` converts in quadratic time,

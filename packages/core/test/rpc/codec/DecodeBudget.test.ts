@@ -56,7 +56,7 @@ simulated.each<[string, Send]>([
       client.sendData(new TextEncoder().encode(JSON.stringify(rows(count))), "Compact")
   ],
   ["stream", (client, count) => client.call(Upload, Stream.make(rows(count)))]
-])("[LM28] a node decodes only as much as its budget holds: %s", ([, send]) =>
+])("[LI31] a node decodes only as much as its budget holds: %s", ([, send]) =>
   Effect.gen(function* () {
     const { budget, client, state } = yield* start
     assert.include(String(yield* Effect.flip(send(client, 20_000))), "more than 1 MiB of memory")

@@ -43,7 +43,7 @@ describe.each([
   ["JSON bytes", json, depthMax],
   ["JSON text", text, depthMax]
 ] as const)("%s", (_, codecOf, deepest) => {
-  it("[LM27] carries values at the limits, and its sender refuses those past them", () => {
+  it("[LI30] carries values at the limits, and its sender refuses those past them", () => {
     const largest = 10n ** BigInt(digitsMax) - 1n
     for (const [schema, within, past, words] of [
       [Nest, nested(deepest), nested(depthMax + 1), "500 levels"],
@@ -58,7 +58,7 @@ describe.each([
   })
 })
 
-it("[LM27] a receiver refuses what is past the limits before it builds it", () => {
+it("[LI30] a receiver refuses what is past the limits before it builds it", () => {
   const digits = "9".repeat(2_000_000)
   const deepText = nestedJson(100_000)
   const textCodec = compact(Schema.String)!

@@ -92,7 +92,7 @@ it.each<[string, Schema.Top, (n: bigint) => unknown]>([
     ]),
     (n) => ({ a1: "text", b1: n })
   ]
-])("[LM27] finds a long number in %s", (_, schema, valueWith) => {
+])("[LI30] finds a long number in %s", (_, schema, valueWith) => {
   assertFollows(schema, valueWith(10n ** 4999n))
   assert.isNumber(measurerOf(schema.ast)(encode(schema, valueWith(10n ** 4999n))))
   assert.strictEqual(measurerOf(schema.ast)(encode(schema, valueWith(10n ** 5010n))), tooManyDigits)
@@ -101,7 +101,7 @@ it.each<[string, Schema.Top, (n: bigint) => unknown]>([
 const sizeOf = (schema: Schema.Top, value: unknown) =>
   measurerOf(schema.ast)(encode(schema, value)) as number
 
-it("[LM28] counts what a few bytes expand to", () => {
+it("[LI31] counts what a few bytes expand to", () => {
   assert.isAbove(sizeOf(Schema.Array(Schema.Null), Array(100_000).fill(null)), 800_000)
   const rows = Array.from({ length: 100 }, () => ({ text: "x".repeat(10_000) }))
   assert.isAbove(sizeOf(Schema.Array(Struct({ text: Schema.String })), rows), 1_000_000)
