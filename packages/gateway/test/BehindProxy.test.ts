@@ -1,6 +1,8 @@
 import { Client } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Layer, Stream } from "effect"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import { once } from "node:events"
 import * as GatewayClient from "../src/GatewayClient.ts"
 import { localTarget } from "../src/internal/http/deployment.ts"
@@ -75,18 +77,24 @@ test("[GW9] a gateway that stops is not ready, but serves for its stopDelay", fu
   yield* Fiber.join(stopping)
 })
 
-test("[GW9] after its port has closed, a gateway answers a request on an idle connection", function* () {
-  const { raw, send, stop } = yield* start({ hold: { time: "1 second", until: Effect.never } })
-  const request = "GET /health/live HTTP/1.1\r\n\r\n"
-  const socket = yield* raw(request)
-  const reply = Effect.map(
-    Effect.promise(() => once(socket, "data")),
-    String
-  )
-  yield* reply
-  const stopping = yield* Effect.forkChild(stop)
-  yield* poll(Effect.isSuccess(send("GET /health/live")), (isOpen) => !isOpen)
-  socket.write(request)
-  assert.match(yield* reply, /^HTTP\/1.1 200[^]*connection: close/)
-  yield* Fiber.join(stopping)
-})
+for (const path of ["/health/live", "/own"])
+  test(`[GW9] after its port has closed, a gateway answers ${path} on an idle connection, and closes that`, function* () {
+    const { raw, send, stop } = yield* start({
+      routes: HttpRouter.add("GET", "/own", HttpServerResponse.text("ok")),
+      hold: { time: "1 second", until: Effect.never }
+    })
+    const request = `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`
+    const socket = yield* raw(request)
+    const reply = Effect.map(
+      Effect.promise(() => once(socket, "data")),
+      String
+    )
+    yield* reply
+    const stopping = yield* Effect.forkChild(stop)
+    yield* poll(Effect.isSuccess(send("GET /health/live")), (isOpen) => !isOpen)
+    socket.write(request)
+    const text = yield* reply
+    socket.destroy()
+    assert.match(text, /^HTTP\/1.1 200[^]*connection: close/i)
+    yield* Fiber.join(stopping)
+  })

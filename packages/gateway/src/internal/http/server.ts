@@ -62,6 +62,8 @@ export const listen = Effect.fnUntraced(function* (
   }
   const serve = (request: http.IncomingMessage, response: http.ServerResponse) => {
     const fibers = fibersBySocket.get(request.socket) ?? trackSocket(request.socket)
+    // This also covers the application's own routes, whose responses `Exchange` does not write.
+    if (resources.draining.isOpen()) response.shouldKeepAlive = false
     request.url = localTarget(request.url ?? "", basePath)
     const exchange = new Exchange(request, response, resources, basePath)
     runningCount++

@@ -4,6 +4,7 @@
  * A proxy takes a request elsewhere if its connection is refused. It cannot do so if the connection closes
  * after it has sent the request, which may have run. So an open connection is closed by a response.
  */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as http from "node:http"
@@ -21,6 +22,10 @@ export const stop = Effect.fnUntraced(function* (
   runningCount: () => number
 ) {
   resources.isStopping = true
+  if (!Duration.isZero(stopDelay))
+    yield* Effect.logInfo(
+      `the gateway serves for its stopDelay of ${Duration.format(stopDelay)}, while /health/ready fails`
+    )
   yield* Effect.sleep(stopDelay)
   const allClosed = yield* stopListening(server)
   yield* resources.draining.open
