@@ -16,12 +16,17 @@ const Users = Collection.make(collection, {
     nick: optional(Text),
     born: optional(Schema.Date),
     seen: optional(Schema.DateFromString),
+    trips: optional(Schema.Array(Schema.Date)),
+    json: optional(Schema.MutableJson),
+    custom: optional(Schema.declare((value): value is { a: number } => value instanceof Object)),
+    open: optional(Struct({})),
     home: optional(Struct({ city: Text })),
     pets: optional(Schema.Array(Struct({ kind: Text })))
   }),
   indexes: [{ name: "name", keys: ["name"], unique: true }],
   upgrades: [
-    Collection.upgrade(Struct({ _id: Text, login: Text }), ({ login }) => ({ name: login }))
+    Collection.upgrade(Struct({ _id: Text, login: Text }), ({ login }) => ({ name: login })),
+    Collection.upgrade(Struct({ _id: Text, alias: Text }), (old) => ({ ...old, name: old.alias }))
   ]
 })
 const shown = { _id: "ada-id", name: "ada", home: { city: "Rome" }, pets: [{ kind: "cat" }] }
@@ -81,6 +86,7 @@ test("[GW14] the same queries and updates have the same outcome over HTTP and We
     ["InvalidDocument", { rename: { name: "role" } }],
     ["InvalidDocument", { currentDate: { role: true } }],
     ["InvalidDocument", { pull: { pets: { chip: "secret" } } }],
+    ["InvalidDocument", { pull: { trips: { $ne: "2026-02-30" } } }],
     ["InvalidDocument", { push: { pets: { $each: [], $sort: [["chip", 1]] } } }]
   ] as const) {
     const update = { _tag: "UpdateDocument", collection, id, ...changes } as const
@@ -92,6 +98,11 @@ test("[GW14] the same queries and updates have the same outcome over HTTP and We
     ])
     assert.deepEqual(outcomes, Array(4).fill(expected), JSON.stringify(changes))
   }
+  const upsert = { filter: { seen: "room 7" }, set: { name: "eve" }, upsert: true }
+  assert.strictEqual(
+    yield* outcomeOf(page.documents.execute({ _tag: "UpdateDocuments", collection, ...upsert })),
+    "FilterError"
+  )
   const document = { _id: "..", name: "dots" }
   assert.deepEqual(
     yield* Effect.all([
@@ -172,6 +183,18 @@ test("[GW14] a page reads and updates a document of an earlier schema, which kee
   assert.strictEqual(Option.getOrThrow(yield* users.get("old")).document.name, "bob")
   yield* users.update("old", { set: { nick: "b" } })
   assert.include(yield* storedNow("old"), { name: "bob", nick: "b", role: "secret" })
+})
+
+test("[GW14] a page gets the same document as HTTP, whatever its schema and upgrades", function* () {
+  const { page, send, store } = yield* start
+  const inner = { a: 1 }
+  yield* store({ _id: "opaque", name: "eve", json: inner, custom: inner, open: inner })
+  yield* store({ _id: "copied", alias: "bob", role: "secret" })
+  for (const _id of ["opaque", "copied"]) {
+    const { json } = yield* send(`GET /collections/users/${_id}`, "", bearer("admin"))
+    assert.deepEqual(Option.getOrThrow(yield* page.collection(Users).get(_id)).document, json)
+    assert.notInclude(JSON.stringify(yield* page.documents.get(collection, _id)), "secret")
+  }
 })
 
 test("[GW14] a duplicate key names the other document only to a user who may read it", function* () {

@@ -45,7 +45,13 @@ export const typesAt = (types: Types, path: string): Types =>
 const typesOfField = (types: Types, name: string): Types =>
   expand(types.flatMap((type) => childTypes(type, name)))
 
-const isAnyValue = (type: SchemaAST.AST) => isUntyped(type) || isType(type, Schema.Json)
+/** Whether the schema says nothing about the fields inside, as with `Schema.Json` and `Schema.Struct({})`. */
+const isAnyValue = (type: SchemaAST.AST) => {
+  if (type._tag === "Objects")
+    return type.propertySignatures.length === 0 && type.indexSignatures.length === 0
+  if (type._tag !== "Declaration") return isUntyped(type)
+  return !isType(type, Schema.Date) && !isType(type, Schema.Uint8Array)
+}
 
 const childTypes = (type: SchemaAST.AST, name: string): Types => {
   // Everything inside an untyped value is untyped too.

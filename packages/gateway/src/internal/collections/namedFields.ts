@@ -18,7 +18,7 @@ export interface Mistake {
   readonly issue: string
 }
 
-type Check = (value: never, types: Types) => Omit<Mistake, "member"> | undefined
+type Check = (value: never, types: Types, request: Request) => Omit<Mistake, "member"> | undefined
 
 const noSuchField = (path: string | undefined) =>
   path === undefined ? undefined : { path, issue: "the schema has no such field" }
@@ -77,7 +77,9 @@ const onePath = (path: string, types: Types) => paths([path], types)
 
 /** Lists every member, so that a new one in `@distri/store` does not compile until it is classified here. */
 const checks: Readonly<Record<Member, Check | undefined>> = {
-  filter,
+  // An upsert stores the values of its filter.
+  filter: (value: Fields, types, { upsert }) =>
+    filter(value, types) ?? (upsert === true ? newValues(value, types) : undefined),
   if: filter,
   constraints: (all: ReadonlyArray<{ readonly filter: Fields }>, types) =>
     firstOf(all, (each) => operands(each.filter, types)),
@@ -101,7 +103,7 @@ const checks: Readonly<Record<Member, Check | undefined>> = {
   max: newValues,
   push: newValues,
   addToSet: newValues,
-  pull: operands,
+  pull: filter,
   pop: operands,
   unset: paths,
   rename: (moves: Fields, types) => paths(Object.entries(moves).flat(), types),
@@ -123,6 +125,6 @@ const checks: Readonly<Record<Member, Check | undefined>> = {
 export const findMistake = (request: Request, types: Types): Mistake | undefined =>
   firstOf(Object.keys(request) as Array<Member>, (member) => {
     const value = request[member]
-    const found = value === undefined ? undefined : checks[member]?.(value as never, types)
+    const found = value === undefined ? undefined : checks[member]?.(value as never, types, request)
     return found && { member, ...found }
   })

@@ -124,17 +124,27 @@ const keepHiddenFields = (update: typeof UpdateDocument.Type, types: Types) => {
   }
 }
 
-/** The page upgrades a document itself, so it also gets the fields that an upgrade consumes. */
+/** The page upgrades a document itself, so it also gets the fields that an upgrade reads or changes. */
 const visibleBeforeUpgrade = Effect.fnUntraced(function* (
   stored: Fields,
   upgrades: ReadonlyArray<Collection.Upgrade>,
   types: Types
 ) {
-  let upgraded = stored
-  for (const upgrade of upgrades) upgraded = yield* upgrade(upgraded)
-  const consumed = Record.filter(
-    stored,
-    (value, name) => !Object.hasOwn(upgraded, name) || !equals(value, upgraded[name]!)
-  )
-  return { ...(declaredPart(stored, types) as Fields), ...consumed }
+  const upgradeAll = Effect.fnUntraced(function* (document: Fields) {
+    for (const upgrade of upgrades) document = yield* upgrade(document)
+    return document
+  })
+  const upgraded = yield* upgradeAll(stored)
+  const visible = { ...(declaredPart(stored, types) as Fields) }
+  for (const [name, value] of Object.entries(stored))
+    if (!Object.hasOwn(upgraded, name) || !equals(value, upgraded[name]!)) visible[name] = value
+    else if (!Object.hasOwn(visible, name)) {
+      // An upgrade such as `{ ...old, name: old.login }` reads a field that it leaves in place.
+      const without = yield* upgradeAll(Record.filter(stored, (_, other) => other !== name))
+      const isRead = Object.keys(upgraded).some(
+        (other) => other !== name && !Object.hasOwn(without, other)
+      )
+      if (isRead) visible[name] = value
+    }
+  return visible
 })
