@@ -67,6 +67,18 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
     { a: sold, b: sold, c: sold, d: sold }
   ],
   [
+    "a date layout that begins with the weekday",
+    "a.date(Mon 02/01/2006);b.date_ms(dddd, MM/dd/yyyy);c.date_oracle(Mon DD, YYYY)\nSat 31/01/2026;Saturday, 01/31/2026;Jan 31, 2026",
+    { a: sold, b: sold, c: sold }
+  ],
+  [
+    "versions",
+    "version,appVersion,conversion\n1.10,2.0,1.10",
+    { version: "1.10", appVersion: "2.0", conversion: 1.1 }
+  ],
+  ["a name with a comma", '"a,b",c\n1,2', { "a,b": "1", c: "2" }, "--type a,b=string,c=string"],
+  ["a number that is no day number", "n\n46110.1", { n: 46_110.1 }, "--time-zone Europe/Berlin"],
+  [
     "codes",
     "zip,phone,long,ip\n01234,+4930123,9007199254740993,10.100.100.100",
     { zip: "01234", phone: "+4930123", long: "9007199254740993", ip: "10.100.100.100" }
@@ -118,6 +130,7 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
 it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ['line 2, column "a": "01/02/2026" is ambiguous; add --date-order', "a\n01/02/2026"],
   ['"1.234" is ambiguous; add --decimal', "a;b\n1.234;x"],
+  [`with --type 'Ada'\\''s price=string'`, "Ada's price;b\n1.234;x"],
   ['column "a": "1.234" is ambiguous', "a\tb\n1.234\t0,5"],
   ['"1,7" is ambiguous; add --decimal comma, or keep', 'a,b\n"1,7",47.376'],
   ['"1,234" is ambiguous; add --decimal point or --decimal comma', 'a\n"1,234"'],
@@ -177,11 +190,23 @@ it.live("[CM13] says what it inferred, and why a column stays text", () =>
     assert.deepStrictEqual((yield* succeed("db import items", { stdin })).stderr.split("\n"), [
       "reading CSV in UTF-8",
       'columns in line 2, separated by ";": price (number, decimal comma), sold (date, dmy), n (string), zip (string)',
+      'skipping the lines above the header, such as line 1: "Stock"; --header-line names another header',
       "dates without an offset are read in UTC; --time-zone names another zone",
       'line 4, column "n": "N/A" keeps the column as text; if it stands for no value, name it with --empty',
       'line 3, column "zip": "01234" keeps the column as text; to convert it, add --type zip=number'
     ])
     const { stderr } = yield* succeed("db import items", { stdin: '{}\n{"a":[9007199254740993]}' })
     assert.include(stderr, 'stay text in 1 document, first "a.0" in line 2')
+  })
+)
+
+it.live("[CM13] says which columns lose a final zero, and how to keep it", () =>
+  Effect.gen(function* () {
+    const stdin = "chapter,n,edition,price\n1.10,10,1.5,2.50\n1.11,20.5,2.0,3.00"
+    const { stderr } = yield* succeed("db import items --type price=number", { stdin })
+    assert.strictEqual(
+      stderr.split("\n").at(-1),
+      'numbers lose their final zeros, as in line 2, column "chapter": "1.10"; to keep them as text, add --type chapter=string,edition=string'
+    )
   })
 )

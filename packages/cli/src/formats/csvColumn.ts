@@ -1,5 +1,5 @@
 /**
- * Decides how a CSV column is read, from its own cells alone (CM10). No other module infers a type.
+ * Decides how a CSV column is read, from its own heading and cells alone (CM10). No other module infers a type.
  *
  * - One reading fits every cell and loses nothing: the column gets it.
  * - Several do, and they disagree, as on 01/02/2026: the import stops, and names the flags (CM6).
@@ -28,6 +28,8 @@ export interface Reading {
   readonly label: string
   /** Why a column that resembles another type stays text, and the flag that converts it. */
   readonly remark?: string
+  /** Where an inferred number first loses a final zero, as 1.10 does. */
+  readonly droppedZero?: string | undefined
 }
 
 interface Cell {
@@ -46,6 +48,8 @@ interface Candidate {
   /** Of numbers: the lengths of the fractions, and the first short fraction that ends in a needless zero. */
   readonly fractionLengths: Set<number>
   padded?: Cell
+  /** The first fraction of any length that ends in a zero. */
+  finalZero?: Cell
 }
 
 const inferredTypes = ["number", "date", "boolean", "json"] as const
@@ -62,6 +66,12 @@ const inexactDate = /^\d{5}|:\d\d[.,]\d{3}0*[1-9]|\s\d\d?:\d\d\s?-/
 /** 2026.1.2 or 1.2.10, unlike 2026.01.02 and 1.2.2010. */
 const versionLike = /^(?=.*\b\d\b)\d+\.\d+\.\d\d?$/
 
+/** A part number such as 4711-1-2: an unlikely year, and not ISO 8601. */
+const codeLikeDate = /^(?!1[89]|2[01]|\d{4}-\d\d-\d\d)\d{4}/
+
+/** By their cells alone, versions such as 1.10 and 2.0 cannot be told from prices and measurements. */
+const versionHeading = /(?<![a-z])version|Version|(?<![A-Z])VERSION/
+
 /** Whether `text`, which parses as `value`, can mean nothing else, and loses nothing. */
 const isCertain = (type: Type, text: string, value: Value, locale: Locale): boolean => {
   if (type === "number")
@@ -70,7 +80,10 @@ const isCertain = (type: Type, text: string, value: Value, locale: Locale): bool
       (plainNumber.test(text) && !codeLikeNumber.test(text) && keepsDigits(value as number, text))
     )
   if (type === "date")
-    return !inexactDate.test(text) && !versionLike.test(text) && !needsOrder(text, locale)
+    return (
+      ![inexactDate, versionLike, codeLikeDate].some((doubtful) => doubtful.test(text)) &&
+      !needsOrder(text, locale)
+    )
   return type !== "boolean" || /^(true|false)$/i.test(text)
 }
 
@@ -145,7 +158,7 @@ export class ColumnProfile {
         `${this.#describe(atClockChange)} is skipped or repeated when the clocks change; write its offset, give a fixed --time-zone such as +01:00, ${this.#orAsText()}`
       )
     const fitting = this.#candidates.filter(({ misfit }) => misfit === undefined)
-    const certain = fitting.find(({ doubt }) => doubt === undefined)?.parser
+    const { finalZero, parser: certain } = fitting.find(({ doubt }) => doubt === undefined) ?? {}
     if (certain === undefined) return this.#withoutCertainReading(fitting)
 
     const { notation, type } = certain
@@ -165,7 +178,8 @@ export class ColumnProfile {
     const label = showsNotation
       ? `${type}, ${type === "number" ? "decimal " : ""}${notation}`
       : type
-    return Result.succeed({ parser: certain, label })
+    const droppedZero = finalZero && this.#describe(finalZero)
+    return Result.succeed({ parser: certain, label, droppedZero })
   }
 
   #weigh(candidate: Candidate, cell: Cell, value: Value): void {
@@ -176,6 +190,10 @@ export class ColumnProfile {
     // Among fractions of one length, as in prices, a final zero is padding. Beside 1.9, 1.10 may be a version.
     const fraction = fractions[notation].exec(cell.text)?.[1]
     if (fraction === undefined) return
+    if (fraction.endsWith("0")) {
+      candidate.finalZero ??= cell
+      if (versionHeading.test(this.#name)) candidate.doubt ??= cell
+    }
     if (/^\d\d?0$/.test(fraction)) candidate.padded ??= cell
     candidate.fractionLengths.add(fraction.length)
     if (candidate.padded && candidate.fractionLengths.size > 1) candidate.doubt ??= candidate.padded
@@ -187,6 +205,7 @@ export class ColumnProfile {
     return this.#candidates.find(
       ({ misfit, parser }) =>
         misfit !== undefined &&
+        (this.#declared !== undefined || !inexactDate.test(misfit.text)) &&
         inUtc.find(({ notation }) => notation === parser.notation)?.parse(misfit.text) !== undefined
     )?.misfit
   }
@@ -211,7 +230,7 @@ export class ColumnProfile {
       const { doubt, parser } = first
       const flags = needsOrder(doubt!.text, this.#locale)
         ? flagsOf(fitting)
-        : `--type ${this.#name}=${parser.type}`
+        : typeFlag([this.#name], parser.type)
       return asText(doubt!, `to convert it, add ${flags}`)
     }
     const [closest] = this.#candidates.toSorted((a, b) => b.certainCount - a.certainCount)
@@ -225,8 +244,14 @@ export class ColumnProfile {
   }
 
   #orAsText(): string {
-    return `or keep the column as text with --type ${this.#name}=string`
+    return `or keep the column as text with ${typeFlag([this.#name], "string")}`
   }
+}
+
+/** The flag that declares `type` for the columns `names`, as it is typed into a shell. */
+export const typeFlag = (names: ReadonlyArray<string>, type: Type): string => {
+  const list = names.map((name) => `${name}=${type}`).join(",")
+  return `--type ${/^[\p{L}\w.,=-]+$/u.test(list) ? list : `'${list.replaceAll("'", "'\\''")}'`}`
 }
 
 const flagsOf = (candidates: ReadonlyArray<Candidate>) =>

@@ -41,10 +41,14 @@ const declarations = new Map<string, Declaration>([
   ["binary(hex)", { type: "hex" }]
 ])
 
+/** `Mon` is a weekday only to Go, whose layouts have digits. To Oracle it is a month. */
+const leadingWeekday = /^(?:Mon(?:day)?(?=.*06)|d{3,4}|da?y)\b/i
+
 /** Takes the order of the fields from a layout of Go (`02/01/2006`), .NET or Oracle (`DD/MM/YYYY`). */
 const dateDeclaration = (call: string): Declaration | undefined => {
   const [, layout = ""] = /^date(?:_go|_ms|_oracle)?\((.*)\)$/s.exec(call) ?? []
   const letters = layout
+    .replace(leadingWeekday, "")
     .replace(/2006|06/, "y")
     .replace(/Jan\w*|0?1/, "m")
     .replace(/0?2/, "d")

@@ -7,18 +7,11 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import {
-  booleanFlag,
-  countFlag,
-  listFlag,
-  optionalFlag,
-  repeatableFlag,
-  textFlag
-} from "../Flags.ts"
+import { booleanFlag, countFlag, optionalFlag, repeatableFlag, textFlag } from "../Flags.ts"
 import { note, notFound, plural } from "../Output.ts"
 import { type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { ColumnProfile, looksLikeValue, type Reading } from "./csvColumn.ts"
+import { ColumnProfile, looksLikeValue, type Reading, typeFlag } from "./csvColumn.ts"
 import { type Heading, parseHeading } from "./csvHeading.ts"
 import { makeShapeCheck, openTable, type Row, type Table } from "./csvTable.ts"
 import { decimals, type Type, types, unescapeFormula } from "./csvTypes.ts"
@@ -34,9 +27,9 @@ export const csvFlags = {
   ),
   lastLine: countFlag("last-line", "CSV: the last line of data, above any totals"),
   ragged: booleanFlag("ragged", "CSV: accepts rows that leave out their last cells"),
-  declared: listFlag(
+  declared: repeatableFlag(
     "type",
-    "FIELD=TYPE",
+    "FIELD=TYPE,...",
     `CSV: ${types.join(", ")}; * is every field. Default: inferred`
   ),
   empty: repeatableFlag("empty", "TEXT", "CSV: treats this text, such as N/A, as an empty cell"),
@@ -135,7 +128,7 @@ const remarksMax = 10
 
 /** Says what was inferred (CM13). */
 const explain = Effect.fnUntraced(function* (
-  { delimiter, header }: Table,
+  { delimiter, header, title }: Table,
   columns: ReadonlyArray<Column>,
   { timeZone }: CsvOptions
 ) {
@@ -143,12 +136,24 @@ const explain = Effect.fnUntraced(function* (
   yield* note(
     `columns in line ${header.line}, separated by ${JSON.stringify(delimiter)}: ${labels.join(", ")}`
   )
+  if (title !== undefined)
+    yield* note(
+      `skipping the lines above the header, such as line ${title.line}: "${title.cells.join(" ").trim().slice(0, 60)}"; --header-line names another header`
+    )
   if (timeZone === undefined && columns.some(({ parser }) => parser.type === "date"))
     yield* note("dates without an offset are read in UTC; --time-zone names another zone")
   const remarks = columns.flatMap(({ remark }) => remark ?? [])
   for (const remark of remarks.slice(0, remarksMax)) yield* note(remark)
   if (remarks.length > remarksMax)
     yield* note(`the same holds for ${plural(remarks.length - remarksMax, "more column")}`)
+  const unpadded = columns.filter(({ droppedZero }) => droppedZero !== undefined)
+  if (unpadded.length > 0)
+    yield* note(
+      `numbers lose their final zeros, as in ${unpadded[0]!.droppedZero}; to keep them as text, add ${typeFlag(
+        unpadded.map(({ name }) => name),
+        "string"
+      )}`
+    )
 })
 
 /** The field for a first column without a heading, where pandas and R write the labels of the rows. */
@@ -178,9 +183,9 @@ const readHeader = Effect.fnUntraced(function* (
   }
 
   const declaredTypes = new Map<string, Type>()
-  for (const pair of options.declared) {
-    // Splits at the last `=`, because a column's name may contain one.
-    const [name = "", typeName = ""] = pair.split(/=(?=[^=]*$)/)
+  // A column's name may contain `,` and `=`. So a pair ends after its type, and is split at its last `=`.
+  for (const pair of options.declared.flatMap((list) => list.split(/(?<==\w+\s*),/))) {
+    const [name = "", typeName = ""] = pair.trim().split(/=(?=[^=]*$)/)
     if (name !== "*" && !names.has(name)) yield* notFound("column", name, [...names])
     declaredTypes.set(
       name,
