@@ -12,6 +12,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as CloudKeys from "./internal/cloudKeys.ts"
 import * as Shutdown from "./internal/shutdown.ts"
 import { Environment } from "./internal/machine.ts"
+import { warnOfMisspelt } from "./internal/misspeltVariables.ts"
 import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
 import { readForClient, readForNode, type Settings } from "./internal/settings.ts"
@@ -43,6 +44,7 @@ const withTransport = <E>(transport: Layer.Layer<Transport, E>): Layer.Layer<Pla
 export const layer: Layer.Layer<Platform> = withTransport(
   Layer.unwrap(
     Effect.gen(function* () {
+      yield* warnOfMisspelt("DISTRI_KEY")
       const { DISTRI_KEY } = yield* Environment
       return DISTRI_KEY === undefined
         ? TcpTransport.layer

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import * as Settings from "../src/internal/settings.ts"
 import { knowing } from "./names.ts"
@@ -123,5 +124,22 @@ it.effect("the error for an invalid value names the variable and the fix", () =>
     ]
     for (const [environment, message] of cases)
       assert.match((yield* Effect.flip(on(environment)(Settings.readForNode))).message, message)
+  })
+)
+
+it.effect("a variable that resembles one that is not set gets a warning", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logger = Logger.make(({ message }) => lines.push(String(message)))
+    const misspelt = { DISTRI_DATA_DIR: "data", DISTRI_NODE: "a:1" }
+    const harmless = { DISTRI_NAME: "a", DISTRI_NAMES: "a,b", DISTRI_PORT: "tcp://10.0.0.9:7400" }
+    yield* Effect.provide(
+      on({ ...misspelt, ...harmless })(Settings.readForNode),
+      Logger.layer([logger])
+    )
+    assert.deepStrictEqual(lines, [
+      "Distri does not read DISTRI_DATA_DIR; did you mean DISTRI_DATA?",
+      "Distri does not read DISTRI_NODE; did you mean DISTRI_NODES?"
+    ])
   })
 )

@@ -9,6 +9,7 @@ import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as net from "node:net"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
+import { warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
 
 /**
@@ -48,6 +49,7 @@ export interface Settings {
 const defaultNodes = "127.0.0.1:7400"
 
 const readNodes = Effect.gen(function* () {
+  yield* warnOfMisspelt("DISTRI_NODES")
   const { DISTRI_NODES = defaultNodes } = yield* Environment
   const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
   return yield* Effect.forEach(nodes, (node) => checkDialable("DISTRI_NODES", node))
@@ -55,6 +57,7 @@ const readNodes = Effect.gen(function* () {
 
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
+  yield* warnOfMisspelt("DISTRI_DATA", "DISTRI_NAME", "DISTRI_RESTORE", "DISTRI_SELF")
   const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF } = yield* Environment
   const data = DISTRI_DATA?.trim()
   if (data === "")
