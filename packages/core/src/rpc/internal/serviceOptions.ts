@@ -133,6 +133,14 @@ export const synonyms = {
   primaryKey: `it would not prevent a second run; set repeat: "keyed", and give the call an idempotencyKey`
 }
 
+/** `toLayer(guard, handler)` would run the guard alone, and report its success. */
+export const refuseGuard = (tag: string, second: unknown): void => {
+  if (typeof second === "function")
+    throw new TypeError(
+      `toLayer of ${tag} takes one handler; only a query has a guard, so call yours at the start of the handler`
+    )
+}
+
 export const findInOptions = Options.issueFinder("Service.make", optionTable, {
   synonyms: { ...synonyms, streaming: "stream", idempotent: "repeat", idempotency: "repeat" }
 })
