@@ -14,10 +14,10 @@
  * spread their own configuration into options. `undefined` is the same as an absent name (OP2).
  */
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
+import { parseDuration } from "./millisOf.ts"
 import { similarName } from "./similarName.ts"
 
 export { withDefaults } from "./withDefaults.ts"
@@ -46,7 +46,8 @@ export interface Settings {
   readonly synonyms?: Readonly<Record<string, string>>
   /**
    * The names of another argument of the same function, and where that is: "the second argument". One of them
-   * is refused here, unless that argument has it too, as when a program passes one object for both.
+   * is refused here, unless that argument has it too, as when a program passes one object for both. With
+   * `strict`, the two values must be equal.
    */
   readonly sibling?: { readonly table: object; readonly position: string }
   /** What the messages call a name. Default "option". */
@@ -88,16 +89,18 @@ export const issueFinder = <T>(
       finderOf(`the ${noun} ${name} of ${place}`, entry, strict)
     ])
   )
-  const listed = `it has ${[...finders.keys()].join(", ")}`
+  const listed = `it has ${[...finders.keys()].join(", ") || "none"}`
   const warnOnce = makeWarnOnce()
   /** Unknown names that are never refused. Searching for advice on each call would be slow. */
   const harmless = new Set<string>()
 
   const findNameIssue = (name: string, options: Values, other: unknown) => {
-    if (sibling !== undefined && Object.hasOwn(sibling.table, name))
-      return (other as Values | undefined)?.[name] === undefined
+    if (sibling !== undefined && Object.hasOwn(sibling.table, name)) {
+      const effective = (other as Values | undefined)?.[name]
+      return effective === undefined || (strict && !Equal.equals(effective, options[name]))
         ? `${place} has no ${noun} "${name}" here; it belongs in ${sibling.position}`
         : undefined
+    }
     const unknown = `${place} has no ${noun} "${name}"`
     const advice = adviceFor(name, options, table as AnyTable, settings)
     if (advice !== undefined || strict) return `${unknown}; ${advice ?? listed}`
@@ -110,10 +113,11 @@ export const issueFinder = <T>(
     if (options === undefined || options === null) return undefined
     if (typeof options !== "object" || Array.isArray(options)) {
       const expected = `${place} takes its ${noun}s as an object`
+      if (typeof options !== "number") return `${expected}, and not as ${show(options)}; ${listed}`
       // `Effect.forEach(ids, users.get)` passes an index.
-      return typeof options === "number"
-        ? warnOnce(`${expected}, and ignores a number; ${listed}`)
-        : `${expected}, and not as ${show(options)}; ${listed}`
+      return finders.size === 0
+        ? undefined
+        : warnOnce(`${expected}, and ignores a number; ${listed}`)
     }
     for (const name in options) {
       const value = (options as Values)[name]
@@ -202,9 +206,8 @@ export const nonNegative: Rule = (value) =>
   (typeof value === "number" && value >= 0) || "a number from 0"
 
 export const duration: Rule = (value) =>
-  (typeof value === "number"
-    ? !Number.isNaN(value)
-    : Option.isSome(Duration.fromInput(value as Duration.Input))) ||
+  Number.isFinite(value) ||
+  parseDuration(value) !== undefined ||
   `a duration such as "3 seconds", or a number of milliseconds`
 
 export const oneOf = (...values: ReadonlyArray<string>): Rule => {
@@ -212,12 +215,21 @@ export const oneOf = (...values: ReadonlyArray<string>): Rule => {
   return (value) => values.includes(value as string) || valid
 }
 
-const keyAdvice = "set DISTRI_KEY, or provide DistriNode.layerKey(key) in place of DistriNode.layer"
+const keyNames = ["key", "cloudKey", "clientKey", "keyFile"]
 
-/** A program that passes its key as an option would run without one. */
-export const keySynonyms = {
-  key: keyAdvice,
-  cloudKey: keyAdvice,
-  clientKey: keyAdvice,
-  keyFile: keyAdvice
+/**
+ * A program that passes its key as an option would run without one. If its transport has a key, the name is
+ * only unknown: the program may spread the configuration from which it gave the key to `layerKey`.
+ */
+export const checkKey = (
+  place: string,
+  options: object | undefined,
+  transport: { readonly isProven?: boolean }
+): void => {
+  if (transport.isProven === true) return
+  for (const [name, value] of Object.entries(options ?? {}))
+    if (value && similarName(name, keyNames, { typos: false }))
+      throw new TypeError(
+        `${place} has no option "${name}"; set DISTRI_KEY, or provide DistriNode.layerKey(key) in place of DistriNode.layer`
+      )
 }

@@ -1,4 +1,6 @@
 import { assert, it } from "@effect/vitest"
+import * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Options from "../src/Options.ts"
@@ -48,9 +50,16 @@ it.each([
   [{ database: "node" }, `must be one of "clients", "nodes", and not "node"`],
   [{ always: "false" }, "must be true or false"],
   [{ timeout: "5s" }, "must be a duration"],
+  [{ timeout: { hours: 1, mins: 5 } }, "must be a duration"],
+  [{ timeout: DateTime.toDate(DateTime.makeUnsafe(0)) }, "must be a duration"],
   ["nodes", "takes its options as an object"]
 ])("[OP1] refuses %j", (options, message) => {
   assert.throws(() => makeCheck()(options), TypeError, message)
+})
+
+it("[OP1] takes a duration in each of its forms", () => {
+  const forms = [0, Infinity, 5n, "1 second", [1, 0], Duration.zero, { years: 0, days: 1 }, null]
+  for (const timeout of forms) makeCheck()({ timeout })
 })
 
 it("[OP1] refuses any unknown name in a write", () => {

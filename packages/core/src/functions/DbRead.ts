@@ -17,7 +17,8 @@ import type { QueryOf } from "../database/CollectionClient.ts"
 import {
   querySynonyms,
   typedAggregation,
-  typedQuery
+  typedQuery,
+  withoutOptions
 } from "../database/internal/checkedDocuments.ts"
 import type { DocumentCodec } from "../database/internal/documentCodec.ts"
 import { pickDefined } from "../database/internal/pickDefined.ts"
@@ -148,15 +149,16 @@ export const makeReads = (
       Effect.flatMap(get(id), (stored) =>
         stored === undefined ? new DocumentNotFound({ collection, id }) : decode(stored)
       ),
-    find: (query = {}) =>
-      Effect.flatMap(find(readOf(query, checkFind)), (found) => Effect.forEach(found, decode)),
-    page,
+    find: withoutOptions((query: object = {}) =>
+      Effect.flatMap(find(readOf(query, checkFind)), (found) => Effect.forEach(found, decode))
+    ),
+    page: withoutOptions(page),
     count: (filter) =>
       DbRead.use((read) => read.count(definition, { ...readOf({ filter }), count: true })),
-    aggregate: (aggregation: object) => {
+    aggregate: withoutOptions((aggregation: object) => {
       checkAggregation(aggregation)
       return group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never
-    },
+    }),
     distinct: (path, filter) =>
       Effect.map(group({ filter }, Aggregation.parseDistinct(path)), (groups) =>
         groups.map(({ _id }) => _id)

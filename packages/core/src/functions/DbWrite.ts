@@ -13,7 +13,13 @@ import type { DocumentInput, NewDocument } from "../database/CollectionClient.ts
 import type { DeleteAllOptions } from "../database/CollectionWrites.ts"
 import type { DocumentCodec } from "../database/internal/documentCodec.ts"
 import * as TypedOperations from "../database/internal/typedOperations.ts"
-import { dieWith, guard, ofMutation, type Tables } from "../database/internal/writeOptions.ts"
+import {
+  dieWith,
+  guard,
+  ofAdd,
+  ofMutation,
+  type Tables
+} from "../database/internal/writeOptions.ts"
 import type { TransactionWrite } from "../database/Transaction.ts"
 import type {
   Changes,
@@ -104,7 +110,11 @@ export interface DbWrites<S extends DocumentSchema> {
 
 const guardWrites = guard(
   "a mutation's ",
-  ofMutation satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>,
+  {
+    ...(ofMutation satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>),
+    ...ofAdd,
+    addAll: {}
+  },
   dieWith
 )
 
@@ -112,7 +122,7 @@ export const makeWrites = (
   definition: Any,
   codec: DocumentCodec<DocumentSchema["Type"]>
 ): DbWrites<DocumentSchema> => {
-  const operations = guardWrites(TypedOperations.make(definition, codec))
+  const operations = TypedOperations.make(definition, codec)
   // The casts to `never` narrow the result and the errors to those that the operation can have.
   const write = (build: Effect.Effect<DbOperation, unknown>) =>
     Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
@@ -128,7 +138,7 @@ export const makeWrites = (
       write(operations[method](target as never, options))
   const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
 
-  return {
+  return guardWrites<DbWrites<DocumentSchema>>({
     add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
     addAll: (documents) => {
       const all = Array.from(documents)
@@ -145,5 +155,5 @@ export const makeWrites = (
     delete: (...args) => Effect.asVoid(deleteById(...args)) as never,
     deleteOne: other("deleteOne") as never,
     deleteAll: other("deleteAll") as never
-  }
+  })
 }

@@ -14,14 +14,18 @@ import {
   Backup,
   bulkLoad,
   Client,
+  CloudNode,
   Collection,
   Database,
+  db as dbOf,
   Mutation,
   Query,
-  Service
+  Service,
+  Transport
 } from "../../src/index.ts"
 import { defaultLimits, limitsFor } from "../../src/rpc/pure/AdmissionState.ts"
-import { json, startNode, test } from "../functions/users.ts"
+import { json, type Needs, startNode, test } from "../functions/users.ts"
+import { assertRefuses } from "../optionTables.ts"
 import { clientAs, cloudKey } from "./callers.ts"
 
 const document = Schema.Struct({ _id: Schema.String, stock: Schema.Int })
@@ -62,10 +66,34 @@ it.each<readonly [make: (name: string, options: any) => unknown, options: object
   assert.throws(() => make("Wipe", options), TypeError, cure)
 })
 
+it("[OP1] a query or a mutation takes shared options that state what holds anyway", () => {
+  const shared = { callers: "nodes", stream: false } as const
+  const [read, keyed] = [
+    { ...shared, repeat: "read" },
+    { ...shared, repeat: "keyed" }
+  ]
+  assert.equal(Service.optionsOf(Query.make("Get", read)).repeat, "read")
+  assert.equal(Service.optionsOf(Mutation.make("Set", keyed)).repeat, "keyed")
+})
+
+it.effect("[OP1] db refuses the options that only a client's collection has", () =>
+  Effect.gen(function* () {
+    const items: any = dbOf(Items)
+    const cases: ReadonlyArray<readonly [() => Effect.Effect<unknown>, string]> = [
+      [() => items.add({ stock: 1 }, { idempotencyKey: "a" }), "it has none"],
+      [() => items.addAll([], { upsert: true }), "it has none"],
+      [() => items.find({}, { limit: 1 }), "it belongs in the query"],
+      [() => items.page({}, { cursor: "a" }), "it belongs in the query"],
+      [() => items.aggregate({}, { filter: {} }), "it belongs in the query"]
+    ]
+    for (const [attempt, cure] of cases)
+      assert.include(yield* messageOf(Effect.suspend(attempt)), cure)
+  })
+)
+
 test("[OP1] a node and a client with a misspelt option do not start", function* () {
   const cases: ReadonlyArray<readonly [object, string]> = [
     [{ databse: "nodes" }, `did you mean "database"?`],
-    [{ key: "secret" }, "DistriNode.layerKey"],
     [{ dataDir: "data" }, `did you mean "data"?`],
     [{ maxBytes: 1 }, "databaseLimits: { maxBytes }"],
     [{ databaseLimits: { documentsMax: 1 } }, `"maxDocuments"?`],
@@ -87,6 +115,43 @@ test("[OP1] a node takes a program's larger configuration, and warns of what it 
   )
 })
 
+test("[OP1] a key among the options is refused only if the transport has none", function* () {
+  const config = { listen: "127.0.0.1:7401", seeds: ["127.0.0.1:7401"], keyFile: "cloud.key" }
+  const transport = yield* Transport
+  for (const layer of [Client.layer(config), CloudNode.layer(RpcGroup.make(), config)]) {
+    const build = Effect.scoped(Layer.build<Needs, unknown, never>(layer))
+    assert.include(yield* messageOf(build), "DistriNode.layerKey")
+    yield* Effect.provideService(build, Transport, { ...transport, isProven: true })
+  }
+})
+
+const refuse = () => Effect.succeed(false)
+
+it.effect("[OP1] a guard is refused where only a handler is taken", () =>
+  assertRefuses(
+    (service: any) => Layer.suspend(() => service.toLayer(refuse, () => Effect.void)),
+    [Ping, "only a query has a guard"],
+    [Mutation.make("Pay"), "only a query has a guard"]
+  )
+)
+
+test("a query's guard that returns false gets a warning", function* () {
+  const lines: Array<string> = []
+  const logger = Logger.make(({ message }) => void lines.push(String(message)))
+  const Secret = Query.make("Secret")
+  const node = startNode(
+    RpcGroup.make(Secret),
+    Secret.toLayer(refuse, () => Effect.void)
+  )
+  yield* Effect.provide(node, Logger.layer([logger]))
+  const client = yield* clientAs(cloudKey)
+  yield* Effect.replicateEffect(client.call(Secret, undefined), 2)
+  assert.lengthOf(
+    lines.filter((line) => line.includes("returned false")),
+    1
+  )
+})
+
 const takeOne = { inc: { stock: -1 } }
 const inStock = { stock: { $gt: 5 } }
 const deletion = { _tag: "DeleteDocument", collection: "items", id: "tea" }
@@ -96,6 +161,15 @@ const mistakes = (db: any, items: any): ReadonlyArray<readonly [any, string]> =>
   [items.update("tea", { ...takeOne, if: inStock }), "it belongs in the options"],
   [items.update("tea", { set: { stock: 0 }, incr: { stock: 1 } }), `"incr"; did you mean "inc"?`],
   [items.update("tea", takeOne, { set: { stock: 0 } }), "it belongs in the changes"],
+  [items.update("tea", { ...takeOne, if: inStock }, { if: {} }), "it belongs in the options"],
+  [items.update("tea", takeOne, 1), "as an object"],
+  [items.update("tea", takeOne, { timeout: { ms: 500 } }), "must be a duration"],
+  [items.operations.add({ stock: 1 }, { if: inStock }), "it has none"],
+  [db.transaction((tx: any) => tx.collection(Items).add({ stock: 1 }, { if: {} })), "it has none"],
+  [db.transaction((tx: any) => tx.execute(deletion, { if: inStock })), "it has none"],
+  [db.transaction((tx: any) => tx.collection(Items).find({}, { limit: 1 })), "in the query"],
+  [items.read({ sort: [["stock", "desc"]] }), "a list, as in"],
+  [db.documents.read({ collection: "items", projection: { include: [], exclude: [] } }), "either"],
   [items.update("tea", takeOne, { ifrev: 1 }), `"ifRev"?`],
   [items.update("tea", takeOne, { colour: 1 }), `no option "colour"`],
   [items.update("new", takeOne, { upsert: "no" }), "true or false"],
@@ -161,6 +235,10 @@ test("[OP1] a read or write with a misspelt or misplaced name is refused, and ch
 
   const { call, sendData }: any = client
   assert.include(yield* messageOf<never>(call(Ping, undefined, { timeoutMs: 5 })), `"timeout"?`)
+  assert.include(
+    yield* messageOf<never>(call(Ping, undefined, { timeout: { ms: 5 } })),
+    `{"ms":5} is not a duration`
+  )
   assert.include(yield* messageOf<never>(call(Ping, undefined, { user: {} })), "Me.as(user)")
   assert.include(
     yield* messageOf<never>(sendData(json(1), "Ping", { params: [] })),

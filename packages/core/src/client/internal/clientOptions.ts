@@ -11,7 +11,7 @@ export const checkLayerOptions = Options.checker<Parameters<typeof Client.layer>
     timeCalls: Options.boolean,
     placement: true
   },
-  { synonyms: { ...Options.keySynonyms, nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }
+  { synonyms: { nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }
 )
 
 const calling: Options.Table<CallOptions> = {

@@ -38,7 +38,6 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
   },
   {
     synonyms: {
-      ...Options.keySynonyms,
       address: "listen",
       port: "listen",
       nodes: "seeds",

@@ -15,12 +15,13 @@ import {
   type WatchSpec
 } from "../Documents.ts"
 import type { LiveOptions, Queries, WindowOptions } from "../Queries.ts"
+import { pickDefined } from "./pickDefined.ts"
 import { refusalOf } from "./writeOptions.ts"
 
 const reading: Options.Table<ReadOptions> = {
   consistency: Options.oneOf(...Consistency.literals),
-  maxLag: true,
-  timeout: true
+  maxLag: Options.duration,
+  timeout: Options.duration
 }
 export const decoding: Options.Table<DecodeOptions> = {
   onUndecodable: (policy) =>
@@ -43,10 +44,13 @@ const following: Options.Table<LiveOptions & DecodeOptions> = {
   outageTimeout: Options.duration
 }
 
-const sort: Options.Rule = (value) => Array.isArray(value) || `a list, as in [["age", -1]]`
+const sort: Options.Rule = (value) =>
+  (Array.isArray(value) && value.every((key) => key?.[1] === 1 || key?.[1] === -1)) ||
+  `a list, as in [["age", -1], ["name", 1]]`
 const isProjection = Schema.is(Query.fields.projection.schema)
 const projection: Options.Rule = (value) =>
-  isProjection(value) || "{ include: paths } or { exclude: paths }"
+  (isProjection(value) && Object.keys(pickDefined(value)).length === 1) ||
+  "either { include: paths } or { exclude: paths }"
 
 export const typedQuery: Options.FlatTable<QueryOf<{}>> = { filter: true, sort }
 const query: Options.FlatTable<Query> = { collection: true, ...typedQuery, projection }
@@ -106,6 +110,25 @@ export const findInTyped = {
   read: finderOf("read", typedQuery, paging),
   explain: finderOf("explain", typedQuery, reading)
 }
+
+const findInSecondArgument = Options.issueFinder(
+  "a read of db or tx",
+  {},
+  {
+    sibling: {
+      table: { ...typedAggregation, cursor: true },
+      position: "the query, the first argument"
+    }
+  }
+)
+
+/** A read of `db` or `tx` takes only a query, whereas a client's takes `limit` in a second argument. */
+export const withoutOptions =
+  <Q, A>(read: (query: Q) => A) =>
+  (query?: Q, options?: unknown): A => {
+    Options.throwIfIssue(findInSecondArgument(options, query))
+    return read(query as Q)
+  }
 
 const checkWatch = Options.checker<WatchSpec & DecodeOptions>(
   "watch",

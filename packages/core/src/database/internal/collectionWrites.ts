@@ -13,10 +13,10 @@ import type { DocumentCodec } from "./documentCodec.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { declaredFieldsOf } from "./schemaFields.ts"
 import * as TypedOperations from "./typedOperations.ts"
-import { dieWith, failWith, guard, ofCollection, ofOperations } from "./writeOptions.ts"
+import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
 
 const guardWrites = guard("", ofCollection, failWith)
-const guardOperations = guard("operations.", ofOperations, dieWith)
+const guardOperations = guard("operations.", { ...ofOperations, ...ofAdd }, dieWith)
 
 export const make = <S extends DocumentSchema, E>(
   documents: Documents<E>,

@@ -6,7 +6,6 @@
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
@@ -17,6 +16,7 @@ import { elementsOf } from "@distri/store/update/arrayOperators"
 import { update as applyUpdate } from "@distri/store/update/Update"
 import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
+import { parseDuration } from "../../millisOf.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionWrites.ts"
 import { constraintsOf } from "./constraints.ts"
@@ -84,14 +84,14 @@ const operatorsOf = (changes: object): Operators => {
 
 /** Converts an offset of `currentDate` to milliseconds if it is a duration. The store checks the rest. */
 const toMillis = (offset: Value): Value => {
-  const duration = Option.getOrUndefined(Duration.fromInput(offset as Duration.Input))
+  const duration = parseDuration(offset)
   if (duration === undefined) return offset
-  // Effect reads NaN, a date and an object of unknown units as zero.
+  // Effect reads an object without amounts as zero.
   return Duration.isZero(duration) && !isExplicitZero(offset) ? offset : Duration.toMillis(duration)
 }
 
 const isExplicitZero = (offset: unknown): boolean => {
-  if (typeof offset !== "object" || Duration.isDuration(offset)) return !Number.isNaN(offset)
+  if (typeof offset !== "object" || Duration.isDuration(offset)) return true
   const amounts = Object.values(offset!)
   return amounts.length > 0 && amounts.every((amount) => amount === 0)
 }

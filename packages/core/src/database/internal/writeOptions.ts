@@ -59,7 +59,10 @@ const returning = Options.oneOf("before", "after")
 const returningBefore = Options.oneOf("before")
 const selection = { sort: true, due: Options.text } as const
 const limit = Options.nonNegative
-const sending: Options.Table<WriteOptions> = { idempotencyKey: true, timeout: true }
+const sending: Options.Table<WriteOptions> = { idempotencyKey: true, timeout: Options.duration }
+
+/** A collection's `add` has options, but not that of `db`, `tx` or `operations`. */
+export const ofAdd = { add: {} }
 
 /** The options of the writes in a mutation, which return no documents. */
 export const ofMutation = {
@@ -127,8 +130,11 @@ const finderOf = (place: string, table: Options.Table<{}>) => {
     ...settings,
     sibling: { table: operators, position: "the changes, the second argument" }
   })
+  // As a third argument, a number is not the index of a `forEach`. It may be a revision.
   return (changes: unknown, options: unknown) =>
-    findInChanges(changes, options) ?? findInOptions(options, changes)
+    typeof options === "number"
+      ? `${place} takes its options as an object, and not as ${options}`
+      : (findInChanges(changes, options) ?? findInOptions(options, changes))
 }
 
 /**

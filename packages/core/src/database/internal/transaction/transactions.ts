@@ -28,12 +28,13 @@ import {
   type TransactionOptions,
   type TransactionWrite
 } from "../../Transaction.ts"
+import { withoutOptions } from "../checkedDocuments.ts"
 import * as DocumentCodec from "../documentCodec.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../pickDefined.ts"
 import { traced } from "../tracedDocuments.ts"
 import * as TypedOperations from "../typedOperations.ts"
-import { dieWith, guard, ofTransaction, refusalOf } from "../writeOptions.ts"
+import { dieWith, guard, ofAdd, ofTransaction, refusalOf } from "../writeOptions.ts"
 import { refuse, withIds } from "../writes.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "./protocol.ts"
@@ -44,7 +45,7 @@ type Random = SecureRandom.SecureRandom["Service"]
 
 const checkOptions = Options.checker<TransactionOptions>(
   "transaction",
-  { timeout: true },
+  { timeout: Options.duration },
   {
     strict: true,
     synonyms: {
@@ -163,10 +164,11 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   }, orAbort)
   const findStored = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
 
-  const tx: Transaction = {
+  const tx: Transaction = guardExecute<Transaction>({
     collection: (collection) => typedCollection(collection as Any, tx, findStored) as never,
-    find: (query) =>
-      Effect.map(findStored(query), (found) => found.map(({ document }) => document)),
+    find: withoutOptions((query: Read) =>
+      Effect.map(findStored(query), (found) => found.map(({ document }) => document))
+    ),
     // For a count, the reply's `hash` is the count itself.
     count: (collection, filter = {}) =>
       Effect.map(runRead({ collection, filter, count: true }), ({ hash }) => hash),
@@ -185,7 +187,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       operations.push(write)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
     }, orAbort)
-  }
+  })
   const end = () => {
     hasEnded = true
   }
@@ -200,7 +202,8 @@ const notByIdRefusal: Refused = {
     "a transaction adds, updates and deletes single documents; find the matches, and change each by its id"
 }
 
-const guardWrites = guard("a transaction's ", ofTransaction, dieWith)
+const guardWrites = guard("a transaction's ", { ...ofTransaction, ...ofAdd }, dieWith)
+const guardExecute = guard("a transaction's ", { execute: {} }, dieWith)
 
 const codecAndOperationsOf = memoize((definition: Any) => {
   const codec = DocumentCodec.make(definition)
@@ -224,9 +227,9 @@ const typedCollection = (
       Effect.map(find({ filter: { _id: String(id) } }), ([document]) =>
         Option.fromUndefinedOr(document)
       ),
-    find,
+    find: withoutOptions(find),
     count: (filter) => count(collection, filter as never),
-    add: (document) => Effect.flatMap(operations.add(document), execute),
+    add: (...args) => Effect.flatMap(operations.add(...args), execute),
     update: (...args) => Effect.flatMap(operations.update(...args), execute),
     replace: (...args) => Effect.flatMap(operations.replace(...args), execute),
     delete: (...args) => Effect.flatMap(operations.delete(...args), execute)
