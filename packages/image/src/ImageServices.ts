@@ -5,6 +5,7 @@
  * `Encrypt` is more convenient: the node sees the content and the key, but neither stores nor logs them.
  * `Hide` is safer: the caller encrypts, and the node sees only ciphertext.
  */
+import { warn } from "@distri/core/Options"
 import * as Envelope from "@distri/core/peer/Envelope"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Service from "@distri/core/rpc/Service"
@@ -135,10 +136,16 @@ export class ImageServices extends RpcGroup.make(Encrypt, Hide) {
     options: Omit<CarrierOptions, "fileMax"> = {}
   ): Layer.Layer<Layer.Success<typeof handlers>, CoverError> =>
     handlers.pipe(
-      Layer.provide(Carrier.layer({ ...options, fileMax: fileMaxBytes })),
+      Layer.provide(Layer.suspend(() => carrierLayer(options))),
       Layer.provide(Aead.layerWebCrypto),
       Layer.provide(SecureRandom.layerWebCrypto)
     )
+}
+
+const carrierLayer = (options: CarrierOptions) => {
+  if (options.fileMax !== undefined)
+    warn(`ImageServices.layer ignores fileMax; its files have at most ${fileMaxBytes} bytes`)
+  return Carrier.layer({ ...options, fileMax: fileMaxBytes })
 }
 
 const handlers = ImageServices.toLayer(
