@@ -199,6 +199,8 @@ export const list: Rule = (value) => Array.isArray(value) || "a list"
 
 export const callback: Rule = (value) => typeof value === "function" || "a function"
 
+export const number: Rule = (value) => typeof value === "number" || "a number"
+
 export const positive: Rule = (value) =>
   (typeof value === "number" && value > 0) || "a number above 0"
 

@@ -11,7 +11,7 @@
  * The model (`Model.ts`) defines which results are correct. The checker is designed for up to about 2,000
  * operations per partition and 10 concurrent clients.
  */
-import { checker, nonNegative } from "@distri/core/Options"
+import { checker, number } from "@distri/core/Options"
 import { validateHistory } from "./validateHistory.ts"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
@@ -32,11 +32,11 @@ export interface Options {
   readonly maxSteps?: number
 }
 
-const checkOptions = checker<Options>("Linearizability.check", { maxSteps: nonNegative })
+const checkOptions = checker<Options>("Linearizability.check", { maxSteps: number })
 
 /**
- * Checks a history, whose operations may be listed in any order. Throws only for invalid options. If the step budget runs out,
- * returns `Unknown`.
+ * Checks a history, whose operations may be listed in any order. Throws only for invalid options. If the
+ * step budget runs out, returns `Unknown`.
  *
  * @category constructors
  * @since 0.1.0

@@ -22,7 +22,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       // A negative `promotableEntries` keeps learners from being promoted.
       membership: {
         ...Options.each(VoterPolicy.defaultLimits, Options.nonNegative),
-        promotableEntries: (value) => typeof value === "number" || "a number"
+        promotableEntries: Options.number
       },
       raft: true
     },
