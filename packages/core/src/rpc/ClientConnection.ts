@@ -175,7 +175,8 @@ export const open = Effect.fnUntraced(function* (
         connection.cut ?? connection.close
       )
     )
-  return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat })
+  const sendsLog = hello.node !== undefined
+  return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat, sendsLog })
 })
 
 /**
@@ -198,6 +199,8 @@ interface Options {
   readonly onReport: OnReport
   readonly onHeartbeat: OnHeartbeat
   readonly replyMaxBytes?: number
+  /** A node's pings may wait behind entries of the log, so for it any frame is a sign of life. */
+  readonly sendsLog?: boolean
 }
 /** `ageMs` is the time since the sender, `from`, last heard from the node that `info` describes. */
 type OnReport = (info: UpdateInfo, ageMs: number, from: NodeId) => Effect.Effect<void>
@@ -213,7 +216,7 @@ const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
   { limits, protocol, earlyFrames, remoteHello }: Handshake.Negotiated,
-  { onHeartbeat, onReport, replyMaxBytes = Infinity }: Options
+  { onHeartbeat, onReport, replyMaxBytes = Infinity, sendsLog = false }: Options
 ) {
   const clock = yield* Clock.Clock
   const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -223,12 +226,14 @@ const startConnection = Effect.fnUntraced(function* (
     if (connection.offer?.(head, headBytes, body) === true) return
     fork(Effect.ignore(connection.send(head.slice(0, headBytes), body)))
   }
+  let lastReceivedMs = nowMs()
   const pending: PendingRequests = new PendingRequests({
     headCodec,
     limits,
     replyMaxBytes,
     onReport: (info, ageMs) => onReport(info, ageMs, node),
     onHeartbeat: () => onHeartbeat(node),
+    lastReceivedMs: () => lastReceivedMs,
     lostError: (started) => new RequestLost({ node, started }),
     defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
@@ -251,7 +256,6 @@ const startConnection = Effect.fnUntraced(function* (
   )
 
   const closed = yield* Deferred.make<void>()
-  let lastReceivedMs = nowMs()
   const handleFrames = Wire.handleInOrder((frame) => pending.handleFrame(frame))
   const onFrames: FrameHandler<Wire.MalformedFrame> = (frames) => {
     lastReceivedMs = nowMs()
@@ -275,9 +279,10 @@ const startConnection = Effect.fnUntraced(function* (
   const client = make({ connection, closed, node, pending, protocol, push, filtersServices })
   // No request has id 0, so interrupting it only resets the node's idle timeout.
   const sendKeepalive = () => push(Wire.encodeInterrupt(0))
+  const heardAtMs = () => (sendsLog ? undefined : pending.unansweredSinceMs) ?? lastReceivedMs
   yield* Effect.raceAllFirst([
-    Keepalive.closeWhenSilent(client, sendKeepalive, () => lastReceivedMs, nowMs, connection.close),
-    Keepalive.failOverWhenSilent(client, pending, () => nowMs() - lastReceivedMs),
+    Keepalive.closeWhenSilent(client, sendKeepalive, heardAtMs, nowMs, connection.close),
+    Keepalive.failOverWhenSilent(client, pending, () => nowMs() - heardAtMs()),
     client.closed
   ]).pipe(Effect.forkScoped)
   return client

@@ -16,6 +16,7 @@ const open = (limits = { requests: 256, bytes: 1000 }) => {
   const ended = new Map<Request, Reply | RequestLost>()
   const later: Array<() => void> = []
   const pending = new PendingRequests({
+    lastReceivedMs: () => 0,
     headCodec: heads,
     limits,
     send: (id) => sent.push(id),

@@ -117,6 +117,45 @@ describe("when a node is silent", () => {
   )
 })
 
+/** Advances the clock, with a report every half second. */
+const reportFor = (seconds: number, { tells }: Speechless) =>
+  Effect.replicateEffect(Effect.andThen(tells("a", 7401), TestClock.adjust(500)), 2 * seconds)
+
+describe("[CL33] when a node only reports", () => {
+  it.effect("its requests fail as if it were silent", () =>
+    Effect.gen(function* () {
+      const node = yield* open
+      const [read, once] = [yield* request(node.link, always), yield* request(node.link)]
+      yield* reportFor(3, node)
+      assert.isDefined(read.pollUnsafe())
+      assert.isUndefined(once.pollUnsafe())
+      yield* reportFor(9, node)
+      assert.isDefined(once.pollUnsafe())
+    })
+  )
+
+  it.effect("one answered probe lets a slow request wait", () =>
+    Effect.gen(function* () {
+      const node = yield* open
+      const once = yield* request(node.link)
+      yield* Effect.andThen(reportFor(6, node), node.answer)
+      yield* reportFor(14, node)
+      assert.isUndefined(once.pollUnsafe())
+      assert.deepStrictEqual(node.heard, ["Request", "Probe"])
+    })
+  )
+
+  it.effect("a large upload, which may hold up the probe, goes on", () =>
+    Effect.gen(function* () {
+      const node = yield* open
+      node.silence.reads = false
+      const upload = yield* request(node.link, always, new Uint8Array(100_000))
+      yield* reportFor(20, node)
+      assert.isUndefined(upload.pollUnsafe())
+    })
+  )
+})
+
 /** A connection to a fake node that sends its hello and report, and then only the frames that the test sends. */
 const speechless = Effect.fnUntraced(function* (name: string, port: number) {
   const said = yield* Queue.unbounded<Uint8Array>()
@@ -174,11 +213,15 @@ const open = Effect.gen(function* () {
   return { ...node, link }
 })
 
-const request = (link: ClientConnection.ClientConnection, canRetryElsewhere?: () => boolean) =>
+const request = (
+  link: ClientConnection.ClientConnection,
+  canRetryElsewhere?: () => boolean,
+  body = new Uint8Array()
+) =>
   Effect.forkChild(
     ClientConnection.sendRequest(link, {
       target: { service: "Echo", mode: "typed", fingerprint: "0123456789abcdef" },
-      body: new Uint8Array(),
+      body,
       remainingMs: 60_000,
       ...(canRetryElsewhere !== undefined && { canRetryElsewhere })
     }),

@@ -2,9 +2,10 @@
  * Detects a node that stops responding while its connection stays open, because its process is paused or the
  * network drops packets.
  *
- * Any frame counts as a sign of life. A ping is `probe("")`: a request for the node's load, which runs no
- * handler. `closeWhenSilent` and `failOverWhenSilent` both ping and check again before they act: after a
- * pause of the local process every node appears silent, until the buffered frames have been read.
+ * Any frame counts as a sign of life, except a report or heartbeat of a node that owes a client an answer:
+ * it may be able to send, but not to receive (CL33). A ping is `probe("")`: a request for the node's load,
+ * which runs no handler. `closeWhenSilent` and `failOverWhenSilent` both ping and check again before they act:
+ * after a pause of the local process every node appears silent, until the buffered frames have been read.
  */
 import * as Effect from "effect/Effect"
 import { coarseSleepUntil } from "../../sharedTimer.ts"

@@ -54,6 +54,8 @@ export interface Options {
   readonly onReport: (info: UpdateInfo, ageMs: number) => Effect.Effect<void>
   /** Called for each heartbeat of the node. */
   readonly onHeartbeat: () => Effect.Effect<void> | undefined
+  /** When the last frame of any kind arrived. */
+  readonly lastReceivedMs: () => number
   /** Builds the error for a request without a reply. */
   readonly lostError: (wasSent: boolean) => RequestLost
   /** Defers `callback` until the current synchronous work has finished. */
@@ -77,6 +79,8 @@ export class PendingRequests {
   #inFlightCount = 0
   #inFlightBytes = 0
   #isFlushScheduled = false
+  /** `lastReceivedMs` when the first request since the node's last answer was sent. */
+  #askedAtMs: number | undefined = undefined
   /** Opens when a request with `canRetryElsewhere` is added. `keepalive.ts` awaits and closes it. */
   readonly retryableAdded = Latch.makeUnsafe(false)
 
@@ -122,6 +126,17 @@ export class PendingRequests {
     return false
   }
 
+  /**
+   * The time since which the node has owed an answer, if only its reports and heartbeats have arrived since.
+   * Undefined during a stream or a large upload, behind which a ping could wait for long.
+   */
+  get unansweredSinceMs(): number | undefined {
+    if (this.#askedAtMs === undefined) return undefined
+    let bytes = 0
+    for (const { bodyBytes, stream } of this.#entries) bytes += stream ? Infinity : bodyBytes
+    return bytes <= Wire.inlineMaxBytes ? this.#askedAtMs : undefined
+  }
+
   /** Removes a cancelled request. Returns true if the request was sent and is still unanswered. */
   cancel(id: number): boolean {
     const entry = this.#entries.get(id)
@@ -153,6 +168,7 @@ export class PendingRequests {
     const decoded = Wire.decode(this.#options.headCodec, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
+    if (message._tag !== "Node" && message._tag !== "Alive") this.#askedAtMs = undefined
     switch (message._tag) {
       case "Reply":
         return this.#onReply(message.id, message.head, message.body)
@@ -263,6 +279,7 @@ export class PendingRequests {
 
   #send(id: number, entry: Entry): void {
     entry.isSent = true
+    this.#askedAtMs ??= this.#options.lastReceivedMs()
     if (entry.request.countsTowardLimits) {
       this.#inFlightCount++
       this.#inFlightBytes += entry.bodyBytes
