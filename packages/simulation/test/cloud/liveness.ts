@@ -17,6 +17,8 @@ import { isExpected } from "./outcomes.ts"
 
 /** Covers the slowest recovery: a connection that died in silence is closed after 11 s, and dialled again. */
 export const progressWithinMs = 15_000
+/** Two recoveries add up if the node to which a client has just turned fails too. */
+export const amidFailuresWithinMs = 2 * progressWithinMs
 
 class Beats extends Collection.make("beats", {
   document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
@@ -26,6 +28,9 @@ class Beats extends Collection.make("beats", {
 interface Progress {
   writeMs: number
   watchMs: number
+  /** The nodes that it reached without a fault at the last check, and when it last lost one. */
+  reached: ReadonlyArray<string>
+  lostMs: number
 }
 
 export const withLiveness = <Input, Output, Extra>(
@@ -36,7 +41,7 @@ export const withLiveness = <Input, Output, Extra>(
     ...options,
     client: (client) =>
       Effect.suspend(() => {
-        const own = { writeMs: 0, watchMs: 0 }
+        const own: Progress = { writeMs: 0, watchMs: 0, reached: [], lostMs: 0 }
         progress.set(client.name, own)
         const probing = Effect.provide(
           probe(client.name, own),
@@ -75,23 +80,29 @@ const findStall = (
   world: Sim.World<unknown, unknown>,
   progress: ReadonlyMap<string, Progress>
 ): string | undefined => {
-  for (const [client, { watchMs, writeMs }] of progress) {
-    const isLate = (atMs: number) => world.nowMs - atMs > progressWithinMs
+  const running = Array.from(world.running().keys())
+  for (const [client, own] of progress) {
+    const reached = running.filter((node) => world.healthyForMs([client, node]) > 0)
+    if (own.reached.some((node) => !reached.includes(node))) own.lostMs = world.nowMs
+    own.reached = reached
+    const { lostMs, watchMs, writeMs } = own
+    const limitMs =
+      world.nowMs - lostMs > progressWithinMs ? progressWithinMs : amidFailuresWithinMs
+    const isLate = (atMs: number) => world.nowMs - atMs > limitMs
     if (!isLate(writeMs) && !isLate(watchMs)) continue
-    const majority = healthyMajority(world, client)
+    const majority = healthyMajority(world, client, limitMs)
     if (majority === undefined) continue
     const what = isLate(writeMs)
       ? `no write of ${client} succeeded`
       : `the watch of ${client} stood still`
-    return `${what} for ${progressWithinMs / 1000} s, although no fault touched it or the voters ${majority.join(", ")}`
+    return `${what} for ${limitMs / 1000} s, although no fault touched it or the voters ${majority.join(", ")}`
   }
   return undefined
 }
 
-/** A majority of the voters that, together with `client`, was free of faults for `progressWithinMs`. */
-const healthyMajority = (world: Sim.World<unknown, unknown>, client: string) => {
-  const isHealthy = (nodes: ReadonlyArray<string>) =>
-    world.healthyForMs([client, ...nodes]) > progressWithinMs
+/** A majority of the voters that, together with `client`, was free of faults for `forMs`. */
+const healthyMajority = (world: Sim.World<unknown, unknown>, client: string, forMs: number) => {
+  const isHealthy = (nodes: ReadonlyArray<string>) => world.healthyForMs([client, ...nodes]) > forMs
   // A node that has lost its state is no voter, although the others may still list its name.
   const voters = Array.from(world.running())
     .filter(([name]) => isHealthy([name]))

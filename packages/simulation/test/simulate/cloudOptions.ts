@@ -13,7 +13,7 @@ import {
   foundedMs,
   isFaultKind
 } from "../cloud/cloud.ts"
-import { progressWithinMs } from "../cloud/liveness.ts"
+import { amidFailuresWithinMs, progressWithinMs } from "../cloud/liveness.ts"
 import { drawProfile } from "../cloud/profile.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
 
@@ -45,8 +45,8 @@ export const help = `Runs whole clouds, nodes and clients, on a simulated networ
   --help           prints this help
 
 Except with --peers and --transactions, liveness is checked too: while no fault touches a client and a
-majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s. Half of the
-seeds add 27 s in which only one node stays faulty.
+majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s, or
+every ${amidFailuresWithinMs / 1000} s while further nodes fail. Half of the seeds add 27 s in which only one node stays faulty.
 
 On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
 Otherwise exits with 0. The same options always give the same run.
