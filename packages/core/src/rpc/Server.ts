@@ -16,6 +16,7 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as ServerTelemetry from "./internal/serverTelemetry.ts"
+import { budgetIn } from "./codec/DecodeBudget.ts"
 import { Load } from "./Load.ts"
 import type { ServiceInfo } from "./UpdateInfo.ts"
 import { Halt } from "../Halt.ts"
@@ -184,7 +185,7 @@ const make = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => table.interruptAll)
 
   const hasRequests = yield* forkDeadlineLoop(state, table, nowMs)
-  const latestSample = yield* forkLoadSampler(loadMonitor, state)
+  const latestSample = yield* forkLoadSampler(loadMonitor, state, nowMs)
   const { admit, mayCall } = makeAdmit({
     node,
     state,
@@ -262,14 +263,20 @@ const forkDeadlineLoop = Effect.fnUntraced(function* (
 /** Samples the load of the process periodically. Returns a getter for the latest sample. */
 const forkLoadSampler = Effect.fnUntraced(function* (
   { sample }: Load["Service"],
-  { requests }: Admission.State
+  { requests }: Admission.State,
+  nowMs: () => number
 ) {
-  let latest = yield* sample
+  const { turns } = budgetIn(yield* Effect.context<never>())
+  const sampleWithCause = Effect.map(sample, (load) => ({
+    ...load,
+    isDelayedByLarge: turns?.hasStalled(nowMs()) ?? false
+  }))
+  let latest = yield* sampleWithCause
   // While idle, use the coarser shared timer so that the process wakes less often.
   yield* Effect.suspend(() =>
     (requests.size > 0 ? Effect.sleep : coarseSleep)(loadSampleEveryMs)
   ).pipe(
-    Effect.andThen(sample),
+    Effect.andThen(sampleWithCause),
     Effect.map((value) => (latest = value)),
     Effect.forever({ disableYield: true }),
     Effect.forkScoped

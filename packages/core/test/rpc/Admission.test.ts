@@ -237,6 +237,16 @@ describe("Admission", () => {
     take(ready(), 1, { eventLoopP99Ms: 9999, hasCaughtUp: true })
   })
 
+  it("[LI34] a delay that large requests have caused refuses only large ones", () => {
+    const load = { eventLoopP99Ms: 9999, isDelayedByLarge: true }
+    const roomy = { bodyBytesMax: 1e6, heldBytesMax: 1e7 }
+    take(ready(roomy), 1, { ...load, bytes: 1000 })
+    assert.deepInclude(Admission.admit(ready(roomy), arrival(1, { ...load, bytes: 100_000 })), {
+      _tag: "Overloaded",
+      reason: "eventLoop"
+    })
+  })
+
   it("[CL11] an `always` service is accepted in every state, and is not counted", () => {
     const state = ready({ waitingMax: 0 })
     Admission.drain(state)

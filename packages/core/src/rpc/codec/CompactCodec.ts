@@ -14,7 +14,7 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import { measurerOf } from "./binaryScan.ts"
 import { Reader, Writer } from "./compactBytes.ts"
 import * as CompactLayout from "./compactLayout.ts"
-import { hold, smallBytesMax, withLease } from "./DecodeBudget.ts"
+import { hold, largeLengthMin, type Lease, smallBytesMax, withLease } from "./DecodeBudget.ts"
 import type { Layout } from "./layouts.ts"
 import { interpreted, type StructLayoutFactory, structLayout } from "./structLayout.ts"
 import * as ValueLimits from "./ValueLimits.ts"
@@ -63,7 +63,7 @@ export const schemaBinary = (schema: Schema.Top): Codec => {
     decode: (bytes) => {
       const measured = measure(bytes, smallBytesMax)
       if (typeof measured === "number" && measured <= smallBytesMax) return decode(bytes)
-      const held = hold((sizeMax) => measure(bytes, sizeMax))
+      const held = hold(bytes.length, (sizeMax) => measure(bytes, sizeMax))
       return Effect.flatMap(Effect.mapError(held, excessError), () => decode(bytes))
     }
   })
@@ -174,13 +174,16 @@ const decoderOf = (
     const first = new Reader(bytes, itemBytes, smallBytesMax)
     const firstResult = read(layout, first)
     if (first.size <= smallBytesMax) return next(firstResult, bytes)
-    return withLease((lease) => {
+    const readWithin = (lease: Lease) => {
       // The first reader has stopped early, unless only its texts were long.
       const reader = firstResult ? first : new Reader(bytes, itemBytes, lease.availableBytes)
       const result = firstResult ?? read(layout, reader)
       const excess = lease.hold(Math.max(first.size, reader.size))
       return excess === undefined ? next(result, bytes) : Exit.fail(excessError(excess))
-    })
+    }
+    // If the first reader has finished, little is left to do.
+    const isLarge = firstResult === undefined && bytes.length >= largeLengthMin
+    return withLease((lease) => lease.inTurn(isLarge, () => readWithin(lease)))
   }
 }
 

@@ -8,30 +8,30 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
-import * as Semaphore from "effect/Semaphore"
 import { memoryBudgets } from "../../memoryBudgets.ts"
 import { Load } from "../Load.ts"
+import { Turns } from "./Turns.ts"
 import type { Excess } from "./ValueLimits.ts"
 
 /** A binary message up to this decoded size needs no lease, and so no fiber. */
 export const smallBytesMax = 32 * 1024
 
-/** Decoding this much can take some milliseconds. */
+/** A message of this length, or of this size when decoded, can take some milliseconds, and so takes a turn. */
+export const largeLengthMin = 64 * 1024
 const largeBytesMin = 512 * 1024
 
 /** @category models */
 export interface Budget {
   readonly bytesMax: number
   heldBytes: number
-  /** Large messages wait for it, so that those that arrive together do not add up to one long stall. */
-  readonly turn?: Semaphore.Semaphore
+  readonly turns?: Turns
 }
 
 /** A budget that suits the heap of the process. @category constructors */
 export const make = ({ memory }: Load["Service"]): Budget => ({
   bytesMax: memoryBudgets(memory?.heapBytes).decoded,
   heldBytes: 0,
-  turn: Semaphore.makeUnsafe(1)
+  turns: new Turns()
 })
 
 /**
@@ -43,6 +43,13 @@ export const make = ({ memory }: Load["Service"]): Budget => ({
 export const OwnBudget = Context.Service<Budget>("@distri/core/rpc/codec/DecodeBudget/OwnBudget")
 
 const budgetOfProcess = memoize(make)
+
+/** The budget of the server that runs in `context`. @category accessors */
+export const budgetIn = (context: Context.Context<never>): Budget => {
+  const load = Context.getOrUndefined(context, Load)
+  const budget = Context.getOrUndefined(context, OwnBudget) ?? (load && budgetOfProcess(load))
+  return budget ?? { bytesMax: Infinity, heldBytes: 0 }
+}
 
 /** One request's part of a budget. @category models */
 export class Lease {
@@ -57,9 +64,7 @@ export class Lease {
 
   /** A lease on the budget of the server that runs in `context`. */
   static in(context: Context.Context<never>): Lease {
-    const load = Context.getOrUndefined(context, Load)
-    const budget = Context.getOrUndefined(context, OwnBudget) ?? (load && budgetOfProcess(load))
-    return new Lease(budget ?? { bytesMax: Infinity, heldBytes: 0 })
+    return new Lease(budgetIn(context))
   }
 
   /** The most that `hold` would ever accept. */
@@ -84,9 +89,10 @@ export class Lease {
     return undefined
   }
 
-  /** Waits for an iteration of the event loop in which no other large message starts. */
-  get awaitTurn(): Effect.Effect<void> {
-    return this.#budget.turn?.withPermit(Effect.yieldNow) ?? Effect.void
+  /** Calls `decode`, for a large message when it is its turn. */
+  inTurn<A, E>(isLarge: boolean, decode: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const { turns } = this.#budget
+    return isLarge && turns !== undefined ? Effect.flatMap(turns.take, decode) : decode()
   }
 
   release(): void {
@@ -117,15 +123,20 @@ export const withLease = <A, E>(
     return decode(new Lease({ bytesMax: heapBytes / 2, heldBytes: 0 }))
   })
 
-/** Measures a message and holds its size, or fails with the limit that it exceeds. */
-export const hold = (measure: (sizeMax: number) => number | Excess): Effect.Effect<void, Excess> =>
+/** Measures a message of `length` bytes and holds its size, or fails with the limit that it exceeds. */
+export const hold = (
+  length: number,
+  measure: (sizeMax: number) => number | Excess
+): Effect.Effect<void, Excess> =>
   withLease((lease) => {
-    const measured = measure(lease.bytesMax)
-    if (typeof measured !== "number") return Effect.fail(measured)
-    const take = () => {
-      const excess = lease.hold(measured)
-      return excess === undefined ? Effect.void : Effect.fail(excess)
-    }
-    const isCostly = measured >= largeBytesMin && measured <= lease.availableBytes
-    return isCostly ? Effect.flatMap(lease.awaitTurn, take) : take()
+    const isLong = length >= largeLengthMin
+    return lease.inTurn(isLong, () => {
+      const measured = measure(lease.bytesMax)
+      if (typeof measured !== "number") return Effect.fail(measured)
+      const isCostly = measured >= largeBytesMin && measured <= lease.availableBytes
+      return lease.inTurn(isCostly && !isLong, () => {
+        const excess = lease.hold(measured)
+        return excess === undefined ? Effect.void : Effect.fail(excess)
+      })
+    })
   })

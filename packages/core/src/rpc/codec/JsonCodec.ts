@@ -110,7 +110,7 @@ const parseAllowingRounding = (
   text: string,
   profile = ValueLimits.plainJson
 ): Effect.Effect<unknown, string> => {
-  const check = hold(() => ValueLimits.measureJson(text, profile))
+  const check = hold(text.length, () => ValueLimits.measureJson(text, profile))
   const parse = Effect.try(() => JSON.parse(text)).pipe(
     Effect.catch(() => Effect.flip(runSteps(syntaxIssue(text))))
   )

@@ -68,6 +68,8 @@ export interface Arrival {
   readonly eventLoopP99Ms: number
   /** The percentile remembers a stall for seconds, which is no reason to refuse once it is over. */
   readonly hasCaughtUp?: boolean
+  /** Large requests have caused that delay. Refusing small ones would not help (LI34). */
+  readonly isDelayedByLarge?: boolean
 }
 
 export type Decision =
@@ -420,6 +422,11 @@ const decide = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision =>
     ? decideSheddable(state, bulkhead, arrival)
     : decideAlways(state, bulkhead, arrival)
 
+const smallBodyBytesMax = 16 * 1024
+
+const addsToDelay = ({ bytes, hasCaughtUp, isDelayedByLarge }: Arrival): boolean =>
+  hasCaughtUp !== true && (isDelayedByLarge !== true || bytes > smallBodyBytesMax)
+
 /** The first check that fails gives the reason. Every `Refused` check precedes the `Overloaded` checks. */
 const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): Decision => {
   const { limits } = state
@@ -434,9 +441,10 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   const overloaded = (reason: Overloaded["reason"]): Decision => ({
     _tag: "Overloaded",
     reason,
-    retryAfterMs: bulkhead.isLongLived
-      ? longLivedRetryMs
-      : Math.min(Math.max(expectedWaitMs, retryMinMs), retryMaxMs)
+    retryAfterMs:
+      bulkhead.isLongLived && reason !== "eventLoop"
+        ? longLivedRetryMs
+        : Math.min(Math.max(expectedWaitMs, retryMinMs), retryMaxMs)
   })
   const usage = usageOf(state, bulkhead, arrival.connection)
   const requestsMax = bulkhead.isLongLived ? limits.connectionWaitsMax : limits.connectionMax
@@ -454,7 +462,7 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   ) {
     return overloaded("memory")
   }
-  if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs && arrival.hasCaughtUp !== true)
+  if (arrival.eventLoopP99Ms > limits.eventLoopMaxMs && addsToDelay(arrival))
     return overloaded("eventLoop")
   const mustWait = bulkhead.queue.length > 0 || !canStart(bulkhead, arrival.bytes)
   // Long polls and streams do not queue: one that could answer at once would starve behind the blocked ones.

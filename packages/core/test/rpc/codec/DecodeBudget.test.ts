@@ -75,12 +75,15 @@ simulated.each<[string, Send]>([
   })
 )
 
-it.live("large messages that arrive together are decoded in turns", () =>
+it.live.each([
+  ["long", 2 ** 20, 9],
+  ["costly", 9, 2 ** 20]
+] as const)("[LI34] %s messages that arrive together are decoded in turns", ([, length, size]) =>
   Effect.gen(function* () {
     const budget = make(yield* Load)
     let decoded = 0
     const decode = Effect.map(
-      Effect.suspend(() => new Lease(budget).provide(hold(() => 2 ** 20))),
+      Effect.suspend(() => new Lease(budget).provide(hold(length, () => size))),
       () => decoded++
     )
     const all = yield* Effect.forkChild(Effect.replicateEffect(decode, 10, { concurrency: 10 }))
