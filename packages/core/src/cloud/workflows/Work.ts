@@ -1,0 +1,146 @@
+/**
+ * What an operator sees of workflows, entities, queues and cron. `WorkflowServices.ts` returns these.
+ *
+ * Work that cannot go on is "held". It is _waiting_ if the release that got it cannot read it, and _set aside_
+ * if it has ended its process again and again. Payloads and results are JSON text, cut at 2,000 characters.
+ */
+import * as Schema from "effect/Schema"
+
+const optional = Schema.optionalKey
+
+/** @category schemas */
+export const HeldState = Schema.Literals(["waiting", "set-aside"])
+
+/** `suspended`: until a timer, a deferred, a child or a queue wakes it. @category schemas */
+export const RunState = Schema.Literals([
+  "running",
+  "suspended",
+  ...HeldState.literals,
+  "completed",
+  "failed",
+  "cancelled"
+])
+/** @category models */
+export type RunState = typeof RunState.Type
+
+/** One execution of a workflow. `id` is Effect's execution id. @category schemas */
+export const Run = Schema.Struct({
+  workflow: Schema.String,
+  id: Schema.String,
+  state: RunState,
+  payload: Schema.String,
+  startedAt: Schema.Date,
+  endedAt: optional(Schema.Date),
+  /** Why it has failed, or is held. */
+  cause: optional(Schema.String)
+})
+/** @category models */
+export type Run = typeof Run.Type
+
+/** A step of a run. Each attempt of an activity is one. A `signal` is a `DurableDeferred`. @category schemas */
+export const Step = Schema.Struct({
+  kind: Schema.Literals(["activity", "compensation", "sleep", "signal", "child"]),
+  /** For a child: its workflow and id, as `Workflow/id`. */
+  name: Schema.String,
+  attempt: Schema.Int,
+  state: RunState,
+  startedAt: Schema.Date,
+  /** For a sleep that has not ended: when it will. */
+  endedAt: optional(Schema.Date),
+  result: optional(Schema.String),
+  cause: optional(Schema.String)
+})
+/** @category models */
+export type Step = typeof Step.Type
+
+/** A run with its latest 1,000 steps, oldest first. @category schemas */
+export const RunDetail = Schema.Struct({
+  ...Run.fields,
+  result: optional(Schema.String),
+  steps: Schema.Array(Step),
+  stepCount: Schema.Int
+})
+/** @category models */
+export type RunDetail = typeof RunDetail.Type
+
+/** A held message to an entity or a cron job. @category schemas */
+export const HeldMessage = Schema.Struct({
+  id: Schema.String,
+  entityType: Schema.String,
+  entityId: Schema.String,
+  tag: Schema.String,
+  state: HeldState,
+  payload: Schema.String,
+  sentAt: Schema.Date,
+  cause: Schema.String
+})
+/** @category models */
+export type HeldMessage = typeof HeldMessage.Type
+
+/** `pending` includes jobs that are delayed or running. A job that is set aside is `failed`. @category schemas */
+export const JobState = Schema.Literals(["pending", "waiting", "completed", "failed"])
+/** @category models */
+export type JobState = typeof JobState.Type
+
+/** An element of a queue. A completed one has no payload. @category schemas */
+export const Job = Schema.Struct({
+  queue: Schema.String,
+  id: Schema.String,
+  state: JobState,
+  payload: Schema.String,
+  attempts: Schema.Int,
+  /** When it is due, or when it has ended. */
+  at: Schema.Date,
+  /** Why its last attempt has failed, or it waits. */
+  cause: optional(Schema.String)
+})
+/** @category models */
+export type Job = typeof Job.Type
+
+/** @category schemas */
+export const WorkflowSummary = Schema.Struct({
+  name: Schema.String,
+  runs: Schema.Record(RunState, Schema.Int),
+  /** The start of the oldest run that has not ended. */
+  oldestAt: optional(Schema.Date)
+})
+
+/** @category schemas */
+export const QueueSummary = Schema.Struct({
+  name: Schema.String,
+  jobs: Schema.Record(JobState, Schema.Int),
+  /** Since when the oldest job that no worker has taken is due. */
+  oldestAt: optional(Schema.Date)
+})
+
+/** @category schemas */
+export const CronSummary = Schema.Struct({
+  name: Schema.String,
+  /** Absent if the answering node does not have this cron job. */
+  schedule: optional(Schema.String),
+  nextAt: optional(Schema.Date),
+  /** The scheduled time of the last run that has ended. */
+  lastAt: optional(Schema.Date),
+  /** What the recent runs last reported as skipped, and why. */
+  skipped: optional(Schema.String)
+})
+
+/** All work of a cloud, in numbers. @category schemas */
+export const WorkSummary = Schema.Struct({
+  workflows: Schema.Array(WorkflowSummary),
+  queues: Schema.Array(QueueSummary),
+  crons: Schema.Array(CronSummary),
+  /** Stored messages of all kinds that are due and not held, and since when the oldest is. */
+  backlog: Schema.Struct({ messages: Schema.Int, oldestAt: optional(Schema.Date) }),
+  /** The 100 oldest of `heldCount`. Held runs are counted under `workflows`. */
+  held: Schema.Array(HeldMessage),
+  heldCount: Schema.Int,
+  /** New work is refused at `bytesMax`. Without `keepFinishedMs`, finished work stays. */
+  space: Schema.Struct({
+    bytes: Schema.Number,
+    bytesMax: Schema.Number,
+    keepFinishedMs: optional(Schema.Number)
+  })
+})
+/** @category models */
+export type WorkSummary = typeof WorkSummary.Type

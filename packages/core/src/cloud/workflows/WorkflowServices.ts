@@ -1,0 +1,185 @@
+/**
+ * The services with which an operator sees and steers workflows, entities, queues and cron. Callers need the
+ * cloud key.
+ *
+ * A node's services are fixed when it starts, so every node offers these. `@distri/cluster` then gives them
+ * their handlers with `serve`. Until it has, they fail with `NoRunner`.
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import { Database } from "../../database/Database.ts"
+import { systemPrefix } from "../../database/internal/systemCollections.ts"
+import { redirect } from "../../rpc/RequestContext.ts"
+import * as Service from "../../rpc/Service.ts"
+import { requireCloudKey } from "../AccessServices.ts"
+import { Job, JobState, Run, RunDetail, RunState, WorkSummary } from "./Work.ts"
+
+/** No node of the cloud is a runner. @category errors */
+export class NoRunner extends Schema.TaggedError<NoRunner>()("NoRunner", {}) {
+  override get message() {
+    return "this cloud runs no workflows or queues; its nodes need ClusterDistri.layer()"
+  }
+}
+
+/** There is no such workflow, run, queue, job or message. @category errors */
+export class WorkNotFound extends Schema.TaggedError<WorkNotFound>()("WorkNotFound", {
+  message: Schema.String
+}) {}
+
+/** The state of the work does not allow the action. The message says what does. @category errors */
+export class ActionRefused extends Schema.TaggedError<ActionRefused>()("ActionRefused", {
+  message: Schema.String
+}) {}
+
+const optional = Schema.optionalKey
+const reads = { callers: requireCloudKey, repeat: "read" } as const
+const readError = Schema.Union([NoRunner, WorkNotFound])
+const steers = {
+  callers: requireCloudKey,
+  error: Schema.Union([NoRunner, WorkNotFound, ActionRefused])
+} as const
+
+/** `limit`: default 50. `cursor`: the `next` of the previous page. */
+const page = {
+  limit: optional(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 1000 }))),
+  cursor: optional(Schema.String)
+}
+
+/** `id`: the execution id, or the idempotency key of the run. */
+const runReference = { workflow: Schema.String, id: Schema.String }
+
+/** @category protocols */
+export class SummarizeWork extends Service.make("distri/SummarizeWork", {
+  ...reads,
+  success: WorkSummary,
+  error: NoRunner
+}) {}
+
+/** Lists the runs that match all given fields, newest first. `total` counts all pages. @category protocols */
+export class ListRuns extends Service.make("distri/ListRuns", {
+  ...reads,
+  payload: Schema.Struct({
+    workflow: optional(Schema.String),
+    states: optional(Schema.Array(RunState)),
+    startedBefore: optional(Schema.Date),
+    startedAfter: optional(Schema.Date),
+    ...page
+  }),
+  success: Schema.Struct({
+    runs: Schema.Array(Run),
+    total: Schema.Int,
+    next: optional(Schema.String)
+  }),
+  error: readError
+}) {}
+
+/** @category protocols */
+export class DescribeRun extends Service.make("distri/DescribeRun", {
+  ...reads,
+  payload: Schema.Struct(runReference),
+  success: RunDetail,
+  error: readError
+}) {}
+
+/**
+ * - `cancel` interrupts a run that has not ended. Its compensations run.
+ * - `retry` delivers a held run again, resumes a suspended one, or repeats the last step of a failed one.
+ * - `delete` removes an ended or held run with its steps and ended children. Its key can then start a new run.
+ *
+ * @category protocols
+ */
+export class SteerRun extends Service.make("distri/SteerRun", {
+  ...steers,
+  payload: Schema.Struct({
+    ...runReference,
+    action: Schema.Literals(["cancel", "retry", "delete"])
+  })
+}) {}
+
+/** Delivers a held message again, or deletes it. Its caller then gets a defect. @category protocols */
+export class SteerMessage extends Service.make("distri/SteerMessage", {
+  ...steers,
+  payload: Schema.Struct({ id: Schema.String, action: Schema.Literals(["retry", "delete"]) })
+}) {}
+
+/** Lists the jobs of a queue that are in one state, by default `failed`, oldest first. @category protocols */
+export class ListJobs extends Service.make("distri/ListJobs", {
+  ...reads,
+  payload: Schema.Struct({ queue: Schema.String, state: optional(JobState), ...page }),
+  success: Schema.Struct({ jobs: Schema.Array(Job), next: optional(Schema.String) }),
+  error: readError
+}) {}
+
+/**
+ * Acts on the job `id`, or without it on all failed jobs of the queue, and returns their number.
+ *
+ * - `cancel` makes a pending or waiting job a failed one. An attempt that is running is not stopped.
+ * - `retry` makes a failed or waiting job due, with all its attempts.
+ * - `delete` removes a job that is not pending. Its id can then be offered again.
+ *
+ * @category protocols
+ */
+export class SteerJobs extends Service.make("distri/SteerJobs", {
+  ...steers,
+  payload: Schema.Struct({
+    queue: Schema.String,
+    id: optional(Schema.String),
+    action: Schema.Literals(["cancel", "retry", "delete"])
+  }),
+  success: Schema.Int
+}) {}
+
+/** @category protocols */
+export class WorkflowServices extends RpcGroup.make(
+  SummarizeWork,
+  ListRuns,
+  DescribeRun,
+  SteerRun,
+  SteerMessage,
+  ListJobs,
+  SteerJobs
+) {}
+
+type Services = RpcGroup.Rpcs<typeof WorkflowServices>
+
+/** @category models */
+export type Handlers = {
+  readonly [Each in Services as Each["_tag"]]: (
+    payload: Rpc.Payload<Each>
+  ) => Effect.Effect<Rpc.Success<Each>, Rpc.Error<Each>>
+}
+
+/** The `Database` stands for its node. */
+const handlersByNode = new WeakMap<Database["Service"], Handlers>()
+
+/** Makes this node answer with `handlers`, until the scope closes. @category layers */
+export const serve = (handlers: Handlers) =>
+  Effect.flatMap(Database, (database) =>
+    Effect.acquireRelease(
+      Effect.sync(() => void handlersByNode.set(database, handlers)),
+      () => Effect.sync(() => handlersByNode.delete(database))
+    )
+  )
+
+/** Runners exist while this collection has documents. Part of the stored format of `@distri/cluster`. */
+const leases = `${systemPrefix}cluster-leases`
+
+/** Passes each call to the handlers of `serve`. Without them, the caller tries a node that is a runner. */
+export const layer = Layer.unwrap(
+  Effect.map(Database, (database) => {
+    const elsewhere = Effect.flatMap(database.collections, (all) =>
+      all.some(({ documents, name }) => name === leases && documents > 0)
+        ? redirect("not a runner: it is starting, stopping, or lacks ClusterDistri.layer()")
+        : Effect.fail(new NoRunner())
+    )
+    const forward = (name: keyof Handlers) => (payload: never) =>
+      handlersByNode.get(database)?.[name](payload) ?? elsewhere
+    const names = Array.from(WorkflowServices.requests.keys()) as Array<keyof Handlers>
+    return WorkflowServices.toLayer(
+      Object.fromEntries(names.map((name) => [name, forward(name)])) as unknown as Handlers
+    )
+  })
+)
