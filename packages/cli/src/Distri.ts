@@ -25,6 +25,8 @@ import { services } from "./Services.ts"
 import { share } from "./Share.ts"
 import { nodes, stats, top } from "./Status.ts"
 import { view } from "./View.ts"
+import { queues } from "./work/Queues.ts"
+import { workflows } from "./work/Workflows.ts"
 
 const db = Command.make("db").pipe(
   describe(
@@ -66,6 +68,7 @@ export const distri = Command.make("distri").pipe(
       commands: [dev, dashboard, nodes, stats, top, ready, services, call, compat]
     },
     { group: "Data", commands: [db, backup, restore, recover, engine] },
+    { group: "Work", commands: [workflows, queues] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),

@@ -2,6 +2,7 @@
 import { displayWidth } from "effect/cli/CliOutput"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { escapeControls } from "./escapeControls.ts"
 import { booleanFlag } from "./Flags.ts"
@@ -19,7 +20,7 @@ export const JsonFlag = GlobalFlag.Setting("json")({
 export const report = (value: unknown, text: string, output = print) =>
   Effect.flatMap(JsonFlag, (json) => output(json ? stringify(value) : escapeControls(text)))
 
-const oneLine = (text: string) => escapeControls(text).replaceAll("\n", " ")
+export const oneLine = (text: string) => escapeControls(text).replaceAll("\n", " ")
 
 /** Prints a remark to stderr. */
 export const note = (text: string) => report({ note: text }, oneLine(text), warn)
@@ -57,7 +58,7 @@ export const table = <A>(items: ReadonlyArray<A>, columns: Columns<A>): string =
       .map((cell) => (typeof cell === "number" ? formatNumber(cell) : oneLine(cell)))
     // A quantity is a number with an optional unit, such as `1,024 kB`, or `-` for none.
     const areQuantities = cells.every((cell) => /^(-|[\d,.]+( \S+)?)$/.test(cell))
-    const width = Math.max(heading.length, ...cells.map(displayWidth))
+    const width = cells.reduce((max, cell) => Math.max(max, displayWidth(cell)), heading.length)
     return [heading, ...cells].map((cell) => {
       const padding = " ".repeat(width - displayWidth(cell))
       return areQuantities ? padding + cell : cell + padding
@@ -81,6 +82,14 @@ export const plural = (count: number, noun: string) =>
 
 export const formatBytes = (bytes: number) =>
   bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
+
+/** Keeps the two largest units, as in `3h 20m`. Shows milliseconds only below a second. */
+export const formatDuration = (ms: number) =>
+  ms < 1000
+    ? `${Math.max(0, Math.round(ms))}ms`
+    : Duration.format(Duration.seconds(Math.round(ms / 1000)))
+        .split(" ", 2)
+        .join(" ")
 
 /**
  * Sets a command's help, wrapped at 100 columns including an indent of two. The first sentence is its summary

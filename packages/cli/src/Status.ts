@@ -15,7 +15,16 @@ import {
 } from "./Connection.ts"
 import { escapeControls } from "./escapeControls.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
-import { type Columns, describe, JsonFlag, plural, report, reportAll, table } from "./Output.ts"
+import {
+  type Columns,
+  describe,
+  formatDuration,
+  JsonFlag,
+  plural,
+  report,
+  reportAll,
+  table
+} from "./Output.ts"
 import { print, StandardStreams } from "./Program.ts"
 
 type NodeStatus = Stats.Stats | Unreachable
@@ -51,12 +60,6 @@ const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
   ].join("\n")
 }
 
-/** Keeps the two largest units, as in `3h 20m`. */
-const formatUptime = (ms: number) =>
-  Duration.format(Duration.seconds(Math.ceil(ms / 1000)))
-    .split(" ", 2)
-    .join(" ")
-
 export const nodes = Command.make(
   "nodes",
   {},
@@ -67,7 +70,7 @@ export const nodes = Command.make(
       ...(all.some(({ address, node }) => address !== node) && {
         ADDRESS: ({ address }: NodeStatus) => address
       }),
-      UP: cellOrDash(({ uptimeMs }) => formatUptime(uptimeMs)),
+      UP: cellOrDash(({ uptimeMs }) => formatDuration(uptimeMs)),
       VERSION: cellOrDash(({ version }) => version),
       DIGEST: cellOrDash(({ digest }) => digest),
       STORAGE: cellOrDash(({ durability }) => durability),

@@ -98,6 +98,8 @@ export const startNode = (options: Partial<CloudNodeOptions> = {}) =>
   }).pipe(
     Layer.provide([Handlers, DistriNode.layer, Logger.layer([])]),
     Layer.build,
-    Effect.map(Context.get(CloudNode)),
-    Effect.map((node) => ({ ...node, ...commands(`--address ${node.address}`) }))
+    Effect.map((context) => {
+      const node = Context.get(context, CloudNode)
+      return { ...node, ...commands(`--address ${node.address}`), context }
+    })
   )

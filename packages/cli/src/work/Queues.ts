@@ -1,0 +1,142 @@
+/** `distri queues`: shows and steers the jobs of queues. */
+import { Client, ListJobs, SteerJobs, Work } from "@distri/core"
+import * as Command from "effect/cli/Command"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { withClient } from "../Connection.ts"
+import { argument, optionalArgument, textFlag } from "../Flags.ts"
+import { describe, JsonFlag, note, notFound, plural, report, reportAll } from "../Output.ts"
+import { failCommand, print } from "../Program.ts"
+import * as Operator from "./Operator.ts"
+import * as render from "./render.ts"
+
+const { explainErrors, pastTense } = Operator
+
+const queueArgument = argument("QUEUE", "The name of the queue")
+const stateNames = Work.JobState.literals.join(", ")
+
+/** The jobs of a queue that are in one state, oldest first, and their number. */
+const select = Effect.fnUntraced(function* (queue: string, stateName: string) {
+  const { call } = yield* Client
+  const state = yield* Operator.parseState(stateName, Work.JobState.literals)
+  return {
+    total: Effect.flatMap(Operator.summary, ({ queues }) => {
+      const found = queues.find(({ name }) => name === queue)
+      const known = queues.map(({ name }) => name)
+      return found ? Effect.succeed(found.jobs[state]) : notFound("queue", queue, known)
+    }),
+    items: (limit: number) =>
+      Operator.paginate(limit, (page) =>
+        Effect.map(
+          call(ListJobs, { queue, state, ...page }),
+          ({ jobs, next }) => [jobs, next] as const
+        )
+      )
+  }
+})
+
+const list = Command.make(
+  "list",
+  {
+    queue: queueArgument,
+    state: textFlag("state", "STATE", `One of ${stateNames}. Default: failed`),
+    limit: Operator.limitFlag("jobs")
+  },
+  Effect.fnUntraced(function* ({ limit, queue, state = "failed" }) {
+    const nowMs = yield* Clock.currentTimeMillis
+    yield* Operator.reportList({
+      ...(yield* select(queue, state)),
+      what: `${state} jobs`,
+      limit,
+      columns: (jobs) => render.jobColumns(jobs, nowMs)
+    })
+  }, explainErrors)
+).pipe(
+  describe(
+    "Lists the failed jobs of a queue, or those in another state, oldest first. The table shortens payloads and causes; --json has up to 2,000 characters of each",
+    "distri queues list mails",
+    "distri queues list mails --state pending --json | jq -r .payload"
+  )
+)
+
+const steerAll = Effect.fnUntraced(function* (
+  action: Operator.Action,
+  queue: string,
+  state: string,
+  yes: boolean
+) {
+  const { call } = yield* Client
+  const selected = yield* select(queue, state)
+  const total = yield* selected.total
+  const noun = `${state} job`
+  yield* Operator.requireConfirmation(action, `${plural(total, noun)} of ${queue}`, yes)
+  yield* Operator.actOnEach({ action, noun, total }, selected.items(total), ({ id }) =>
+    call(SteerJobs, { queue, id, action })
+  )
+})
+
+/** Makes the command that applies `action` to one job, or to all jobs in a state. */
+const steer = (action: Operator.Action) =>
+  Command.make(
+    action,
+    {
+      queue: queueArgument,
+      id: optionalArgument("ID", "The id of the job. Leave it out with --state"),
+      state: textFlag("state", "STATE", `All jobs in this state, instead of one: ${stateNames}`),
+      yes: Operator.yes
+    },
+    Effect.fnUntraced(function* ({ id, queue, state, yes }) {
+      if (id === undefined && state !== undefined) return yield* steerAll(action, queue, state, yes)
+      if (id === undefined || state !== undefined)
+        return yield* failCommand(
+          `give either the ID of one job, or --state to ${action} all jobs in that state`
+        )
+      yield* (yield* Client).call(SteerJobs, { queue, id, action })
+      yield* report({ action, queue, id }, `${pastTense[action]} ${queue} ${id}`)
+    }, explainErrors)
+  )
+
+const cancel = steer("cancel").pipe(
+  describe(
+    "Turns pending or waiting jobs into failed ones. An attempt that is running is not stopped",
+    "distri queues cancel mails order-17",
+    "distri queues cancel mails --state waiting --yes"
+  )
+)
+
+const retry = steer("retry").pipe(
+  describe(
+    "Makes failed or waiting jobs due again, with all their attempts",
+    "distri queues retry mails order-17",
+    "distri queues retry mails --state failed --yes"
+  )
+)
+
+const deleteCommand = steer("delete").pipe(
+  describe(
+    "Deletes jobs that are not pending. Their ids can then be offered again",
+    "distri queues delete mails order-17",
+    "distri queues delete mails --state failed --yes"
+  )
+)
+
+export const queues = Command.make(
+  "queues",
+  {},
+  Effect.fnUntraced(function* () {
+    const { queues, space } = yield* Operator.summary
+    if (queues.length === 0) return yield* note("there are no queues")
+    yield* reportAll(queues, render.queueColumns(yield* Clock.currentTimeMillis))
+    if (!(yield* JsonFlag)) yield* print(`\n${render.spaceLine(space)}`)
+    yield* Operator.noteHints(queues.flatMap(render.queueHints))
+  }, explainErrors)
+).pipe(
+  describe(
+    "Shows and steers the jobs of queues. Without a subcommand, counts them; OLDEST is how long the oldest job that no worker has taken has been due. If the cloud has a key, this needs the cloud key",
+    "distri queues",
+    "distri queues list mails",
+    "distri queues retry mails --state failed --yes"
+  ),
+  Command.withSubcommands([list, cancel, retry, deleteCommand]),
+  withClient
+)

@@ -1,0 +1,201 @@
+/** Renders workflows, cron jobs, held messages and queues as text, with the commands that come next. */
+import { Work } from "@distri/core"
+import { sumAll } from "effect/Number"
+import {
+  type Columns,
+  formatBytes,
+  formatDuration,
+  formatNumber,
+  oneLine,
+  plural,
+  table
+} from "../Output.ts"
+
+const formatTime = (time: Date) => time.toISOString().replace(".000Z", "Z")
+
+const ageOf = (time: Date | undefined, nowMs: number) =>
+  time === undefined ? "-" : formatDuration(nowMs - time.getTime())
+
+const relativeTime = (time: Date, nowMs: number) =>
+  time.getTime() > nowMs
+    ? `in ${formatDuration(time.getTime() - nowMs)}`
+    : `${ageOf(time, nowMs)} ago`
+
+const bothTimes = (time: Date | undefined, nowMs: number) =>
+  time === undefined ? "-" : `${formatTime(time)} (${relativeTime(time, nowMs)})`
+
+const took = ({ endedAt, startedAt }: Work.Run | Work.Step) =>
+  endedAt === undefined ? "-" : ageOf(startedAt, endedAt.getTime())
+
+/** The start of the first line of `text`, for a table. */
+const excerpt = (text: string, lengthMax: number) => {
+  const characters = Array.from(text.split("\n", 1)[0]!)
+  return characters.length > lengthMax
+    ? `${characters.slice(0, lengthMax - 3).join("")}...`
+    : characters.join("")
+}
+const payloadCell = ({ payload }: { readonly payload: string }) => excerpt(payload, 40)
+
+/** The column CAUSE, if any item has one. */
+const causeColumn = <A extends { readonly cause?: string }>(items: ReadonlyArray<A>): Columns<A> =>
+  items.some(({ cause }) => cause !== undefined)
+    ? { CAUSE: ({ cause = "" }) => excerpt(cause, 100) }
+    : {}
+
+const countColumns = <A, State extends string>(
+  states: ReadonlyArray<State>,
+  countsOf: (item: A) => Record<State, number>
+): Columns<A> =>
+  Object.fromEntries(states.map((state) => [state.toUpperCase(), (item) => countsOf(item)[state]]))
+
+/** Quotes `word` if a shell would split or expand it, so that a suggested command can be pasted. */
+const shellWord = (word: string) =>
+  /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+
+const paragraphs = (...texts: ReadonlyArray<string | false>) => texts.filter(Boolean).join("\n\n")
+
+const indent = (text: string, width: number) => text.replaceAll("\n", `\n${" ".repeat(width)}`)
+
+export const spaceLine = ({ bytes, bytesMax, keepFinishedMs }: Work.WorkSummary["space"]) => {
+  const used = `${formatBytes(bytes)} of ${formatBytes(bytesMax)} (${Math.floor((100 * bytes) / bytesMax)} %)`
+  const retention =
+    keepFinishedMs === undefined
+      ? "Finished work is kept for ever; the option keepFinished of ClusterDistri.layer deletes it."
+      : `Finished work is kept for ${formatDuration(keepFinishedMs)}.`
+  return `Space: ${used}${bytes >= bytesMax ? ", so new work is refused" : ""}. ${retention}`
+}
+
+export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
+  const { backlog, crons, held, heldCount, space, workflows } = summary
+  const workflowTable = table(workflows, {
+    WORKFLOW: ({ name }) => name,
+    ...countColumns(Work.RunState.literals, ({ runs }: (typeof workflows)[number]) => runs),
+    OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs)
+  })
+  const cronTable = table(crons, {
+    CRON: ({ name }) => name,
+    SCHEDULE: ({ schedule = "-" }) => schedule,
+    NEXT: ({ nextAt }) => bothTimes(nextAt, nowMs),
+    LAST: ({ lastAt }) => bothTimes(lastAt, nowMs)
+  })
+  const skippedLines = crons.flatMap(({ name, skipped }) =>
+    skipped === undefined ? [] : [oneLine(`${name}: ${skipped}`)]
+  )
+  const heldTable = table(held, {
+    "HELD MESSAGE": ({ id }) => id,
+    ENTITY: ({ entityId, entityType }) => excerpt(`${entityType}/${entityId}`, 40),
+    REQUEST: ({ tag }) => tag,
+    STATE: ({ state }) => state,
+    AGE: ({ sentAt }) => ageOf(sentAt, nowMs),
+    ...causeColumn(held)
+  })
+  const moreHeld =
+    heldCount > held.length ? `\nand ${formatNumber(heldCount - held.length)} more` : ""
+  const backlogLine =
+    backlog.messages === 0
+      ? "Backlog: none."
+      : `Backlog: ${plural(backlog.messages, "message")}, the oldest due for ${ageOf(backlog.oldestAt, nowMs)}.`
+  return paragraphs(
+    workflows.length > 0 ? workflowTable : "There are no workflows.",
+    crons.length > 0 && [cronTable, ...skippedLines].join("\n"),
+    held.length > 0 && heldTable + moreHeld,
+    `${backlogLine}\n${spaceLine(space)}`
+  )
+}
+
+/** What to do about held and failed work. */
+export const workflowHints = ({ held, workflows }: Work.WorkSummary) => {
+  const runHint = (state: Work.RunState, text: string) => {
+    const count = sumAll(workflows.map(({ runs }) => runs[state]))
+    return count > 0 && `${plural(count, "run")} ${text}: distri workflows list --state ${state}`
+  }
+  return [
+    runHint("waiting", "waiting for another release"),
+    runHint("set-aside", "set aside"),
+    runHint("failed", "failed"),
+    workflows.some(({ runs }) => runs["set-aside"] > 0) &&
+      "After a fix: distri workflows retry --state set-aside --yes",
+    held.length > 0 && "To deliver a held message again: distri workflows retry --message ID"
+  ].filter((hint) => hint !== false)
+}
+
+export const runColumns = (runs: ReadonlyArray<Work.Run>, nowMs: number): Columns<Work.Run> => ({
+  WORKFLOW: ({ workflow }) => workflow,
+  ID: ({ id }) => id,
+  STATE: ({ state }) => state,
+  AGE: ({ startedAt }) => ageOf(startedAt, nowMs),
+  TOOK: took,
+  PAYLOAD: payloadCell,
+  ...causeColumn(runs)
+})
+
+const isOpen = (step: Work.Step) => step.state === "running" || step.state === "suspended"
+
+export const runDetail = (run: Work.RunDetail, nowMs: number) => {
+  const { endedAt, stepCount, steps } = run
+  const fields = Object.entries({
+    workflow: run.workflow,
+    id: run.id,
+    state: run.state,
+    started: bothTimes(run.startedAt, nowMs),
+    ended: endedAt && `${formatTime(endedAt)} (after ${took(run)})`,
+    payload: run.payload,
+    result: run.result,
+    cause: run.cause
+  }).flatMap(([name, text]) => (text === undefined ? [] : [name.padEnd(10) + indent(text, 10)]))
+  const stepTable = table(steps, {
+    STEP: ({ name }) => name,
+    KIND: ({ kind }) => kind,
+    ATTEMPT: ({ attempt }) => attempt,
+    STATE: ({ state }) => state,
+    STARTED: ({ startedAt }) => startedAt.toISOString(),
+    TOOK: (step) => (isOpen(step) ? "-" : took(step)),
+    OUTCOME: (step) =>
+      isOpen(step) && step.endedAt !== undefined
+        ? `ends ${bothTimes(step.endedAt, nowMs)}`
+        : excerpt(step.cause ?? step.result ?? "", 60)
+  })
+  return paragraphs(
+    fields.join("\n"),
+    stepCount > steps.length &&
+      `The latest ${formatNumber(steps.length)} of ${plural(stepCount, "step")}:`,
+    steps.length > 0 ? stepTable : "No step has started."
+  )
+}
+
+/** What to do about a run that is held or has failed. */
+export const runHints = ({ id, state, workflow }: Work.Run) => {
+  const retry = `distri workflows retry ${shellWord(workflow)} ${shellWord(id)}`
+  if (state === "waiting") return ["It goes on when a node runs a release that can read it."]
+  if (state === "set-aside") return [`After a fix: ${retry}`]
+  return state === "failed" ? [`To repeat its last step: ${retry}`] : []
+}
+
+type QueueSummary = Work.WorkSummary["queues"][number]
+
+export const queueColumns = (nowMs: number): Columns<QueueSummary> => ({
+  QUEUE: ({ name }) => name,
+  ...countColumns(Work.JobState.literals, ({ jobs }: QueueSummary) => jobs),
+  OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs)
+})
+
+/** What to do about waiting and failed jobs. */
+export const queueHints = ({ jobs, name }: QueueSummary) => {
+  const list = `distri queues list ${shellWord(name)}`
+  return [
+    jobs.waiting > 0 &&
+      `${plural(jobs.waiting, "job")} waiting for another release: ${list} --state waiting`,
+    jobs.failed > 0 && `${plural(jobs.failed, "job")} failed: ${list}`
+  ].filter((hint) => hint !== false)
+}
+
+export const jobColumns = (jobs: ReadonlyArray<Work.Job>, nowMs: number): Columns<Work.Job> => ({
+  ID: ({ id }) => id,
+  STATE: ({ state }) => state,
+  ATTEMPTS: ({ attempts }) => attempts,
+  [jobs.some(({ state }) => state === "pending" || state === "waiting") ? "DUE" : "ENDED"]: ({
+    at
+  }: Work.Job) => relativeTime(at, nowMs),
+  PAYLOAD: payloadCell,
+  ...causeColumn(jobs)
+})

@@ -1,0 +1,251 @@
+/** `distri workflows` and `queues`, against a node whose answers the test gives. */
+import { ActionRefused, ServiceNotFound, type Work, WorkNotFound } from "@distri/core"
+import { type Handlers, serve } from "@distri/core/cloud/workflows/WorkflowServices"
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { explainErrors } from "../src/work/Operator.ts"
+import * as render from "../src/work/render.ts"
+import { startNode } from "./inProcess.ts"
+
+const hour = 3_600_000
+const nowMs = Date.parse("2026-01-31T12:00:00Z")
+const at = (offsetMs: number) => new Date(nowMs + offsetMs)
+const noRuns = {
+  running: 0,
+  suspended: 0,
+  waiting: 0,
+  "set-aside": 0,
+  completed: 0,
+  failed: 0,
+  cancelled: 0
+}
+const hostile = "red\u001B[31m\nnext"
+
+const summary: Work.WorkSummary = {
+  workflows: [
+    { name: "Pay", runs: { ...noRuns, "set-aside": 2, completed: 1200 }, oldestAt: at(-26 * hour) }
+  ],
+  queues: [
+    { name: "my mails", jobs: { pending: 0, waiting: 0, completed: 0, failed: 1 } },
+    { name: "sms", jobs: { pending: 1, waiting: 0, completed: 0, failed: 2 } }
+  ],
+  crons: [
+    { name: "Report", schedule: "0 6 * * *", nextAt: at(18 * hour), skipped: "2 runs skipped" }
+  ],
+  backlog: { messages: 3, oldestAt: at(-90_000) },
+  held: [
+    {
+      id: "77",
+      entityType: "Cart",
+      entityId: "ada",
+      tag: "Add",
+      state: "waiting",
+      payload: "{}",
+      sentAt: at(-hour),
+      cause: hostile
+    }
+  ],
+  heldCount: 5,
+  space: { bytes: 6e6, bytesMax: 8e6 }
+}
+
+const runOf = (id: string, state: Work.RunState, startedAt = new Date()): Work.Run => ({
+  workflow: "Pay",
+  id,
+  state,
+  payload: "{}",
+  startedAt
+})
+
+/** Three runs need two pages. */
+const pageOf = <A>(items: ReadonlyArray<A>, { cursor = "0", limit = 50 }) => {
+  const end = Number(cursor) + Math.min(limit, 2)
+  return [
+    items.slice(Number(cursor), end),
+    end < items.length ? { next: String(end) } : {}
+  ] as const
+}
+
+/** Starts a node that has `runs`. It records each action; the id `gone` is not found, and `busy` refuses. */
+const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
+  const actions: Array<string> = []
+  const steer = ({ action, id }: { readonly action: string; readonly id?: string }) =>
+    id === "gone"
+      ? Effect.fail(new WorkNotFound({ message: "it is gone" }))
+      : id === "busy"
+        ? Effect.fail(new ActionRefused({ message: "cancel it first" }))
+        : Effect.sync(() => void actions.push(`${action} ${id}`))
+  const handlers: Handlers = {
+    "distri/SummarizeWork": () => Effect.succeed(summary),
+    "distri/ListRuns": ({ startedAfter, startedBefore, states, ...page }) => {
+      const matches = runs.filter(
+        ({ startedAt, state }) =>
+          (states?.includes(state) ?? true) &&
+          (!startedBefore || startedAt < startedBefore) &&
+          (!startedAfter || startedAt > startedAfter)
+      )
+      const [found, next] = pageOf(matches, page)
+      return Effect.succeed({ runs: found, total: matches.length, ...next })
+    },
+    "distri/DescribeRun": ({ id }) =>
+      Effect.succeed({ ...runOf(id, "failed"), cause: hostile, steps: [], stepCount: 0 }),
+    "distri/SteerRun": steer,
+    "distri/SteerMessage": steer,
+    "distri/ListJobs": ({ queue, state = "failed", ...page }) => {
+      const ids = { failed: ["f1", "f2"], pending: ["p1"], waiting: [], completed: [] }[state]
+      const [found, next] = pageOf(ids, page)
+      const jobs = found.map((id) => ({
+        queue,
+        id,
+        state,
+        payload: "1",
+        attempts: 3,
+        at: at(0),
+        cause: hostile
+      }))
+      return Effect.succeed({ jobs, ...next })
+    },
+    "distri/SteerJobs": (job) => Effect.as(steer(job), 1)
+  }
+  const node = yield* startNode()
+  yield* Effect.provide(serve(handlers), node.context)
+  return { ...node, takeActions: () => actions.splice(0).toSorted() }
+})
+
+it("renders the summary, with the next steps", () => {
+  assert.deepStrictEqual(render.workflowSummary(summary, nowMs).split("\n"), [
+    "WORKFLOW  RUNNING  SUSPENDED  WAITING  SET-ASIDE  COMPLETED  FAILED  CANCELLED  OLDEST",
+    "Pay             0          0        0          2      1,200       0          0  1d 2h",
+    "",
+    "CRON    SCHEDULE   NEXT                           LAST",
+    "Report  0 6 * * *  2026-02-01T06:00:00Z (in 18h)     -",
+    "Report: 2 runs skipped",
+    "",
+    "HELD MESSAGE  ENTITY    REQUEST  STATE    AGE  CAUSE",
+    "          77  Cart/ada  Add      waiting  1h   red\\u001b[31m",
+    "and 4 more",
+    "",
+    "Backlog: 3 messages, the oldest due for 1m 30s.",
+    "Space: 6.0 MB of 8.0 MB (75 %). Finished work is kept for ever; the option keepFinished of ClusterDistri.layer deletes it."
+  ])
+  assert.match(
+    render.spaceLine({ bytes: 8e6, bytesMax: 8e6, keepFinishedMs: 168 * hour }),
+    /new work is refused. Finished work is kept for 7d/
+  )
+  assert.include(
+    render.workflowHints(summary),
+    "2 runs set aside: distri workflows list --state set-aside"
+  )
+  assert.deepStrictEqual(render.queueHints(summary.queues[0]!), [
+    "1 job failed: distri queues list 'my mails'"
+  ])
+})
+
+it("renders each attempt of a run, and when a sleep will end", () => {
+  const step = { kind: "activity", name: "charge", attempt: 1, startedAt: at(-hour) } as const
+  const steps: ReadonlyArray<Work.Step> = [
+    { ...step, state: "failed", endedAt: at(12 - hour), cause: "declined\n  at pay.ts" },
+    { ...step, attempt: 2, state: "completed", endedAt: at(2000 - hour), result: "7" },
+    { ...step, kind: "sleep", name: "hold", state: "suspended", endedAt: at(hour) }
+  ]
+  const text = render.runDetail(
+    { ...runOf("a", "suspended", at(-hour)), steps, stepCount: 9 },
+    nowMs
+  )
+  assert.deepStrictEqual(text.split("\n").slice(-6), [
+    "The latest 3 of 9 steps:",
+    "",
+    "STEP    KIND      ATTEMPT  STATE      STARTED                   TOOK  OUTCOME",
+    "charge  activity        1  failed     2026-01-31T11:00:00.000Z  12ms  declined",
+    "charge  activity        2  completed  2026-01-31T11:00:00.000Z  2s    7",
+    "hold    sleep           1  suspended  2026-01-31T11:00:00.000Z  -     ends 2026-01-31T13:00:00Z (in 1h)"
+  ])
+})
+
+it.live("[CM7] lists runs and jobs through all pages, and prints their text as text", () =>
+  Effect.gen(function* () {
+    const recent = Array.from({ length: 22 }, (_, n) => runOf(`r${n}`, "completed"))
+    const { json, succeed, text } = yield* start([...recent, runOf("old", "failed", new Date(1))])
+    const ids = (line: string) => Effect.map(json(line), (all) => all.map(({ id }) => id))
+    assert.lengthOf(yield* ids("workflows list"), 23)
+    assert.deepStrictEqual(yield* ids("workflows list --limit 3"), ["r0", "r1", "r2"])
+    assert.deepStrictEqual(yield* ids("workflows list --state failed,waiting"), ["old"])
+    assert.deepStrictEqual(yield* ids("workflows list --older-than 1d"), ["old"])
+    assert.lengthOf(yield* ids("workflows list --newer-than 1d"), 22)
+    assert.deepStrictEqual(yield* ids("queues list sms"), ["f1", "f2"])
+    const { stderr, stdout } = yield* succeed("workflows list", { isTTY: true })
+    assert.lengthOf(stdout.split("\n"), 21)
+    assert.include(stderr, "20 of 23 matching runs")
+    for (const line of ["workflows", "workflows show Pay a", "queues list sms"])
+      assert.include(yield* text(line), "red\\u001b[31m")
+  })
+)
+
+it.live("[CM14] changes many runs or jobs only with --state and --yes, and reports refusals", () =>
+  Effect.gen(function* () {
+    const { error, fail, takeActions, text } = yield* start([
+      ...["a", "gone", "b"].map((id) => runOf(id, "set-aside")),
+      ...["busy", "c"].map((id) => runOf(id, "failed"))
+    ])
+    assert.include(
+      yield* error("workflows delete Pay --state set-aside"),
+      "would delete 3 runs of Pay"
+    )
+    assert.include(
+      yield* error("queues delete sms --state failed"),
+      "would delete 2 failed jobs of sms"
+    )
+    for (const line of [
+      "workflows delete Pay",
+      "workflows delete Pay --older-than 1d",
+      "workflows delete Pay a --state failed",
+      "queues delete sms",
+      "queues delete sms f1 --state failed"
+    ])
+      assert.include(yield* error(`${line} --yes`), "give either")
+    assert.deepStrictEqual(takeActions(), [])
+
+    assert.strictEqual(yield* text("workflows retry --state set-aside --yes"), "retried 2 runs")
+    assert.deepStrictEqual(takeActions(), ["retry a", "retry b"])
+    assert.include(yield* fail("workflows delete Pay --state failed --yes"), {
+      stdout: "deleted 1 run",
+      stderr: "error: could not delete 1 run; the first: cancel it first"
+    })
+    assert.strictEqual(
+      yield* text("queues retry sms --state failed --yes"),
+      "retried 2 failed jobs"
+    )
+    assert.strictEqual(
+      yield* text("queues retry sms --state waiting --yes"),
+      "retried 0 waiting jobs"
+    )
+    assert.deepStrictEqual(takeActions(), ["delete c", "retry f1", "retry f2"])
+
+    yield* text("workflows cancel Pay a")
+    yield* text("workflows delete --message 77")
+    yield* text("queues cancel sms p1")
+    assert.deepStrictEqual(takeActions(), ["cancel a", "cancel p1", "delete 77"])
+  })
+)
+
+it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () =>
+  Effect.gen(function* () {
+    const { error } = yield* start([])
+    assert.include(yield* error("workflows list --state canceled"), 'did you mean "cancelled"?')
+    assert.include(yield* error("queues list sms --state dead"), "known: pending, waiting")
+    assert.include(yield* error("workflows retry pay gone"), 'did you mean "Pay"?')
+    assert.include(yield* error("queues retry smss gone"), 'did you mean "sms"?')
+    assert.include(yield* error("workflows retry Pay gone"), "it is gone")
+    assert.include(
+      yield* error("workflows list --older-than 2d --newer-than 1d"),
+      "no run can match"
+    )
+
+    assert.include(yield* (yield* startNode()).error("queues"), "need ClusterDistri.layer()")
+    const closed = yield* startNode({ database: "nodes" })
+    assert.include(yield* closed.error("workflows"), "DISTRI_KEY must name it")
+    const ofOldNode = new ServiceNotFound({ service: "distri/ListRuns", offered: [] })
+    const explained = explainErrors(Effect.fail(ofOldNode)) as Effect.Effect<never, Error>
+    assert.include((yield* Effect.flip(explained)).message, "upgrade one that is a runner")
+  })
+)
