@@ -1,5 +1,5 @@
 /** `distri workflows` and `queues`, against a node whose answers the test gives. */
-import { ActionRefused, ServiceNotFound, type Work, WorkNotFound } from "@distri/core"
+import { ActionRefused, Client, ServiceNotFound, type Work, WorkNotFound } from "@distri/core"
 import { type Handlers, serve } from "@distri/core/cloud/workflows/WorkflowServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -69,7 +69,13 @@ const pageOf = <A>(items: ReadonlyArray<A>, { cursor = "0", limit = 50 }) => {
 /** Starts a node that has `runs`. It records each action; the id `gone` is not found, and `busy` refuses. */
 const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
   const actions: Array<string> = []
-  const steer = ({ action, id }: { readonly action: string; readonly id?: string }) =>
+  const steer = ({
+    action,
+    id
+  }: {
+    readonly action: string
+    readonly id?: string
+  }): Effect.Effect<void, ActionRefused | WorkNotFound> =>
     id === "gone"
       ? Effect.fail(new WorkNotFound({ message: "it is gone" }))
       : id === "busy"
@@ -245,7 +251,9 @@ it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () 
     const closed = yield* startNode({ database: "nodes" })
     assert.include(yield* closed.error("workflows"), "DISTRI_KEY must name it")
     const ofOldNode = new ServiceNotFound({ service: "distri/ListRuns", offered: [] })
-    const explained = explainErrors(Effect.fail(ofOldNode)) as Effect.Effect<never, Error>
+    const explained = explainErrors(Effect.fail(ofOldNode)).pipe(
+      Effect.provideService(Client, undefined as never)
+    )
     assert.include((yield* Effect.flip(explained)).message, "upgrade one that is a runner")
   })
 )
