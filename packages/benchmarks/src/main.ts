@@ -1,7 +1,7 @@
 /** `pnpm bench`: compares Distri with similar systems and with raw baselines. See `--help`. */
 import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
-import { cluster } from "./cluster/cluster.ts"
+import { cluster, workflows } from "./cluster/cluster.ts"
 import { contention } from "./contention/contention.ts"
 import { dashboard } from "./dashboard/dashboard.ts"
 import { database } from "./database/database.ts"
@@ -25,6 +25,7 @@ const usage = (benchmarkList: string) =>
   pnpm bench [options]
 
   --only NAME     benchmarks whose name starts with NAME; default: all, about an hour
+  --distri-only   leaves out the other contenders
   --rounds N      measured rounds (3)
   --ms N          length of one run (1500)
   --warm-up N     seconds that one contender may take to warm up for one load (20)
@@ -61,6 +62,7 @@ const parseFlags = () => {
     return parseArgs({
       options: {
         only: { type: "string", default: "" },
+        "distri-only": { type: "boolean", default: false },
         rounds: { type: "string", default: "3" },
         ms: { type: "string", default: "1500" },
         "warm-up": { type: "string", default: "20" },
@@ -117,6 +119,7 @@ const benchmarks = [
   ...raft,
   ...contention,
   cluster,
+  workflows,
   ...log
 ]
 
@@ -134,7 +137,8 @@ if (selectedBenchmarks.length === 0) {
 
 const rows: Array<Summary.Row> = []
 for (const benchmark of selectedBenchmarks) {
-  const results = await Harness.measure(benchmark, options)
+  const contenders = flags["distri-only"] ? benchmark.contenders.slice(0, 1) : benchmark.contenders
+  const results = await Harness.measure({ ...benchmark, contenders }, options)
   rows.push(...Summary.toRows(benchmark, results))
   if (!flags.json) process.stdout.write(`${Summary.formatTable(benchmark, results)}\n\n`)
 }

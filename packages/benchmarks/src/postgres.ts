@@ -9,7 +9,8 @@ import postgres from "postgres"
 import { freePort } from "./freePorts.ts"
 import * as Programs from "./programs.ts"
 
-const poolSize = 64
+/** The connections that the clients of one server may open together. */
+export const poolSize = 64
 const installHint = "apt-get install postgresql"
 
 /** Starts the server, and resolves with its port once it accepts connections. */

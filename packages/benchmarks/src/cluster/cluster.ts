@@ -1,8 +1,9 @@
-/** Benchmarks Effect Cluster on Distri against Effect's own SQL storage and sockets. */
+/** Benchmarks Effect Cluster on Distri against Effect's own SQL storage and sockets, and against DBOS. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
-import { p50, perSecond } from "../metrics.ts"
+import { cpu, p50, perSecond } from "../metrics.ts"
 
-const moduleUrl = (storage: string) => contenderUrl(import.meta.url, "contender", { storage })
+const moduleUrl = (storage: "distri" | "postgres", operation: "message" | "workflow") =>
+  contenderUrl(import.meta.url, "contender", { storage, operation })
 
 export const cluster: Benchmark = {
   name: "cluster",
@@ -16,7 +17,21 @@ export const cluster: Benchmark = {
     { name: "wakes late, ms", better: "less", compute: (run) => run.extraMetrics!["lateMs"]! }
   ],
   contenders: [
-    ["distri, 3 disks", moduleUrl("distri")],
-    ["PostgreSQL, one server", moduleUrl("postgres")]
+    ["distri, 3 disks", moduleUrl("distri", "message")],
+    ["PostgreSQL, one server", moduleUrl("postgres", "message")]
+  ]
+}
+
+export const workflows: Benchmark = {
+  name: "workflows",
+  title: "Workflows of three steps that do nothing, each awaited by its caller",
+  loads: [1, 64],
+  warmUpOperations: 3000,
+  warmUpRounds: 0,
+  metrics: [perSecond("workflows/s"), p50, cpu],
+  contenders: [
+    ["distri, 3 runners, 3 disks", moduleUrl("distri", "workflow")],
+    ["Effect SQL, 3 runners, PostgreSQL", moduleUrl("postgres", "workflow")],
+    ["DBOS, 1 process, PostgreSQL", contenderUrl(import.meta.url, "dbos")]
   ]
 }

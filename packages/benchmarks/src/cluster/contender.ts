@@ -6,10 +6,12 @@ import { loopEffect } from "../closedLoop.ts"
 import { freePorts } from "../freePorts.ts"
 import * as Postgres from "../postgres.ts"
 import * as Programs from "../programs.ts"
-import { layer, Nap, Probe } from "./runner.ts"
+import { layer, Nap, Probe, ThreeSteps } from "./runner.ts"
 
-/** The URL from which this module is imported selects the storage; `cluster.ts` builds it. */
-const isPostgres = new URL(import.meta.url).searchParams.get("storage") === "postgres"
+/** The URL from which this module is imported selects storage and operation; `cluster.ts` builds it. */
+const { searchParams } = new URL(import.meta.url)
+const isPostgres = searchParams.get("storage") === "postgres"
+const isWorkflow = searchParams.get("operation") === "workflow"
 
 export const serve = isPostgres ? () => Postgres.servePostgres("disk") : undefined
 export const version = isPostgres ? Postgres.version : undefined
@@ -23,9 +25,10 @@ export const connect: Contender["connect"] = async (serverPort) => {
   }))
   for (const settings of otherSettings) {
     const args = [join(import.meta.dirname, "runner.ts"), JSON.stringify(settings)]
-    await Programs.start(process.execPath, args, {
+    // The runners inherit the Node.js flags of this process, such as `--cpu-prof`.
+    await Programs.start(process.execPath, [...process.execArgv, ...args], {
       name: `runner ${settings.port}`,
-      stopSignal: "SIGKILL"
+      stdio: ["ignore", process.stderr, process.stderr]
     })
   }
   const runtime = ManagedRuntime.make(layer(ownSettings!))
@@ -48,7 +51,11 @@ export const connect: Contender["connect"] = async (serverPort) => {
     (index) => Effect.delay(Nap.execute({ id: sequence++ }), index * 100),
     { concurrency: "unbounded" }
   )
+  const runWorkflow = Effect.suspend(() => ThreeSteps.execute({ id: sequence++ })).pipe(
+    Effect.provideContext(await runtime.context())
+  )
   return async (load) => {
+    if (isWorkflow) return loopEffect(runWorkflow)(load)
     const run = await loopEffect(ask)(load)
     // How late a durable timer fires: the median of five.
     const lateMs = (await runtime.runPromise(timerLateness)).toSorted((a, b) => a - b)[2]!

@@ -35,11 +35,21 @@ export const Nap = Workflow.make("Nap", {
   idempotencyKey: ({ id }) => String(id)
 })
 
+export const ThreeSteps = Workflow.make("ThreeSteps", {
+  payload: { id: Schema.Number },
+  idempotencyKey: ({ id }) => String(id)
+})
+
+const emptySteps = ["first", "second", "third"].map((name) =>
+  Activity.make({ name, execute: Effect.void })
+)
+
 const recordTime = (name: string) =>
   Activity.make({ name, success: Schema.Number, execute: Clock.currentTimeMillis })
 
-const Handlers = Layer.merge(
+const Handlers = Layer.mergeAll(
   Probe.toLayer({ Ask: () => Effect.succeed(process.pid) }),
+  ThreeSteps.toLayer(() => Effect.all(emptySteps, { discard: true })),
   Nap.toLayer(
     Effect.fnUntraced(function* ({ id }) {
       // Jitter, so that the deadlines do not align with the storage's polling interval.
@@ -88,5 +98,8 @@ export const layer = (settings: Settings) => {
   )
 }
 
-if (process.argv[1] === import.meta.filename)
+if (process.argv[1] === import.meta.filename) {
+  // Exits without a drain, which needs the other runners. Unlike SIGKILL, this writes the CPU profile.
+  process.on("SIGTERM", () => process.exit())
   DistriNode.runMain(Layer.launch(layer(JSON.parse(process.argv[2]!))))
+}
