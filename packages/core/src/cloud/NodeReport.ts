@@ -16,13 +16,14 @@ import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity as CallerIdentity } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/DatabaseServices.ts"
-import { DetailedStats, StatsService } from "./PublicServices.ts"
+import { DetailedStats, DashboardStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
 import { type Detailed, Stats } from "./Stats.ts"
+import { SummarizeWork } from "./workflows/WorkflowServices.ts"
 import {
   Incarnation,
   type LoadInfo,
@@ -37,26 +38,44 @@ import {
  * @category services
  * @since 0.1.0
  */
-export class StatsSource extends Context.Service<
-  StatsSource,
-  Deferred.Deferred<Effect.Effect<Detailed>>
->()("@distri/core/cloud/StatsSource") {
-  static readonly layer = Layer.effect(StatsSource, Deferred.make<Effect.Effect<Detailed>>())
+export class StatsSource extends Context.Service<StatsSource, Deferred.Deferred<StatsReaders>>()(
+  "@distri/core/cloud/StatsSource"
+) {
+  static readonly layer = Layer.effect(StatsSource, Deferred.make<StatsReaders>())
 }
 
-const readDetailedStats = Effect.flatMap(StatsSource, (source) =>
-  Effect.flatten(Deferred.await(source))
-)
+interface StatsReaders {
+  readonly server: Server["Service"]
+  readonly detailedStats: Effect.Effect<Detailed>
+}
 
 /**
- * The handlers of Stats and DetailedStats.
+ * Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats calls,
+ * and a node that does not authenticate listens on loopback only.
+ */
+const currentCaller = Effect.map(CallerIdentity, (identity) => ({
+  identity,
+  isLocal: identity._tag === "Anonymous"
+}))
+
+const readers = Effect.flatMap(StatsSource, Deferred.await)
+const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
+
+/**
+ * The handlers of Stats, DetailedStats and DashboardStats.
  *
  * @category layers
  * @since 0.1.0
  */
-export const layerStats = Layer.merge(
+export const layerStats = Layer.mergeAll(
   StatsService.toLayer(() => Effect.map(readDetailedStats, ({ stats }) => stats)),
-  DetailedStats.toLayer(() => readDetailedStats)
+  DetailedStats.toLayer(() => readDetailedStats),
+  DashboardStats.toLayer(() =>
+    Effect.zipWith(readers, currentCaller, ({ server }, caller) => ({
+      errors: server.errorCounts(),
+      maySeeWork: server.mayCall(SummarizeWork._tag, caller)
+    }))
+  )
 )
 
 /** Returns what the Stats handlers reply to the current caller. @category combinators */
@@ -81,12 +100,9 @@ export const statsForCaller = (
   { mayCall }: Pick<Server["Service"], "mayCall">,
   stats: Effect.Effect<Stats>
 ): Effect.Effect<Stats> =>
-  Effect.zipWith(stats, CallerIdentity, (all, identity) => {
-    // Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats
-    // calls, and a node that does not authenticate listens on loopback only.
-    const caller = { identity, isLocal: identity._tag === "Anonymous" }
-    return maySeeCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
-  })
+  Effect.zipWith(stats, currentCaller, (all, caller) =>
+    maySeeCollections(mayCall, caller) ? all : new Stats({ ...all, collections: [] })
+  )
 
 /**
  * Records a report received from the node `from`. Drops the report if it describes another node.

@@ -3,6 +3,7 @@
  * built-in services from the application's.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
 import { DatabaseServices } from "../database/DatabaseServices.ts"
 import { Detailed as DetailedStatsSchema, Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
@@ -31,6 +32,27 @@ export class PublicServices extends RpcGroup.make(StatsService) {}
 /** Like `StatsService`, with more fields. Nodes of earlier releases do not offer it. @category services */
 export class DetailedStats extends Service.make("distri/DetailedStats", {
   success: DetailedStatsSchema,
+  repeat: "read",
+  always: true
+}) {}
+
+/**
+ * What the dashboard needs besides `DetailedStats`. Nodes of earlier releases do not offer it.
+ *
+ * @category services
+ */
+export class DashboardStats extends Service.make("distri/DashboardStats", {
+  success: Schema.Struct({
+    /**
+     * The calls whose handler has ended in an error since the node started, without cancelled calls, streams and
+     * long polls. `type` is the tag of a typed error, `ServiceFailed` for a defect, or `DeadlineExceeded`.
+     */
+    errors: Schema.Array(
+      Schema.Struct({ service: Schema.String, type: Schema.String, count: Schema.Number })
+    ),
+    /** Whether the caller may use the services for workflows. Trying one would count as a refusal. */
+    maySeeWork: Schema.Boolean
+  }),
   repeat: "read",
   always: true
 }) {}

@@ -125,6 +125,8 @@ export class Server extends Context.Service<
     readonly requestStats: () => RequestStats
     /** The latency of each service over the last 30 to 60 s. */
     readonly recentLatencies: () => ReadonlyArray<ServerTelemetry.Latency>
+    /** The errors of each service since the start, by type. */
+    readonly errorCounts: () => ReadonlyArray<ServerTelemetry.ErrorCount>
     /** Starts accepting requests. */
     readonly open: Effect.Effect<void>
     /** Stops accepting requests, and fails queued requests and long polls with `Draining`. */
@@ -169,11 +171,8 @@ const make = Effect.fnUntraced(function* (
     ])
   )
   const state = Admission.make(bulkheadOptionsOf(endpoints, loadMonitor), yield* ServiceLimits)
-  const telemetry = yield* ServerTelemetry.make(
-    node,
-    endpoints.keys(),
-    (name) => endpoints.get(name)?.options.kind
-  )
+  const kindOf = (name: string) => endpoints.get(name)?.options.kind
+  const telemetry = yield* ServerTelemetry.make(node, endpoints.keys(), kindOf)
   const table = new RequestTable({
     node,
     state,
@@ -215,6 +214,7 @@ const make = Effect.fnUntraced(function* (
     mayCall,
     requestStats: () => requestStatsOf(state, telemetry),
     recentLatencies: () => telemetry.recentLatencies(nowMs()),
+    errorCounts: telemetry.errorCounts,
     open: Effect.sync(() => Admission.open(state)),
     drain: Effect.sync(() => table.drain()),
     awaitIdle: awaitIdle(state),

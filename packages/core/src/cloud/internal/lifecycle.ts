@@ -56,7 +56,7 @@ export const startNode = Effect.fnUntraced(function* (
   })
   const detailedStats = NodeReport.detailedStats(server, report, cluster)
   // The handlers of the stats services were built earlier, and wait for this value.
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, detailedStats)
+  yield* Deferred.succeed(yield* NodeReport.StatsSource, { detailedStats, server })
   yield* registerMetrics(node, report)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)

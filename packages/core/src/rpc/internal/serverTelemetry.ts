@@ -28,6 +28,14 @@ export interface ServerTelemetry {
   readonly percentile: (service: string, quantile: number) => number
   /** The latency of each service, over its requests that ended in the last 30 to 60 s with any outcome. */
   readonly recentLatencies: (nowMs: number) => ReadonlyArray<Latency>
+  /** The requests that have ended in an error, other than by their caller's cancellation. */
+  readonly errorCounts: () => ReadonlyArray<ErrorCount>
+}
+
+export interface ErrorCount {
+  readonly service: string
+  readonly type: string
+  readonly count: number
 }
 
 export interface Latency {
@@ -112,6 +120,7 @@ export const make = Effect.fnUntraced(function* (
       Histogram.record(currentWindow, ms)
     },
     recentLatencies: (nowMs) => latenciesOf(recentDurations, nowMs),
+    errorCounts: () => errorCountsOf(durations),
     percentile: (service, quantile) => {
       const completed = Array.from(durations.get(service)!).flatMap(([errorType, histogram]) =>
         incompleteErrorTypes.has(errorType) ? [] : histogram
@@ -121,6 +130,15 @@ export const make = Effect.fnUntraced(function* (
   }
   return telemetry
 })
+
+const errorCountsOf = (
+  durations: ReadonlyMap<string, ReadonlyMap<string | undefined, Histogram.Histogram>>
+) =>
+  Array.from(durations).flatMap(([service, byErrorType]) =>
+    Array.from(byErrorType).flatMap(([type, { total }]) =>
+      type === undefined || type === "Cancelled" ? [] : { service, type, count: total }
+    )
+  )
 
 /** Omits the services without recent requests, whose percentiles are 0. */
 const latenciesOf = (recentDurations: ReadonlyMap<string, Histogram.Sliding>, nowMs: number) =>
