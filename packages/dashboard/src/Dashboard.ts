@@ -1,5 +1,6 @@
 /**
- * Serves a live status page for a cloud: its write availability, nodes, services, collections and events.
+ * Serves a live status page for a cloud: its write availability, nodes, workflows, services, collections and
+ * events.
  *
  * The dashboard is a `Client` of the cloud, in a node's process or in one of its own. It polls the nodes
  * only while a page is open.
@@ -25,6 +26,7 @@ import { hash, timingSafeEqual } from "node:crypto"
 import { assetRoutes } from "./internal/routes/assets.ts"
 import { callRoute, faultRoute, statusRoute } from "./internal/routes/cloud.ts"
 import { collectionRoutes } from "./internal/routes/collections.ts"
+import { workRoutes } from "./internal/routes/work.ts"
 import { makeSampler } from "./internal/sampler.ts"
 import { Supervisor } from "./Supervisor.ts"
 
@@ -37,7 +39,10 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
    * key, if `listen` is not a loopback address, or if `hosts` is set.
    */
   readonly token?: string | undefined
-  /** Lets the page call the application's services. Default false: the page is read-only. */
+  /**
+   * Lets the page call the application's services, and cancel, retry or delete runs and jobs. Default false:
+   * the page is read-only.
+   */
   readonly allowCalls?: boolean | undefined
   /** The time between two polls of the nodes. Default 2 s, at least 100 ms. */
   readonly interval?: Duration.Input | undefined
@@ -108,6 +113,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     statusRoute(yield* makeSampler(client, intervalMs), allowCalls === true, supervisor),
     callRoute(client, allowCalls === true),
     ...collectionRoutes(client),
+    ...workRoutes(client, allowCalls === true),
     ...(supervisor ? [faultRoute(supervisor)] : [])
   ]
   const url = yield* Http.serve(routes, {

@@ -1,6 +1,8 @@
 import { NodeId, type Stats } from "@distri/core"
 import { assert, it } from "@effect/vitest"
+import type { Work } from "../src/internal/api.ts"
 import { type State, step } from "../src/internal/overview/overview.ts"
+import { summaryOf } from "./runner.ts"
 
 /** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */
 type Poll = Readonly<Record<string, Partial<Stats.Stats> | null>>
@@ -25,7 +27,9 @@ const healthy = {
   digest: "same"
 }
 
-const after = (...polls: ReadonlyArray<Poll>) =>
+const after = (...polls: ReadonlyArray<Poll>) => withWork(undefined, polls)
+
+const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
   [{} as Poll, ...polls].reduce<State | undefined>((state, poll, index) => {
     const atMs = 2000 * index
     const samples = voters.map((node) => {
@@ -42,7 +46,7 @@ const after = (...polls: ReadonlyArray<Poll>) =>
         reply: poll[node] === null ? undefined : reply
       }
     })
-    return step(state, { atMs, samples, error: "refused" })
+    return step(state, { atMs, samples, error: "refused", work })
   }, undefined)!.overview
 
 const times = (count: number, poll: Poll) => Array.from({ length: count }, () => poll)
@@ -80,6 +84,24 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ]
 ])("[DA3] the verdict on %s", (_, polls, expected) => {
   assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+it.each<[string, Parameters<typeof summaryOf>[0], ReadonlyArray<Poll>, RegExp]>([
+  ["failed work, at 80 %", { runs: { failed: 1 }, jobs: { failed: 1 }, bytes: 80 }, [], /^ok/],
+  ["81 % of the space", { bytes: 81 }, [], /^warning .*run out of space.*81 %.*set keepFinished/],
+  ["full space", { bytes: 100, heldCount: 1 }, [], /^warning .*are refused.*100 %.*1 message/],
+  [
+    "held work",
+    { runs: { waiting: 1, "set-aside": 1 }, jobs: { waiting: 1 } },
+    [],
+    /^warning Writes go on. Some work is held. 2 runs and 1 job cannot/
+  ],
+  ["held work and a lost voter", { heldCount: 2 }, [bLeads], /^warning .*No other.*2 messages/],
+  ["held work without a leader", { heldCount: 2 }, times(5, { a: null }), /^critical .*disks.$/]
+])("[DA3] the verdict on %s", (_, work, polls, expected) => {
+  const summary = JSON.parse(JSON.stringify(summaryOf(work)))
+  const { verdict } = withWork({ summary, atMs: 0, error: undefined }, polls)
+  assert.match(Object.values(verdict).join(" "), expected)
 })
 
 it("rates use the node's clock, and a silence or a restart leaves a gap", () => {

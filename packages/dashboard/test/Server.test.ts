@@ -4,14 +4,7 @@ import { Effect, Stream } from "effect"
 import { simulated } from "../../core/test/simulated.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
-import { Notes, startDashboard, startNode, token } from "./support.ts"
-
-const send = (url: string, line: string, headers: Record<string, string> = {}) =>
-  Effect.promise(async () => {
-    const [method, path] = line.split(" ")
-    const response = await fetch(`${url}/api/${path}`, { method: method!, headers })
-    return `${response.status} ${await response.text()}`
-  })
+import { Die, Echo, Notes, Reject, send, startDashboard, startNode, token } from "./support.ts"
 
 test("[DA4] no route gives data without the token, and none changes anything by default", function* () {
   const client = yield* startNode
@@ -67,7 +60,9 @@ simulated("[DA2] polls once per interval for all pages, and never without one", 
     const client = yield* startNode
     let polls = 0
     const call: Client["Service"]["call"] = (...args) =>
-      Effect.tap(client.call(...args), () => Effect.sync(() => polls++))
+      Effect.tap(client.call(...args), () =>
+        Effect.sync(() => (polls += Number(Object.is(args[0], DetailedStats))))
+      )
     const sample = yield* makeSampler({ ...client, call }, 2000)
     const tenPages = Effect.replicateEffect(sample, 10, { concurrency: 10 })
     yield* Effect.replicateEffect(Effect.delay(tenPages, 1100), 6)
@@ -91,5 +86,25 @@ simulated("[DA1] asks for Stats if a node does not offer DetailedStats", () =>
     )
     const status = yield* Effect.flatten(makeSampler({ ...client, nodes }, 2000))
     assert.deepStrictEqual([status.nodes[0]!.state, status.hasLifetimeLatencies], ["leader", true])
+  }).pipe(Effect.provide(Platform))
+)
+
+simulated("[DA1] counts the errors of each service, and marks only its defects", () =>
+  Effect.gen(function* () {
+    const client = yield* startNode
+    const sample = yield* makeSampler(client, 2000)
+    yield* sample
+    yield* client.call(Echo, "")
+    yield* Effect.replicateEffect(Effect.flip(client.call(Reject, "")), 4)
+    yield* Effect.flip(client.call(Die, undefined))
+    const { services } = yield* Effect.delay(sample, 2000)
+    assert.deepStrictEqual<unknown>(
+      services.slice(0, 3).map((row) => [row.name, row.errors, row.isFailing, row.errorTotals]),
+      [
+        ["Die", [null, 0.5], true, [["ServiceFailed", 1]]],
+        ["Echo", [null, 0], false, []],
+        ["Reject", [null, 2], false, [["_OTHER", 4]]]
+      ]
+    )
   }).pipe(Effect.provide(Platform))
 )

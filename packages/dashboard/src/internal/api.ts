@@ -1,6 +1,10 @@
 /** The JSON that the server sends and the page renders. */
+import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
 import type { SupervisorStatus } from "../Supervisor.ts"
+
+/** A value after `JSON.stringify` and `JSON.parse`: a date has become its ISO text. */
+export type Json<A> = A extends Date ? string : { readonly [Key in keyof A]: Json<A[Key]> }
 
 export type Level = "ok" | "warning" | "critical" | "unknown"
 
@@ -50,6 +54,12 @@ export interface ServiceRow {
   readonly versions: number
   /** Completed calls per second, on all nodes together. */
   readonly calls: Series
+  /** Calls per second that ended in an error, typed or not. Nodes of earlier releases report none. */
+  readonly errors: Series
+  /** Whether a handler has died or missed its deadline since the previous poll. */
+  readonly isFailing: boolean
+  /** The errors since the nodes started, by type, the most frequent first. */
+  readonly errorTotals: ReadonlyArray<readonly [type: string, count: number]>
   /** Each latency percentile is that of the slowest node. */
   readonly p50Ms: number | undefined
   readonly p99Ms: number | undefined
@@ -58,6 +68,15 @@ export interface ServiceRow {
 export interface CollectionRow extends CollectionInfo {
   /** When the dashboard last saw its version change. */
   readonly changedAtMs: number | undefined
+}
+
+/** The cloud's workflows, queues and cron jobs. */
+export interface Work {
+  /** The latest summary, which is from `atMs`. Undefined if every request for one has failed. */
+  readonly summary: Json<WorkSummary> | undefined
+  readonly atMs: number
+  /** Why the latest request has failed, if it has. */
+  readonly error: string | undefined
 }
 
 export interface CloudEvent {
@@ -90,6 +109,8 @@ export interface Overview {
   readonly nodes: ReadonlyArray<NodeRow>
   readonly services: ReadonlyArray<ServiceRow>
   readonly collections: ReadonlyArray<CollectionRow>
+  /** Undefined if the cloud has no runners, or the dashboard may not see their work. */
+  readonly work: Work | undefined
   /** Newest first. */
   readonly events: ReadonlyArray<CloudEvent>
 }
@@ -99,7 +120,7 @@ export interface Status extends Overview {
   readonly intervalMs: number
   /** The time until the next poll is due. The page waits this long before its next request. */
   readonly nextInMs: number
-  /** Whether the page may call services (the option `allowCalls`). */
+  /** Whether the page may call services and steer work (the option `allowCalls`). */
   readonly allowsCalls: boolean
   /** Undefined unless the dashboard has a `Supervisor`, as in `distri dev`. */
   readonly supervisor: SupervisorStatus | undefined

@@ -1,6 +1,6 @@
 /** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
 import type { Client } from "@distri/core/client/Client"
-import { DetailedStats, StatsService } from "@distri/core/cloud/PublicServices"
+import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
@@ -13,6 +13,7 @@ import * as Stream from "effect/Stream"
 import type { Status } from "./api.ts"
 import type { Reply } from "./overview/nodes.ts"
 import * as Overview from "./overview/overview.ts"
+import { makeWorkSampler } from "./workSampler.ts"
 
 /** Returns the cloud's status as of the latest poll. Polls first if a poll is due. */
 export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "supervisor">>
@@ -29,6 +30,7 @@ export const makeSampler = Effect.fnUntraced(function* (
 ) {
   const scope = yield* Effect.scope
   const lock = Semaphore.makeUnsafe(1)
+  const sampleWork = yield* makeWorkSampler(client)
   let state: Overview.State | undefined
   let nextPollAtMs = -Infinity
 
@@ -41,7 +43,8 @@ export const makeSampler = Effect.fnUntraced(function* (
       const nowMs = yield* monotonicMs
       const previous = nowMs - nextPollAtMs > overdueMaxMs ? undefined : state
       nextPollAtMs = nowMs + intervalMs
-      state = Overview.step(previous, yield* poll(client))
+      const polled = yield* poll(client)
+      state = Overview.step(previous, { ...polled, work: yield* sampleWork(nowMs, polled.samples) })
     }
     return {
       ...state.overview,
@@ -72,13 +75,23 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
 
   const fetchStats = (info: UpdateInfo): Effect.Effect<Reply, Error> => {
     const options = { node: Address.make(info.address), timeout } as const
-    if (!info.services.some(({ name }) => name === DetailedStats._tag))
+    const offers = (service: string) => info.services.some(({ name }) => name === service)
+    if (!offers(DetailedStats._tag))
       return Effect.map(call(StatsService, undefined, options), (stats) => ({ stats }))
-    return Effect.zipWith(
-      call(DetailedStats, undefined, options),
-      fetchKinds(call, info),
-      (detailed, kinds) => ({ ...detailed, kinds }),
-      { concurrent: true }
+    const calls = {
+      detailed: call(DetailedStats, undefined, options),
+      kinds: fetchKinds(call, info),
+      extras: offers(DashboardStats._tag)
+        ? call(DashboardStats, undefined, options)
+        : Effect.undefined
+    }
+    return Effect.map(
+      Effect.all(calls, { concurrency: "unbounded" }),
+      ({ detailed, extras, kinds }) => ({
+        ...detailed,
+        ...extras,
+        kinds
+      })
     )
   }
   const samples = yield* Effect.forEach(

@@ -12,9 +12,11 @@ import {
   errorMessage,
   form,
   muted,
+  pager,
   type Panel,
   preformatted,
   section,
+  subheading,
   table
 } from "./widgets.ts"
 
@@ -63,9 +65,6 @@ const describePlan = ({ _tag, bounds, index, matched, scanned }: Explained) => {
   return `${[method, ...bounds].join(", ")}: ${number(scanned)} scanned, ${number(matched)} matched.`
 }
 
-const subheading = (title: string, hint: string) =>
-  h("div", { class: "title" }, h("h3", {}, title), muted(hint))
-
 class CollectionPanel implements Panel {
   /** Aborts when the user closes this panel. */
   readonly #closed: AbortSignal
@@ -109,7 +108,6 @@ class CollectionPanel implements Panel {
   }
 
   #documentsView({ documents, next }: Page) {
-    const cursors = this.#cursors
     const items = documents.map(({ _id, ...fields }) => {
       const isOpen = this.#openId === _id
       return h(
@@ -125,18 +123,7 @@ class CollectionPanel implements Panel {
       items.length === 0
         ? h("p", {}, "No document matches.")
         : h("ol", { class: "documents" }, ...items),
-      (next !== null || cursors.length > 1) &&
-        h(
-          "div",
-          { class: "tools" },
-          button("Previous", () => this.#loadPage(cursors.slice(0, -1)), {
-            "aria-disabled": cursors.length === 1
-          }),
-          muted(`Page ${cursors.length}`),
-          button("Next", () => this.#loadPage([...cursors, next!]), {
-            "aria-disabled": next === null
-          })
-        )
+      pager(this.#cursors, next ?? undefined, (cursors) => this.#loadPage(cursors))
     ]
   }
 

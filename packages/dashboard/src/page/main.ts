@@ -10,6 +10,7 @@ import { nodesSection } from "./nodes.ts"
 import { servicesSection } from "./services.ts"
 import { eventsSection, faultsSection } from "./sidebar.ts"
 import { errorMessage, form, preformatted } from "./widgets.ts"
+import { workflowsSection } from "./workflows.ts"
 
 const requestTimeoutMs = 6000
 const retryDelayMs = 1000
@@ -92,6 +93,7 @@ const cloudView = (live: Status, shown: Status) =>
       "div",
       { class: "sections" },
       nodesSection(shown),
+      workflowsSection(shown),
       servicesSection(shown),
       collectionsSection(shown),
       h(

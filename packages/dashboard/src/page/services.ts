@@ -1,5 +1,5 @@
 /** The table of services, and the form that calls one. */
-import type { Status } from "../internal/api.ts"
+import type { ServiceRow, Status } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { bytes, millis, number } from "./format.ts"
 import { request, sleep } from "./http.ts"
@@ -44,7 +44,8 @@ export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }:
     const { calls: callRates, isBuiltIn, name, p50Ms, p99Ms, versions: versionCount } = service
     const cells = [
       cell(number(callRates.at(-1))),
-      sparkline("Calls/s", callRates, scale),
+      sparkline("Calls/s", callRates, scale, service.errors),
+      errorsCell(service),
       cell(millis(p50Ms)),
       cell(millis(p99Ms))
     ]
@@ -63,7 +64,19 @@ export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }:
     `latency of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`,
     rows.length === 0
       ? muted("No node offers a service.")
-      : table(["Service", "Calls/s", "", "p50", "p99"], rows)
+      : table(["Service", "Calls/s", "", "Errors/s", "p50", "p99"], rows)
+  )
+}
+
+const errorsCell = ({ errors, errorTotals, isFailing }: ServiceRow) => {
+  const totals = errorTotals.map(([type, count]) => `${number(count)} ${type}`).join(", ")
+  return h(
+    "td",
+    {
+      class: isFailing ? "over" : undefined,
+      title: totals ? `Since the nodes started: ${totals}` : undefined
+    },
+    number(errors.at(-1))
   )
 }
 

@@ -68,6 +68,24 @@ export const section = (
     ...children
   )
 
+export const subheading = (title: string, hint: string) =>
+  h("div", { class: "title" }, h("h3", {}, title), muted(hint))
+
+/** `cursors` has the cursor of each page up to the current one, and `load` gets those of another page. */
+export const pager = (
+  cursors: ReadonlyArray<string>,
+  next: string | undefined,
+  load: (cursors: ReadonlyArray<string>) => unknown
+) =>
+  (next !== undefined || cursors.length > 1) &&
+  h(
+    "div",
+    { class: "tools" },
+    button("Previous", () => load(cursors.slice(0, -1)), { "aria-disabled": cursors.length === 1 }),
+    muted(`Page ${cursors.length}`),
+    button("Next", () => load([...cursors, next!]), { "aria-disabled": next === undefined })
+  )
+
 export const cell = (...children: ReadonlyArray<View>) => h("td", {}, ...children)
 
 /** A column without a heading gets a `td`, so that the table has no empty header cell. */
@@ -90,7 +108,8 @@ export interface Panel {
 
 /**
  * Makes a renderer of table rows, of which one at a time can be open. It renders the row `name`, and below it
- * the row's panel if it is open. The signal `closed` aborts when the panel closes.
+ * the row's panel if it is open. The signal `closed` aborts when the panel closes. `label` replaces the name on
+ * the page.
  */
 export const accordion = (createPanel: (name: string, closed: AbortSignal) => Panel) => {
   let open: { name: string; panel: Panel; controller: AbortController } | undefined
@@ -102,12 +121,17 @@ export const accordion = (createPanel: (name: string, closed: AbortSignal) => Pa
         ? undefined
         : { name, controller, panel: createPanel(name, controller.signal) }
   }
-  return (name: string, note: View, cells: ReadonlyArray<View>): ReadonlyArray<View> => [
+  return (
+    name: string,
+    note: View,
+    cells: ReadonlyArray<View>,
+    label = name
+  ): ReadonlyArray<View> => [
     h(
       "tr",
       { key: `row ${name}` },
       cell(
-        button(name, () => toggle(name), { "aria-expanded": open?.name === name }),
+        button(label, () => toggle(name), { "aria-expanded": open?.name === name }),
         note
       ),
       ...cells

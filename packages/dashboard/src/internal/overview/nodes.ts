@@ -1,4 +1,5 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
+import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
@@ -6,8 +7,11 @@ import { duration } from "../../page/format.ts"
 import { append } from "../../page/series.ts"
 import type { Level, Metric, NodeRow } from "../api.ts"
 
+type Extras = typeof DashboardStats.successSchema.Type
+export type ErrorCount = Extras["errors"][number]
+
 /** A node of an earlier release replies with `stats` only. */
-export type Reply = Partial<Stats.Detailed> & {
+export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly stats: Stats.Stats
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
@@ -31,7 +35,7 @@ export interface TrackedNode extends Sample {
   /** When the node was last seen refusing requests, or -Infinity. */
   readonly refusedAtMs: number
   /** A counter's growth per second since the previous reply. Undefined without `reply` or after a restart. */
-  readonly rate: (counter: (stats: Stats.Stats) => number) => number | undefined
+  readonly rate: (counter: (reply: Reply) => number) => number | undefined
 }
 
 /** Whether the node has never replied, or has missed at least two polls in a row. */
@@ -66,13 +70,13 @@ export const track = (
   const stats = reply?.stats
   const previousReply = before?.lastReply
   const lastReply = reply ?? previousReply
-  const rate = rateBetween(previousReply?.stats, stats)
+  const rate = rateBetween(previousReply, reply)
   const metrics = {
     behind: stats && newestVersion - stats.version,
     running: stats?.running,
     queued: stats?.queued,
-    requests: rate(({ received }) => received),
-    refused: rate(({ accepted, received }) => received - accepted),
+    requests: rate(({ stats }) => stats.received),
+    refused: rate(({ stats }) => stats.received - stats.accepted),
     loopMs: stats?.load.eventLoopP99Ms,
     heap: stats?.load.heapRatio
   }
@@ -112,9 +116,11 @@ export const track = (
 }
 
 const rateBetween =
-  (before: Stats.Stats | undefined, now: Stats.Stats | undefined): TrackedNode["rate"] =>
+  (before: Reply | undefined, now: Reply | undefined): TrackedNode["rate"] =>
   (counter) =>
-    before && now && Stats.rate([before], now, counter)
+    before &&
+    now &&
+    Stats.rate([before.stats], now.stats, (stats) => counter(stats === now.stats ? now : before))
 
 const levelOf = (stats: Stats.Stats | undefined, overLimit: ReadonlyArray<Metric>): Level => {
   if (stats === undefined) return "unknown"

@@ -1,7 +1,7 @@
 /** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
 import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
 import { historyLength, max } from "../../page/series.ts"
-import type { CloudEvent, Overview, Verdict } from "../api.ts"
+import type { CloudEvent, Overview, Verdict, Work } from "../api.ts"
 import { nodeEvents } from "./events.ts"
 import { isSilent, type Sample, track, type TrackedNode } from "./nodes.ts"
 import { collectionRows, serviceRows } from "./tables.ts"
@@ -12,6 +12,7 @@ export interface Poll {
   readonly samples: ReadonlyArray<Sample>
   /** The error message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
+  readonly work?: Work | undefined
 }
 
 /** The hash of a node's database at one version. `incarnation` tells the restarts of the node apart. */
@@ -31,7 +32,7 @@ const eventsMax = 60
 const digestsMax = 500
 const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
 
-export const step = (previous: State | undefined, { atMs, error, samples }: Poll): State => {
+export const step = (previous: State | undefined, { atMs, error, samples, work }: Poll): State => {
   const previousOverview = previous?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
   const [mostUpToDate] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
@@ -56,7 +57,8 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
     voters,
     absentVoters,
     divergentNodes,
-    error
+    error,
+    work: work?.summary
   }
   const verdict = verdictOf(facts)
   const overview: Overview = {
@@ -71,12 +73,13 @@ export const step = (previous: State | undefined, { atMs, error, samples }: Poll
     term: max(replies.map(({ stats }) => stats.term)),
     voters: { present: voters.length - absentVoters.length, total: voters.length },
     version: mostUpToDate?.version,
-    writesPerSecond: leader && byName.get(leader.node)!.rate(({ version }) => version),
+    writesPerSecond: leader && byName.get(leader.node)!.rate(({ stats }) => stats.version),
     durability: mostUpToDate?.durability,
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
     services: serviceRows(previousOverview, nodes),
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
+    work,
     events: previous ? eventsOf(previous, facts, verdict) : []
   }
   return { overview, nodes: byName, lastLeader, digests, divergentNodes }

@@ -1,10 +1,12 @@
 /** Combines the replies of all nodes into the rows of services and collections. */
 import { isBuiltIn } from "@distri/core/cloud/PublicServices"
 import type { Stats } from "@distri/core/cloud/Stats"
+import { SummarizeWork } from "@distri/core/cloud/workflows/WorkflowServices"
+import { groupBy } from "effect/Array"
 import { memoize } from "effect/Function"
 import { append, max, sum } from "../../page/series.ts"
 import type { CollectionRow, Overview, ServiceRow } from "../api.ts"
-import type { TrackedNode } from "./nodes.ts"
+import type { ErrorCount, Reply, TrackedNode } from "./nodes.ts"
 
 interface Named {
   readonly name: string
@@ -18,9 +20,47 @@ const indexByName = memoize(
 const findByName = <A extends Named>(items: ReadonlyArray<A> | undefined, name: string) =>
   items && (indexByName(items).get(name) as A | undefined)
 
+const errorsByService = memoize(
+  (errors: ReadonlyArray<ErrorCount>) =>
+    new Map(Object.entries(groupBy(errors, ({ service }) => service)))
+)
+
+const errorsOf = (reply: Reply | undefined, service: string): ReadonlyArray<ErrorCount> =>
+  (reply?.errors && errorsByService(reply.errors).get(service)) ?? []
+
+const total = (errors: ReadonlyArray<ErrorCount>) => sum(errors.map(({ count }) => count)) ?? 0
+
+/** A typed error is one of a service's answers. These two are not. */
+const isFailure = ({ type }: ErrorCount) => type === "ServiceFailed" || type === "DeadlineExceeded"
+
+const errorColumns = (
+  previous: ServiceRow | undefined,
+  nodes: ReadonlyArray<TrackedNode>,
+  service: string
+): Pick<ServiceRow, "errors" | "errorTotals" | "isFailing"> => {
+  const reporting = nodes.filter(({ reply }) => reply?.errors !== undefined)
+  const rateOf = (isCounted: (error: ErrorCount) => boolean) =>
+    sum(
+      reporting.map(({ rate }) =>
+        rate((reply) => total(errorsOf(reply, service).filter(isCounted)))
+      )
+    )
+  const all = nodes.flatMap(({ lastReply }) => errorsOf(lastReply, service))
+  return {
+    errors: append(
+      previous?.errors,
+      rateOf(() => true)
+    ),
+    isFailing: Boolean(rateOf(isFailure)),
+    errorTotals: Object.entries(groupBy(all, ({ type }) => type))
+      .map(([type, errors]) => [type, total(errors)] as const)
+      .toSorted((a, b) => b[1] - a[1])
+  }
+}
+
 /**
- * Lists the application's services, then the built-in ones that were called. Each latency is the maximum over
- * the nodes.
+ * Lists the application's services, then the built-in ones that were called, except the one that the
+ * dashboard polls. Each latency is the maximum over the nodes.
  */
 export const serviceRows = (
   previous: Overview | undefined,
@@ -30,9 +70,10 @@ export const serviceRows = (
     .flatMap(({ lastReply }) => lastReply?.stats.services ?? [])
     .filter(({ completed, name }) => completed > 0 || !isBuiltIn(name))
     .map(({ name }) => name)
+    .filter((name) => name !== SummarizeWork._tag)
   const repliedThisPoll = nodes.filter(({ reply }) => reply !== undefined)
   return Array.from(new Set(names), (name) => {
-    const completedCalls = ({ services }: Stats) => findByName(services, name)?.completed ?? 0
+    const completedCalls = ({ stats }: Reply) => findByName(stats.services, name)?.completed ?? 0
     // A node of an earlier release sends no recent `latencies`, so fall back to those of its whole uptime.
     const latencies = repliedThisPoll.map(({ reply }) =>
       findByName(reply!.latencies ?? reply!.stats.services, name)
@@ -41,6 +82,7 @@ export const serviceRows = (
       ({ info }) => findByName(info.services, name)?.fingerprint ?? []
     )
     const [described] = nodes.flatMap(({ lastReply }) => findByName(lastReply?.kinds, name) ?? [])
+    const previousRow = findByName(previous?.services, name)
     return {
       name,
       isBuiltIn: isBuiltIn(name),
@@ -48,9 +90,10 @@ export const serviceRows = (
       needsUser: described?.needsUser ?? false,
       versions: new Set(fingerprints).size,
       calls: append(
-        findByName(previous?.services, name)?.calls,
+        previousRow?.calls,
         sum(repliedThisPoll.map(({ rate }) => rate(completedCalls)))
       ),
+      ...errorColumns(previousRow, nodes, name),
       p50Ms: max(latencies.map((latency) => latency?.p50Ms)),
       p99Ms: max(latencies.map((latency) => latency?.p99Ms))
     }

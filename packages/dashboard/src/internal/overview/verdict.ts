@@ -1,7 +1,10 @@
 /** Derives the dashboard's health summary: whether writes work, and the cause and remedy of any problem. */
 import { usesExternalEngine, type Stats } from "@distri/core/cloud/Stats"
-import { duration, list, number } from "../../page/format.ts"
-import type { Level, Verdict } from "../api.ts"
+import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
+import { counted, duration, list, number, percent } from "../../page/format.ts"
+import { sum } from "../../page/series.ts"
+import { isNearlyFull } from "../../page/space.ts"
+import type { Json, Level, Verdict } from "../api.ts"
 import { isSilent, limits, type TrackedNode } from "./nodes.ts"
 
 export interface Facts {
@@ -17,6 +20,7 @@ export interface Facts {
   readonly divergentNodes: ReadonlyArray<Pick<Stats, "node" | "version">>
   /** The message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
+  readonly work: Json<WorkSummary> | undefined
 }
 
 /** Without a leader for this long, the level rises from warning to critical. */
@@ -29,7 +33,41 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
   detail
 })
 
+/** While writes go on, a problem of workflows makes the verdict yellow. One of the nodes comes first. */
 export const verdictOf = (facts: Facts): Verdict => {
+  const cloud = cloudVerdict(facts)
+  const problems = facts.leader && facts.work ? Array.from(workProblems(facts.work)) : []
+  if (problems.length === 0) return cloud
+  const isCloudHealthy = cloud.level === "ok"
+  const details = [
+    isCloudHealthy ? nodeProblem(facts) : cloud.detail,
+    ...problems.map(({ detail }) => detail)
+  ]
+  return verdict(
+    isCloudHealthy ? "warning" : cloud.level,
+    isCloudHealthy ? `Writes go on. ${problems[0]!.summary}` : cloud.summary,
+    details.filter(Boolean).join(" ")
+  )
+}
+
+/** The most urgent first. */
+function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary>) {
+  if (isNearlyFull(space))
+    yield {
+      summary:
+        space.bytes < space.bytesMax ? "Workflows run out of space." : "New workflows are refused.",
+      detail: `Workflows and queues use ${percent(space.bytes / space.bytesMax)} of their space: ${space.keepFinishedMs === undefined ? "set" : "shorten"} keepFinished, or raise bytesMax.`
+    }
+  const held = Object.entries({
+    run: sum(workflows.map(({ runs }) => runs.waiting + runs["set-aside"])),
+    job: sum(queues.map(({ jobs }) => jobs.waiting)),
+    message: heldCount
+  }).flatMap(([noun, count]) => (count ? counted(count, noun) : []))
+  if (held.length > 0)
+    yield { summary: "Some work is held.", detail: `${list(held)} cannot go on: see Workflows.` }
+}
+
+const cloudVerdict = (facts: Facts): Verdict => {
   const { divergentNodes, error, leader, nodes, voters } = facts
   if (nodes.every(isSilent))
     return verdict(

@@ -29,6 +29,11 @@ export const statusRoute = (
   })
 })
 
+export const readOnly = new Problem(
+  403,
+  "this dashboard is read-only; start it with the option allowCalls"
+)
+
 const decodeCall = queryDecoder({ service: Schema.String })
 
 export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean): Route => ({
@@ -36,10 +41,7 @@ export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean)
   path: "/api/call",
   permissions: [],
   handle: Effect.fnUntraced(function* (exchange) {
-    if (!allowsCalls)
-      return yield* Effect.fail(
-        new Problem(403, "this dashboard is read-only; start it with the option allowCalls")
-      )
+    if (!allowsCalls) return yield* Effect.fail(readOnly)
     const { service } = yield* decodeCall(exchange)
     if (service === undefined || isBuiltIn(service))
       return yield* Effect.fail(

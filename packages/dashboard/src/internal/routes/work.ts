@@ -1,0 +1,55 @@
+/**
+ * The routes that show and steer runs, jobs and held messages. Each passes its parameter `payload`, which is
+ * JSON, to the service of its name: `GET /api/distri/ListRuns?payload={}`.
+ */
+import type { Client } from "@distri/core/client/Client"
+import {
+  DescribeRun,
+  ListJobs,
+  ListRuns,
+  SteerJobs,
+  SteerMessage,
+  SteerRun
+} from "@distri/core/cloud/workflows/WorkflowServices"
+import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import { readOnly } from "./cloud.ts"
+
+const reading = [ListRuns, DescribeRun, ListJobs]
+const steering = [SteerRun, SteerMessage, SteerJobs]
+
+export type ReadingService = (typeof reading)[number]
+export type SteeringService = (typeof steering)[number]
+
+const decodeQuery = queryDecoder({ payload: Schema.String })
+
+export const workRoutes = (
+  { call }: Client["Service"],
+  allowsCalls: boolean
+): ReadonlyArray<Route> => {
+  const route = (method: "GET" | "POST", service: ReadingService | SteeringService): Route => {
+    // A misspelt field must not widen an action: without `id`, `SteerJobs` acts on all failed jobs.
+    const decodePayload = Schema.decodeUnknownEffect(
+      Schema.fromJsonString(Schema.toCodecJson(service.payloadSchema)),
+      { onExcessProperty: "error" }
+    )
+    return {
+      method,
+      path: `/api/${service._tag}`,
+      permissions: [],
+      handle: Effect.fnUntraced(function* (exchange) {
+        if (method === "POST" && !allowsCalls) return yield* Effect.fail(readOnly)
+        const { payload = "{}" } = yield* decodeQuery(exchange)
+        const decoded = yield* Effect.mapError(decodePayload(payload), ({ message }) =>
+          badRequest(message)
+        )
+        yield* exchange.sendJson(JSON.stringify((yield* call(service, decoded)) ?? null))
+      })
+    }
+  }
+  return [
+    ...reading.map((service) => route("GET", service)),
+    ...steering.map((service) => route("POST", service))
+  ]
+}
