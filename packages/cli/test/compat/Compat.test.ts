@@ -36,3 +36,22 @@ it("[SC3] distri compat compares kinds and users", () => {
     ["Count kind some", "Greet kind some", "Pay user ignored", "Feed user.org ignored"]
   ])
 })
+
+it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good", () => {
+  const { status, stderr, stdout } = compat("workBefore.ts", "workAfter.ts")
+  assert.include(
+    readFileSync(`${cwd}/../../../../docs/services.md`, "utf8"),
+    `work.ts\n${stdout}\`\`\``
+  )
+  assert.include(stderr, "activity Charge result. Accept the stored form too")
+  assert.strictEqual(status, 1)
+})
+
+it("[CM15] work that only old nodes cannot read does not fail distri compat", () => {
+  const { status, stdout } = compat("before.ts", "workAdded.ts", "--json")
+  const { newWork, oldClients, oldWork } = JSON.parse(stdout)
+  assert.deepEqual(
+    [status, oldClients.compatible, oldWork.compatible, newWork.compatible],
+    [0, true, true, false]
+  )
+})

@@ -1,0 +1,2 @@
+export * from "./before.ts"
+export * from "./workBefore.ts"
