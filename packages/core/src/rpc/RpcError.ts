@@ -179,7 +179,10 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
   reference: Schema.String
 }) {
   override get message() {
-    return `${this.service} failed on ${this.node}; its log has the cause under ${this.reference}`
+    const [, id, text] = /^(\w+): (.*)$/s.exec(this.reference) ?? []
+    return text === undefined
+      ? `${this.service} failed on ${this.node}; its log has the cause under ${this.reference}`
+      : `${this.service} failed on ${this.node} (${id}): ${text}`
   }
 }
 

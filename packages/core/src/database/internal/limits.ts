@@ -11,7 +11,7 @@ import { memoryBudgets } from "../../memoryBudgets.ts"
 import type { Memory } from "../../rpc/Load.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import { DatabaseFull } from "../DatabaseError.ts"
-import { systemWriteError } from "./systemCollections.ts"
+import { systemPrefix, systemWriteError } from "./systemCollections.ts"
 
 /** The limits are soft: writes that are already in flight may exceed them. */
 export interface Limits {
@@ -85,12 +85,21 @@ const isOverloaded = (
 /**
  * Whether `propose.ts` ignores the `limitError` of this operation. That holds for Distri's own collections
  * (`systemCollections.ts`), so that access can be revoked even when the database is full. Only `AddDocument`
- * is limited there too, because peers can trigger it.
+ * is limited there too, because peers can trigger it. It also holds for the result of running work.
  */
 export const isExemptFromLimits = (operation: Operation): boolean =>
   operation._tag === "Batch"
-    ? operation.operations.every(isExemptFromLimits)
+    ? operation.operations.every(isExemptFromLimits) || operation.operations.some(endsRequest)
     : operation._tag !== "AddDocument" && touchesSystemCollection(operation)
+
+/**
+ * Whether `@distri/cluster` stores a handler's result with this operation, and so with its batch the handler's
+ * writes. Refusing them would run the handler again (WF7). They are bounded, because new requests are refused.
+ */
+const endsRequest = (operation: Operation): boolean =>
+  operation._tag === "UpdateDocument" &&
+  operation.collection === `${systemPrefix}cluster-requests` &&
+  operation.set?.["isPending"] === false
 
 const touchesSystemCollection = (operation: Operation) => systemWriteError(operation) !== undefined
 
