@@ -1,4 +1,5 @@
 /** The errors that Distri's storage and transport add to those of Effect Cluster. */
+import { shownToCaller } from "@distri/core/rpc/RequestContext"
 import * as Schema from "effect/Schema"
 
 /** A payload, result or queue element is too large to store or send. `what` names it. @category errors */
@@ -18,7 +19,7 @@ export class ClusterStorageFull extends Schema.TaggedError<ClusterStorageFull>()
   { bytes: Schema.Natural, bytesMax: Schema.Finite }
 ) {
   override get message() {
-    return `messages and queues take ${this.bytes} of ${this.bytesMax} bytes, so new ones are refused; raise bytesMax of ClusterDistri.layer, or delete finished ones with MessageRetention and PersistedQueue.layerCleanup`
+    return `messages and queues take ${this.bytes} of ${this.bytesMax} bytes, so new ones are refused; set or shorten keepFinished of ClusterDistri.layer, which deletes finished work, or raise bytesMax`
   }
 }
 
@@ -28,5 +29,49 @@ export class ShardLost extends Schema.TaggedError<ShardLost>()("ShardLost", {
 }) {
   override get message() {
     return `this runner no longer owns the shard ${this.shard}, so its reply was discarded; the next owner handles the request`
+  }
+}
+
+const run = { workflow: Schema.String, executionId: Schema.String }
+
+/** The run for which a service's handler waited was cancelled. Its caller gets this message. @category errors */
+export class RunCancelled extends Schema.TaggedError<RunCancelled>()("RunCancelled", run) {
+  override get message() {
+    return `the run ${this.executionId} of ${this.workflow} was cancelled`
+  }
+  get [shownToCaller]() {
+    return this.message
+  }
+}
+
+/** The run or message for which a caller waited was deleted. `what` names it. @category errors */
+export class WorkDeleted extends Schema.TaggedError<WorkDeleted>()("WorkDeleted", {
+  what: Schema.String
+}) {
+  override get message() {
+    return `${this.what} was deleted while its caller waited: by an operator, or after keepFinished`
+  }
+  get [shownToCaller]() {
+    return this.message
+  }
+}
+
+/** A run has used the name of an activity or a sleep twice. @category errors */
+export class StepNameReused extends Schema.TaggedError<StepNameReused>()("StepNameReused", {
+  workflow: Schema.String,
+  step: Schema.String
+}) {
+  override get message() {
+    return `${this.workflow} uses the step name "${this.step}" twice in one run, so the second step would get the result of the first; give each its own name, such as "${this.step}/" and the item's id, and repeat a step with Activity.retry`
+  }
+}
+
+/** A stored result does not fit the schema of this release. `what` names it. @category errors */
+export class ResultUnreadable extends Schema.TaggedError<ResultUnreadable>()("ResultUnreadable", {
+  what: Schema.String,
+  issue: Schema.String
+}) {
+  override get message() {
+    return `this release cannot read the stored result of ${this.what}: ${this.issue}`
   }
 }

@@ -208,7 +208,7 @@ simulated(
   }
 )
 
-simulated("[WF4] an activity commits its writes when it suspends, and again when it dies", () => {
+simulated("[WF4] an activity that sleeps commits its writes once, also if it then dies", () => {
   const execute = Effect.gen(function* () {
     const notes = Collection.over((yield* Database).documents, Notes)
     yield* Effect.orDie(ClusterDistri.write(notes.operations.add({})))
@@ -223,7 +223,7 @@ simulated("[WF4] an activity commits its writes when it suspends, and again when
     Job.toLayer(() => Effect.as(note, 1)),
     Effect.fnUntraced(function* () {
       assert.include(yield* failureOf(Job.execute({ id: "one" })), "after the nap")
-      assert.equal(yield* (yield* Client).collection(Notes).count(), 2)
+      assert.equal(yield* (yield* Client).collection(Notes).count(), 1)
     })
   )
 })

@@ -6,8 +6,7 @@ import { PersistedQueue } from "effect/persistence"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../core/test/simulated.ts"
 import * as Collections from "../src/internal/collections.ts"
-import * as Messages from "../src/internal/messageStorage.ts"
-import * as Queues from "../src/internal/queueStore.ts"
+import { makeParts } from "../src/internal/runner.ts"
 import * as Runners from "../src/internal/runnerStorage.ts"
 import { Platform } from "./cloud.ts"
 import {
@@ -33,16 +32,16 @@ const onDistri = Effect.fnUntraced(function* ({ bytesMax = Infinity, changesMax 
     ])
   )
   return yield* Effect.gen(function* () {
-    yield* Collections.createAll
-    const checkQuota = yield* Collections.makeCheckQuota(bytesMax)
-    const [a, b] = [yield* Runners.make(leaseMs), yield* Runners.make(leaseMs)]
-    const { storage: messages } = yield* Messages.make(a.fence, checkQuota)
-    const queues = yield* Queues.make(leaseMs, checkQuota)
+    const parts = yield* makeParts({ bytesMax, leaseMs, keepMs: Infinity })
+    // No entity is registered, and some tests read without a lease.
+    Object.assign(parts.entities, { obstacleTo: () => Effect.undefined })
+    Object.assign(parts.ownership, { isLeaseLive: () => true })
+    const b = yield* Runners.make(leaseMs)
     return {
-      messages,
-      a: a.storage,
+      messages: parts.storage,
+      a: parts.runnerStorage,
       b: b.storage,
-      queues,
+      queues: parts.queues.store,
       node: yield* CloudNode,
       replies: yield* Collections.open(Collections.Replies)
     }

@@ -5,18 +5,20 @@
  * Payloads are stored as JSON text, because documents do not allow every field name. Names that users choose
  * are indexed by their hash, so they may have any length.
  */
+import { HeldState } from "@distri/core/cloud/workflows/Work"
 import * as Collection from "@distri/core/database/Collection"
 import { Database } from "@distri/core/database/Database"
 import type { WriteError } from "@distri/core/database/DatabaseError"
-import * as Sha256 from "@distri/core/sha256"
+import type { Documents } from "@distri/core/database/Documents"
+import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
-import * as Hex from "effect/encoding/Hex"
 import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { ClusterStorageFull, MessageTooLarge } from "../ClusterError.ts"
+import { MessageTooLarge } from "../ClusterError.ts"
 
-const prefix = "distri--cluster-"
+export const prefix = "distri--cluster-"
+const optional = Schema.optionalKey
 
 /** One per registration of a runner. An id is never reused, so a lease that has ended stays ended. */
 export class Leases extends Collection.make(`${prefix}leases`, {
@@ -44,6 +46,19 @@ export class Locks extends Collection.make(`${prefix}locks`, {
   document: Schema.Struct({ _id: Schema.String, lease: Schema.String })
 }) {}
 
+/** The fields of both requests and jobs that a document of an earlier release lacks. */
+const workFields = {
+  /**
+   * The `entity` of the workflow's run that has sent it, or null. A replay sends it again, so it has to stay as
+   * long as that run can be replayed.
+   */
+  run: optional(Schema.NullOr(Schema.String)),
+  /** How many counted deliveries have ended without an outcome (`pure/Poison.ts`). */
+  deliveries: optional(Schema.Number),
+  /** How many of these it had alone. */
+  strikes: optional(Schema.Number)
+}
+
 /** One per stored request to an entity. */
 export class Requests extends Collection.make(`${prefix}requests`, {
   document: Schema.Struct({
@@ -62,20 +77,33 @@ export class Requests extends Collection.make(`${prefix}requests`, {
      * The log index at which the request was added. Until the first update sets this field, the document's
      * revision is that index.
      */
-    position: Schema.optionalKey(Schema.Number),
+    position: optional(Schema.Number),
     /** True until the final reply is stored. */
     isPending: Schema.Boolean,
-    finishedAt: Schema.optionalKey(Schema.Number),
+    finishedAt: optional(Schema.Number),
     /** The id of the latest reply. */
-    lastReply: Schema.optionalKey(Schema.String),
+    lastReply: optional(Schema.String),
     /** The sequence number of the latest stored chunk of a streamed reply. */
-    sent: Schema.optionalKey(Schema.Number),
+    sent: optional(Schema.Number),
     /** The latest acknowledgement of a chunk. */
-    ack: Schema.optionalKey(
+    ack: optional(
       Schema.Struct({ id: Schema.String, replyId: Schema.String, sequence: Schema.Number })
     ),
     /** The id of the latest interrupt. */
-    interrupt: Schema.optionalKey(Schema.String)
+    interrupt: optional(Schema.String),
+    ...workFields,
+    /** Why it cannot go on. `by`: the process that could not replay this run. */
+    held: optional(
+      Schema.Struct({ state: HeldState, cause: Schema.String, by: optional(Schema.String) })
+    ),
+    /** How often an operator has asked for another delivery. */
+    retries: optional(Schema.Number),
+    /** Of an activity: a finalizer of its run has started it. */
+    isCompensation: optional(Schema.Boolean),
+    /** Of a transactional activity: the hashes of the writes that it committed when it suspended. */
+    committed: optional(Schema.Array(Schema.String)),
+    /** Of a cron run: which times were skipped, and why. */
+    skipped: optional(Schema.String)
   }),
   indexes: [
     { name: "primaryKey", keys: ["primaryKey"], unique: true },
@@ -85,7 +113,7 @@ export class Requests extends Collection.make(`${prefix}requests`, {
 }) {}
 export type Request = Collection.Type<typeof Requests>
 
-/** One per chunk of a streamed reply, and one per final reply. */
+/** One per chunk of a streamed reply, one per final reply, and one per write of a cron run (`cron.ts`). */
 export class Replies extends Collection.make(`${prefix}replies`, {
   document: Schema.Struct({
     _id: Schema.String,
@@ -114,7 +142,14 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     /** Orders jobs with the same `at`. */
     position: Schema.Number,
     /** Identifies the latest attempt, until its outcome is stored. */
-    claim: Schema.optionalKey(Schema.String)
+    claim: optional(Schema.String),
+    ...workFields,
+    /** The queue's name. */
+    name: optional(Schema.String),
+    /** Why the last attempt has failed, or why the job waits. */
+    cause: optional(Schema.String),
+    /** How many workers in a row could not decode it. */
+    waits: optional(Schema.Number)
   }),
   indexes: [{ name: "due", keys: ["state", "queue", "at", "position"] }]
 }) {}
@@ -130,6 +165,25 @@ export const open = <S extends Collection.DocumentSchema>(
   Effect.map(Database, ({ documents }) =>
     Collection.over(documents, collection, { onUndecodable: "fail" })
   )
+
+/** The values of the first of `paths`, which follow those of `filter` in an index. Reads one document for each. */
+export const valuesOf = Effect.fnUntraced(function* (
+  documents: Documents,
+  { collection }: Collection.Any,
+  filter: Fields,
+  ...paths: readonly [string, ...Array<string>]
+) {
+  const [path] = paths
+  const sort = paths.map((each) => [each, 1] as const)
+  const values: Array<string> = []
+  while (true) {
+    const after = values.length === 0 ? {} : { [path]: { $gt: values.at(-1)! } }
+    const query = { collection, filter: { ...filter, ...after }, sort }
+    const { found } = yield* documents.read(query, { ...fromLocalReplica, limit: 1 })
+    if (found.length === 0) return values
+    values.push(found[0]!.document[path] as string)
+  }
+})
 
 export const isTransient = (error: unknown): boolean =>
   ["Unavailable", "Ambiguous", "Overloaded"].some((tag) => Predicate.isTagged(error, tag))
@@ -160,35 +214,7 @@ export const ignoreObsolete = (write: Effect.Effect<unknown, WriteError>) =>
     () => Effect.void
   )
 
-export type CheckQuota = Effect.Effect<void, ClusterStorageFull>
-
-/**
- * Returns a check that rejects new work once the collections hold `bytesMax` in total. They have no size
- * limit in the database, because accepted work must be able to finish.
- */
-export const makeCheckQuota = Effect.fnUntraced(function* (bytesMax: number) {
-  const { collections } = yield* Database
-  let isFull = false
-  return Effect.gen(function* () {
-    const own = (yield* collections).filter(({ name }) => name.startsWith(prefix))
-    const bytes = own.reduce((sum, each) => sum + each.bytes, 0)
-    const wasFull = isFull
-    isFull = bytes >= bytesMax
-    if (!isFull) return
-    const error = new ClusterStorageFull({ bytes, bytesMax })
-    // Logged here, because a workflow retries after this error without logging it.
-    if (!wasFull) yield* Effect.logError(error.message)
-    return yield* error
-  })
-})
-
 const encoder = new TextEncoder()
-
-export const hashOf = (...names: ReadonlyArray<string>): string => {
-  const hash = Sha256.make()
-  hash.update(encoder.encode(JSON.stringify(names)))
-  return Hex.encode(hash.digest().subarray(0, 16))
-}
 
 /**
  * Serializes `value`, or fails if it exceeds `bytesMax`. `what` names the value in the error. The default

@@ -5,7 +5,6 @@
  * records which of them were already delivered (claimed).
  */
 import { Database } from "@distri/core/database/Database"
-import type { WatchPoll } from "@distri/core/database/WatchPoll"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as MessageStorage from "effect/cluster/MessageStorage"
@@ -14,47 +13,47 @@ import * as FiberHandle from "effect/FiberHandle"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
-import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, open, type Request, Requests, retryTransient } from "./collections.ts"
-import { hashOfEntity, envelopeOf, type MessageReads } from "./messageReads.ts"
+import { type Request, Requests } from "./collections.ts"
+import { makeRefresh, Waiters } from "./follower.ts"
+import type { MessageReads } from "./messageReads.ts"
+import { envelopeOf, hashOfEntity } from "./pure/envelopes.ts"
 import { type Delivery, Inbox } from "./pure/Inbox.ts"
-import type { Fence } from "./runnerStorage.ts"
+import type { Ownership } from "./runnerStorage.ts"
+import * as Screening from "./screening.ts"
 
-const pendingQuery = { collection: Requests.collection, filter: { isPending: true } }
-
-export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
-  const { documents } = yield* Database
-  const inbox = new Inbox()
-  const refreshInbox = yield* makeRefreshInbox(inbox)
-  /** Opens when the runner should read again. */
-  const hasWork = Latch.makeUnsafe()
+export const make = Effect.fnUntraced(function* (
+  reads: MessageReads,
+  options: Screening.Options,
+  onHeldEnded: (id: string) => Effect.Effect<void>
+) {
+  const { ownership } = options
+  const { awaitEnd, hasWork, inbox, refresh } = yield* followPending(ownership, onHeldEnded)
   const nextDueTimer = yield* FiberHandle.make()
   /** The interrupts for requests that are no longer pending, and so cannot be claimed from the inbox. */
-  const interrupts: Array<Delivery> = []
-  const ownsShard = (shard: string) => fence(shard) !== undefined
-
-  // Wakes the runner when a request becomes pending (`entered`) or changes.
-  yield* documents.watch(pendingQuery).pipe(
-    Stream.runForEach((event) =>
-      (event.kind === "entered" || event.kind === "changed") &&
-      ownsShard((event.after as Request).shard)
-        ? hasWork.open
-        : Effect.void
-    ),
-    Effect.retry(Schedule.spaced("1 second")),
-    Effect.forkScoped
-  )
+  const interrupts: Array<Pick<Delivery, "kind" | "request">> = []
+  const release = (id: string) => {
+    inbox.release(id)
+    hasWork.openUnsafe()
+  }
+  const screen = yield* Screening.make(options, { inbox, release, awaitEnd })
 
   const operations = {
-    unprocessedMessages: Effect.fnUntraced(function* (shards, nowMs, options) {
-      yield* refreshInbox
-      const entities = options?.addresses && new Set(options.addresses.map(hashOfEntity))
-      const claimed = inbox.claim(shards, nowMs, options?.limit ?? Infinity, entities)
+    unprocessedMessages: Effect.fnUntraced(function* (shards, nowMs, { addresses, limit } = {}) {
+      yield* refresh
+      // A runner that has been frozen may have lost its shards, and not know it yet.
+      if (!ownership.isLeaseLive()) return []
+      const entities = addresses && new Set(addresses.map(hashOfEntity))
+      const claimed = inbox.claim(shards, nowMs, limit ?? Infinity, entities)
+      const passed = yield* Effect.onError(screen(claimed), () =>
+        Effect.sync(() => claimed.forEach(({ request }) => inbox.release(request._id)))
+      )
+      // Effect takes a short read for the last one.
+      if (claimed.length === limit && passed.length < limit) hasWork.openUnsafe()
       const waitMs = inbox.nextDueMs(shards, nowMs) - nowMs
       if (waitMs < Infinity)
         yield* FiberHandle.run(nextDueTimer, Effect.delay(hasWork.open, waitMs))
-      return yield* Effect.forEach([...claimed, ...interrupts.splice(0)], ({ kind, request }) =>
+      return yield* Effect.forEach([...passed, ...interrupts.splice(0)], ({ kind, request }) =>
         kind === "Request"
           ? reads.withLastReply(request)
           : Effect.succeed({
@@ -63,11 +62,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
             })
       )
     }, PersistenceError.refail),
-    resetRequests: (ids) =>
-      Effect.suspend(() => {
-        for (const id of ids) inbox.release(String(id))
-        return hasWork.open
-      }),
+    resetRequests: (ids) => Effect.sync(() => ids.map(String).forEach(release)),
     resetAddresses: (entityAddresses) =>
       Effect.sync(() => {
         const shards = entityAddresses.map(({ shardId }) => shardId.toString())
@@ -82,7 +77,8 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads, fence: Fen
       interrupts.push({ kind: "Interrupt", request })
       return hasWork.open
     })
-  return { operations, hasWork, interrupt }
+  const pending = Effect.map(refresh, () => inbox.all)
+  return { operations, hasWork, interrupt, awaitEnd, pending }
 })
 
 /** Builds the control message that acknowledges a chunk of the reply, or interrupts the request. */
@@ -94,53 +90,57 @@ const controlEnvelopeOf = (_tag: "AckChunk" | "Interrupt", request: Request): En
     : { _tag, address, requestId, id: request.interrupt ?? requestId }
 }
 
-/**
- * Returns an effect that brings `inbox` up to date. It polls, because a watch may lag, and the runner must
- * see everything that this node has applied.
- */
-const makeRefreshInbox = Effect.fnUntraced(function* (inbox: Inbox) {
-  const { poll, version } = yield* Database
-  const requests = yield* open(Requests)
-  /** Where the last call stopped reading changes. If undefined, the inbox has to be loaded. */
-  let savedPosition: WatchPoll["after"]
+const filter = { isPending: true }
 
-  /** Refills the inbox, and returns the position from which to read changes. */
-  const load = Effect.gen(function* () {
-    // The version is read before the documents, so that the polls see every change made during the load.
-    const start = { version: yield* version }
-    inbox.clear()
-    // The order of the index "state", so that the read needs no sort in memory.
-    const sort = [
+/** Fills an inbox, and wakes the runner and the callers whose requests change. */
+const followPending = Effect.fnUntraced(function* (
+  { fence }: Ownership,
+  onHeldEnded: (id: string) => Effect.Effect<void>
+) {
+  const { documents } = yield* Database
+  const inbox = new Inbox()
+  const waiters = new Waiters()
+  /** Opens when the runner should read again. */
+  const hasWork = Latch.makeUnsafe()
+  /** The requests that have left the inbox since the last refresh. After a reload, any may have. */
+  let ended: Array<string> = []
+
+  const update = yield* makeRefresh({
+    filter,
+    sort: [
       ["entityType", 1],
       ["finishedAt", 1]
-    ] as const
-    const pageSize = 1000
-    yield* Stream.runForEach(
-      requests.stream(
-        { filter: pendingQuery.filter, sort },
-        { ...fromLocalReplica, limit: pageSize }
-      ),
-      ({ document, rev }) => Effect.sync(() => inbox.put(document, rev))
-    )
-    return start
+    ],
+    clear: () => {
+      inbox.clear()
+      ended = waiters.ids
+    },
+    apply: Effect.fnUntraced(function* (changes) {
+      for (const { hasLeft, request, rev } of changes) {
+        if (hasLeft) {
+          inbox.remove(request._id)
+          ended.push(request._id)
+        } else inbox.put(request, rev)
+        const wasHeld = hasLeft && request.held !== undefined
+        if (wasHeld) yield* onHeldEnded(request._id)
+        if ((!hasLeft || wasHeld) && fence(request.shard) !== undefined) hasWork.openUnsafe()
+      }
+    })
   })
+  const isOver = (id: string) => inbox.get(id) === undefined
+  const refresh = Effect.map(update, () => ended.splice(0).forEach((id) => waiters.wake(id)))
 
-  return Effect.gen(function* () {
-    let position = savedPosition ?? (yield* load)
-    // After a failure, such as `ResumeExpired`, the retry or the next call loads everything again.
-    savedPosition = undefined
-    while (true) {
-      const { events, token } = yield* poll({ ...pendingQuery, after: position })
-      for (const event of events)
-        if (event.kind === "left") inbox.remove(event.id)
-        else inbox.put(event.after as Request, event.version)
-      position = token
-      if (events.length === 0) break
-    }
-    savedPosition = position
-  }).pipe(
-    Effect.retry({ while: ({ _tag }) => _tag === "ResumeExpired" }),
-    retryTransient,
-    Semaphore.makeUnsafe(1).withPermits(1)
+  yield* documents.watch({ collection: Requests.collection, filter }).pipe(
+    Stream.runForEachArray(() => refresh),
+    Effect.tapError(() => Effect.ignore(refresh)),
+    Effect.retry(Schedule.spaced("250 millis")),
+    Effect.forkScoped
   )
+  /** Waits until the request is no longer pending. It also returns if the inbox had to be loaded anew. */
+  const awaitEnd = (id: string): Effect.Effect<void> =>
+    Effect.andThen(
+      Effect.retry(refresh, Schedule.spaced("250 millis")).pipe(Effect.orDie),
+      waiters.wait(id, () => isOver(id))
+    )
+  return { inbox, hasWork, refresh, awaitEnd }
 })

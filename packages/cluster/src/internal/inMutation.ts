@@ -3,15 +3,12 @@
  * message storage would write. Workers and runners follow those collections, so nothing has to notify them.
  */
 import type { Any } from "@distri/core/database/Collection"
-import { DbRead } from "@distri/core/functions/DbRead"
 import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { MessageStorage } from "effect/cluster/MessageStorage"
-import type { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Requests } from "./collections.ts"
 import * as Transaction from "./transaction.ts"
@@ -62,35 +59,3 @@ export const writeMessage = Effect.fnUntraced(function* <A, R>(
   yield* writeUnlessDuplicate(Requests, captured.operations)
   return captured.value
 })
-
-/** Refuses messages from a query or a mutation (FN13). The database alone would stop only the persisted ones. */
-export const guardClients = (sharding: Sharding["Service"]): Sharding["Service"] => ({
-  ...sharding,
-  makeClient: (entity) =>
-    Effect.map(
-      sharding.makeClient(entity),
-      (clientOf) => (id) =>
-        new Proxy(clientOf(id), {
-          get: (client, tag) => {
-            const method: unknown = Reflect.get(client, tag)
-            if (typeof method !== "function") return method
-            return (...args: ReadonlyArray<unknown>) => {
-              const call = method(...args)
-              const guarded = Effect.withFiber<any>(({ context }) =>
-                Context.getOrUndefined(context, DbRead) === undefined
-                  ? Effect.succeed(call)
-                  : refuseMessage(`${entity.type}.${String(tag)}`)
-              )
-              return Effect.isEffect(call) ? Effect.flatten(guarded) : Stream.unwrap(guarded)
-            }
-          }
-        })
-    )
-})
-
-const refuseMessage = (name: string) =>
-  Effect.die(
-    new Error(
-      `the message ${name} is refused inside a query or a mutation, which may run several times; in a mutation, use offer, send or start of ClusterDistri`
-    )
-  )

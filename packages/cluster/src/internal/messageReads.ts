@@ -3,6 +3,7 @@
  * `collections.ts`. "Envelope" and "chunk" (one part of a streamed reply) are Effect Cluster's terms.
  */
 import { Database } from "@distri/core/database/Database"
+import type { ReadError } from "@distri/core/database/DatabaseError"
 import type { Found } from "@distri/core/database/Documents"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
@@ -12,17 +13,15 @@ import { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { hashOf, fromLocalReplica, open, Replies, type Request, Requests } from "./collections.ts"
+import { fromLocalReplica, open, Replies, type Request, Requests } from "./collections.ts"
+import { envelopeOf, hashOf, hashOfEntity } from "./pure/envelopes.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
-export const hashOfEntity = (address: { readonly entityType: string; readonly entityId: string }) =>
-  hashOf(address.entityType, address.entityId)
-
-export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
-  JSON.parse(request.envelope)
-
-const replyOf = ({ document }: { readonly document: { readonly reply: string } }): Reply.Encoded =>
-  JSON.parse(document.reply)
+export const replyOf = ({
+  document
+}: {
+  readonly document: { readonly reply: string }
+}): Reply.Encoded => JSON.parse(document.reply)
 
 const idsPerReadMax = 1000
 
@@ -32,16 +31,33 @@ export const make = Effect.gen(function* () {
   const database = yield* Database
   const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
 
-  /** Reads the requests that exist. Skips schema decoding, because callers poll this often for a reply. */
-  const getRequests = Effect.fnUntraced(function* (ids: ReadonlyArray<string | Snowflake>) {
+  /** Reads the documents that exist. Skips schema decoding, because callers poll this often for a reply. */
+  const getAll = Effect.fnUntraced(function* (
+    collection: string,
+    ids: ReadonlyArray<string | Snowflake>
+  ) {
     const all: Array<Found | null> = []
     while (all.length < ids.length) {
       // The database may return only the first documents, so continue after those that were read.
       const pageIds = ids.slice(all.length, all.length + idsPerReadMax).map(String)
-      all.push(...(yield* database.getAll(Requests.collection, pageIds, fromLocalReplica)))
+      all.push(...(yield* database.getAll(collection, pageIds, fromLocalReplica)))
     }
-    return all.filter((found) => found !== null).map(({ document }) => document as Request)
+    return all.filter((found) => found !== null)
   })
+  const findRequests = (ids: ReadonlyArray<string | Snowflake>) =>
+    getAll(Requests.collection, ids) as Effect.Effect<Array<Found<Request>>, ReadError>
+  const getRequests = (ids: ReadonlyArray<string | Snowflake>) =>
+    Effect.map(findRequests(ids), (all) => all.map(({ document }) => document))
+  /** The last replies of those requests that have one, by the id of the request. */
+  const lastRepliesOf = (all: ReadonlyArray<Request>) =>
+    Effect.map(
+      getAll(
+        Replies.collection,
+        all.flatMap(({ lastReply }) => lastReply ?? [])
+      ),
+      (found) =>
+        new Map(found.map((each) => [each.document["request"] as string, replyOf(each as never)]))
+    )
   const byPrimaryKey = (key: string) =>
     Effect.map(requests.read({ filter: { primaryKey: hashOf(key) } }), ({ found }) =>
       Option.fromNullishOr(found[0]?.document)
@@ -98,5 +114,13 @@ export const make = Effect.gen(function* () {
       return yield* Effect.forEach(due, withLastReply)
     }, PersistenceError.refail)
   } satisfies Partial<MessageStorage.Encoded>
-  return { operations, getRequests, byPrimaryKey, lastReplyOf, withLastReply }
+  return {
+    operations,
+    findRequests,
+    getRequests,
+    byPrimaryKey,
+    lastReplyOf,
+    lastRepliesOf,
+    withLastReply
+  }
 })

@@ -7,8 +7,7 @@
  */
 import { Database } from "@distri/core/database/Database"
 import type { WriteError } from "@distri/core/database/DatabaseError"
-import type { Found } from "@distri/core/database/Documents"
-import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
+import type { SingleOperation } from "@distri/store/command/Command"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import * as MessageStorage from "effect/cluster/MessageStorage"
@@ -19,8 +18,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { MessageTooLarge, ShardLost } from "../ClusterError.ts"
 import {
-  type CheckQuota,
-  hashOf,
   ignoreObsolete,
   fromLocalReplica,
   open,
@@ -30,44 +27,66 @@ import {
   Requests,
   toJson
 } from "./collections.ts"
+import { type Deletion, matchesMax, replyDeletionOf } from "./deletion.ts"
 import * as Delivery from "./delivery.ts"
-import * as MessageReads from "./messageReads.ts"
+import { currentInstance, entityOfInstance } from "./engine.ts"
+import type { MessageReads } from "./messageReads.ts"
+import {
+  cronPrefix,
+  hashOf,
+  hashOfEntity,
+  isOfWorkflow,
+  outcomeOf,
+  timeOf,
+  workflowPrefix
+} from "./pure/envelopes.ts"
+import type { CheckQuota } from "./quota.ts"
+import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type { Fence } from "./runnerStorage.ts"
+import type { Runs } from "./runs.ts"
+import type * as Screening from "./screening.ts"
+import * as Suspension from "./suspension.ts"
 import * as Transaction from "./transaction.ts"
+import { CurrentHold, guardReads } from "./unreadable.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded
 
-export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: CheckQuota) {
+export interface Options extends Screening.Options {
+  readonly reads: MessageReads
+  readonly runs: Runs
+  readonly deletion: Deletion
+  readonly checkQuota: CheckQuota
+}
+
+export type Messages = Effect.Success<ReturnType<typeof make>>
+
+export const make = Effect.fnUntraced(function* (options: Options) {
+  const { checkQuota, deletion, ownership, reads } = options
   const { documents } = yield* Database
-  const reads = yield* MessageReads.make
-  const delivery = yield* Delivery.make(reads, fence)
+  // An operator on another node may have ended it. A caller on this node then has to look into the storage.
+  const onHeldEnded = (id: string): Effect.Effect<void> =>
+    base.unregisterReplyHandler(Snowflake.Snowflake(id))
+  const delivery = yield* Delivery.make(reads, options, onHeldEnded)
   const saveRequest = yield* makeSaveRequest(reads, checkQuota)
   const saveControl = yield* makeSaveControl
   const clearReplies = yield* makeClearReplies
-  const deleteRequests = yield* makeDeleteRequests
 
-  const base = yield* MessageStorage.makeEncoded({
+  const base: MessageStorage.MessageStorage["Service"] = yield* MessageStorage.makeEncoded({
     ...reads.operations,
     ...delivery.operations,
     saveEnvelope: ({ deliverAt, envelope, primaryKey }) =>
       envelope._tag === "Request"
         ? saveRequest(envelope, primaryKey, deliverAt)
         : Effect.as(saveControl(envelope), Success()),
-    saveReply: yield* makeSaveReply(fence),
-    clearReplies: Effect.fnUntraced(function* (id, options) {
-      yield* clearReplies(String(id), options?.expectedReplyId?.toString())
+    saveReply: yield* makeSaveReply(reads, ownership.fence),
+    clearReplies: Effect.fnUntraced(function* (id, { expectedReplyId } = {}) {
+      yield* clearReplies(String(id), expectedReplyId?.toString())
       // Only an unconditional clear forces a new delivery: a conditional one may have changed nothing.
-      if (options?.expectedReplyId === undefined) yield* delivery.operations.resetRequests([id])
+      if (expectedReplyId === undefined) yield* delivery.operations.resetRequests([id])
     }),
     clearAddress: (address) =>
-      deleteRequests({ filter: { entity: MessageReads.hashOfEntity(address) } }, Infinity),
-    deleteProcessed: ({ completedBefore, entityType, limit }) => {
-      // A filter accepts only finite numbers. The negation also catches NaN.
-      if (!(completedBefore > -Infinity)) return Effect.succeed(0)
-      const finishedAt = { $lt: Math.min(completedBefore, Number.MAX_VALUE) }
-      const filter = { isPending: false, entityType, finishedAt }
-      return deleteRequests({ filter, sort: [["finishedAt", 1]] }, limit)
-    },
+      toPersistenceError(Effect.asVoid(deletion.deleteEntity(hashOfEntity(address)))),
+    deleteProcessed: (query) => toPersistenceError(deleteProcessed(options, query)),
     withTransaction: (effect) => Transaction.run(documents, effect)
   })
 
@@ -85,6 +104,7 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
   })
   const storage = MessageStorage.MessageStorage.of({
     ...base,
+    ...guardReads(base, reads),
     saveReply: (reply) =>
       Effect.catchDefect(base.saveReply(reply), (defect) =>
         defect instanceof MessageTooLarge
@@ -92,32 +112,32 @@ export const make = Effect.fnUntraced(function* (fence: Fence, checkQuota: Check
           : Effect.die(defect)
       )
   })
-  return { storage, hasWork: delivery.hasWork }
+  const { awaitEnd, hasWork, pending } = delivery
+  return { storage, hasWork, awaitEnd, pending, saveRequest }
 })
 
 /** Unlike `PersistenceError.refail`, leaves defects as they are, so that Effect does not retry them. */
 const toPersistenceError = <A, E>(effect: Effect.Effect<A, E>) =>
   Effect.mapError(effect, (cause) => new PersistenceError({ cause }))
 
-/**
- * Builds an update of a request. Requests are delivered in the order of `position`, which defaults to the
- * document's revision. An update changes the revision, so `min` stores the original one as `position`.
- */
-const updateOf = (
-  { document, rev }: Found<Request>,
-  changes: Pick<typeof UpdateDocument.Type, "set" | "unset" | "if">
-): SingleOperation => ({
-  _tag: "UpdateDocument",
-  collection: Requests.collection,
-  id: document._id,
-  min: { position: rev },
-  ...changes
+/** For `MessageRetention`. Of a workflow, it deletes only whole runs that have ended (WF10). */
+const deleteProcessed = Effect.fnUntraced(function* (
+  { deletion, runs }: Options,
+  query: Parameters<MessageStorage.Encoded["deleteProcessed"]>[0]
+) {
+  const { completedBefore, entityType, limit } = query
+  // A filter accepts only finite numbers. The negation also catches NaN.
+  if (!(completedBefore > -Infinity)) return 0
+  const beforeMs = Math.min(completedBefore, Number.MAX_VALUE)
+  if (!entityType.startsWith(workflowPrefix))
+    return yield* deletion.deleteMessages(entityType, beforeMs, limit)
+  const expired = (yield* runs.current).expired(beforeMs)
+  return yield* deletion.deleteRuns(
+    expired.filter(({ workflow }) => workflowPrefix + workflow === entityType).slice(0, limit)
+  )
 })
 
-const makeSaveRequest = Effect.fnUntraced(function* (
-  reads: MessageReads.MessageReads,
-  checkQuota: CheckQuota
-) {
+const makeSaveRequest = Effect.fnUntraced(function* (reads: MessageReads, checkQuota: CheckQuota) {
   const { documents } = yield* Database
   const insert = (document: Request) =>
     Transaction.write(documents, [
@@ -142,17 +162,27 @@ const makeSaveRequest = Effect.fnUntraced(function* (
     deliverAt: number | null
   ) {
     const { address, requestId, tag } = envelope
+    const sender = yield* currentInstance
+    const isForRun = address.entityType.startsWith(workflowPrefix)
+    const isCompensation = isForRun && tag === "activity" && sender?.scope.state._tag === "Closed"
     const document: Request = {
       _id: requestId,
       envelope: yield* Effect.orDie(toJson(`the request ${address.entityType}.${tag}`, envelope)),
       shard: ShardId.toString(address.shardId),
       entityType: address.entityType,
-      entity: MessageReads.hashOfEntity(address),
+      entity: hashOfEntity(address),
       primaryKey: key === null ? null : hashOf(key),
       deliverAt: deliverAt ?? 0,
-      isPending: true
+      isPending: true,
+      // What goes to a run is deleted with that run.
+      run: sender === undefined || isForRun ? null : entityOfInstance(sender),
+      ...(isCompensation && { isCompensation })
     }
-    const quotaCheck = yield* Effect.result(checkQuota)
+    const isFollowUp =
+      sender !== undefined ||
+      address.entityType.startsWith(cronPrefix) ||
+      (isForRun && !(isOfWorkflow(address.entityType) && tag === "run"))
+    const quotaCheck = yield* Effect.result(checkQuota(isFollowUp))
     // If the quota allows the insert and no transaction defers it, the insert itself detects a duplicate.
     if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
       const added = yield* Effect.result(insert(document))
@@ -194,15 +224,14 @@ const makeSaveControl = Effect.gen(function* () {
   }, toPersistenceError)
 })
 
-const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
+const makeSaveReply = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
   const { documents } = yield* Database
-  const requests = yield* open(Requests)
   return Effect.fnUntraced(function* (reply: Reply.Encoded) {
     const { id, requestId } = reply
-    const request = yield* requests.get(requestId, fromLocalReplica)
+    const [request] = yield* reads.findRequests([requestId])
     // The request was deleted, so no reply is stored, and the handler's writes must not commit (WF4).
-    if (Option.isNone(request)) return yield* Transaction.discard
-    const { entityType, shard } = request.value.document
+    if (request === undefined) return yield* Transaction.discard
+    const { entityType, shard } = request.document
     const replyJson = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
     // These operations make the batch fail if this runner no longer owns the shard (WF3).
     const fencingChecks = fence(shard)
@@ -212,35 +241,30 @@ const makeSaveReply = Effect.fnUntraced(function* (fence: Fence) {
     const document = { _id: id, request: requestId, sequence, reply: replyJson }
     const add = { _tag: "AddDocument", collection: Replies.collection, document } as const
     if (reply._tag === "Chunk") {
-      const advance = updateOf(request.value, {
+      const advance = updateOf(request, {
         set: { lastReply: id, sent: sequence },
         if: { isPending: true, sent: { $not: { $gte: sequence } } }
       })
       // A chunk bypasses the transaction, because the handler waits for its acknowledgement.
       yield* documents.execute({ _tag: "Batch", operations: [...fencingChecks, advance, add] })
     } else {
-      const finishedAt = Snowflake.timestamp(Snowflake.Snowflake(id))
-      const finish = updateOf(request.value, {
-        set: { lastReply: id, isPending: false, finishedAt },
-        unset: ["interrupt"],
+      const held = yield* CurrentHold
+      const fields = yield* Suspension.settle(request.document, () => outcomeOf(reply))
+      const finish = updateOf(request, {
+        set: {
+          lastReply: id,
+          isPending: false,
+          finishedAt: timeOf(id),
+          ...fields,
+          ...(held && { held })
+        },
+        unset: ["interrupt", ...troubleFields.filter((field) => !(held && field === "held"))],
         if: { isPending: true }
       })
       yield* Transaction.write(documents, [...fencingChecks, finish, add])
     }
   }, toPersistenceError)
 })
-
-/** The database's limit on the documents that one operation matches. */
-const matchesMax = 10_000
-/** A batch has at most 100 operations: one for each request, and one that deletes their replies. */
-const requestsPerBatchMax = 99
-
-const replyDeletionOf = (ids: ReadonlyArray<string>) =>
-  ({
-    _tag: "DeleteDocuments",
-    collection: Replies.collection,
-    filter: { request: { $in: ids } }
-  }) as const
 
 /**
  * Builds a function that deletes the replies of a request and makes it pending again. With `expectedReplyId`,
@@ -256,7 +280,7 @@ const makeClearReplies = Effect.gen(function* () {
     const request = Option.getOrUndefined(yield* requests.get(id))
     if (request === undefined) return
     const guard = expectedReplyId === undefined ? {} : { if: { lastReply: expectedReplyId } }
-    const unset = ["lastReply", "sent", "ack", "finishedAt"]
+    const unset = ["lastReply", "sent", "ack", "finishedAt", "held"]
     // An interrupt that followed the expected reply is meant for the next run.
     if (expectedReplyId === undefined) unset.push("interrupt")
     const reopen = updateOf(request, { ...guard, set: { isPending: true }, unset })
@@ -272,46 +296,5 @@ const makeClearReplies = Effect.gen(function* () {
       () => Effect.andThen(deleteEarlierReplies, clear)
     )
     yield* ignoreObsolete(clear)
-  }, toPersistenceError)
-})
-
-/** Builds a function that deletes up to `limit` matching requests with their replies, and counts them. */
-const makeDeleteRequests = Effect.gen(function* () {
-  const { documents } = yield* Database
-  const requests = yield* open(Requests)
-
-  /** Returns how many were deleted: none, if one of them has changed since it was read. */
-  const deletePage = Effect.fnUntraced(
-    function* (found: ReadonlyArray<Found<Request>>) {
-      const requestDeletions = yield* Effect.forEach(found, ({ document, rev }) =>
-        requests.operations.delete(document._id, { ifRev: rev })
-      )
-      const replyDeletion = {
-        ...replyDeletionOf(found.map(({ document }) => document._id)),
-        limit: matchesMax
-      }
-      let written = yield* documents.execute({
-        _tag: "Batch",
-        operations: [...requestDeletions, replyDeletion]
-      })
-      while (written.matched >= matchesMax) written = yield* documents.execute(replyDeletion)
-      return found.length
-    },
-    Effect.catchIf(
-      (error) => ["RevisionMismatch", "DocumentNotFound"].includes(reasonOf(error)._tag),
-      () => Effect.succeed(0)
-    )
-  )
-
-  return Effect.fnUntraced(function* (query: Parameters<typeof requests.read>[0], limit: number) {
-    let deleted = 0
-    while (deleted < limit) {
-      const { found } = yield* requests.read(query, {
-        limit: Math.min(requestsPerBatchMax, limit - deleted)
-      })
-      if (found.length === 0) break
-      deleted += yield* deletePage(found)
-    }
-    return deleted
   }, toPersistenceError)
 })

@@ -1,45 +1,25 @@
-/**
- * Implements Effect's `PersistedQueueStore` on the `Jobs` collection. A worker leases a job by setting its
- * due time (`at`) to `leaseMs` from now, and renews the lease while it works. If the worker dies, the job
- * becomes due again. Each lease writes a new random `claim` into the job, and the worker's later updates are
- * conditional on it, so a worker cannot change a job that another has taken over.
- */
+/** Implements Effect's `PersistedQueueStore` on the `Jobs` collection. Its `take` is in `jobClaims.ts`. */
 import { Database } from "@distri/core/database/Database"
-import type { Operators, SingleOperation } from "@distri/store/command/Command"
-import * as Cause from "effect/Cause"
+import type { SingleOperation } from "@distri/store/command/Command"
+import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
-import { SecureRandom } from "effect/crypto/SecureRandom"
-import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
-import * as RcMap from "effect/RcMap"
-import * as Semaphore from "effect/Semaphore"
-import {
-  type CheckQuota,
-  hashOf,
-  ignoreObsolete,
-  type Job,
-  Jobs,
-  fromLocalReplica,
-  open,
-  reasonOf,
-  retryTransient,
-  toJson
-} from "./collections.ts"
+import * as Stream from "effect/Stream"
+import { fromLocalReplica, Jobs, open, reasonOf, toJson, valuesOf } from "./collections.ts"
+import { currentInstance, entityOfInstance } from "./engine.ts"
+import { dueIn, earliestFirst, makeTake } from "./jobClaims.ts"
+import { hashOf } from "./pure/envelopes.ts"
+import type { CheckQuota } from "./quota.ts"
+import type { Runs } from "./runs.ts"
+import type { Trials } from "./trials.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
-type TakeOptions = Parameters<Store["take"]>[0]
 
 const { collection } = Jobs
-const earliestFirst = [
-  ["at", 1],
-  ["position", 1]
-] as const
-const deleteBatchSize = 1000
-const pollWaitMaxMs = 5000
+const jobsPerPass = 10_000
+const jobsPerDelete = 500
 
 const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.mapError(
@@ -54,11 +34,14 @@ export const operationsOfOffer = Effect.fnUntraced(function* (
   version: Effect.Effect<number>
 ) {
   const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-  yield* checkQuota
+  const sender = yield* currentInstance
+  yield* checkQuota(sender !== undefined)
   const _id = hashOf(name, id)
   // Jobs with the same due time are ordered by the database version at their offer.
   const position = yield* version
-  const document = { _id, queue: hashOf(name), item, state: "pending", attempts: 0, position }
+  const run = sender === undefined ? null : entityOfInstance(sender)
+  const queue = hashOf(name)
+  const document = { _id, queue, name, item, state: "pending", attempts: 0, position, run }
   const operations: Array<SingleOperation> = [
     { _tag: "AddDocument", collection, document },
     // A separate update, so that `at` is based on the log time instead of this node's clock.
@@ -71,19 +54,28 @@ export const operationsOfOffer = Effect.fnUntraced(function* (
   return operations
 })
 
-export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: CheckQuota) {
+interface Options {
+  readonly leaseMs: number
+  readonly checkQuota: CheckQuota
+  readonly runs: Runs
+  readonly trials: Trials
+}
+
+export const make = Effect.fnUntraced(function* ({ checkQuota, leaseMs, runs, trials }: Options) {
   const { documents, version } = yield* Database
-  const jobs = yield* open(Jobs)
+  const deleteJobs = yield* makeDeleteJobs(runs)
+  const take = yield* makeTake(leaseMs, trials)
+  /** The names of the queues that this node has used, by hash. The jobs of an earlier release have only that. */
+  const names = new Map<string, string>()
 
-  const deleteOlder = Effect.fnUntraced(function* (state: Job["state"], age?: Duration.Duration) {
-    if (age === undefined || !Duration.isFinite(age)) return
-    const at = { $lte: DateTime.toDate(DateTime.subtractDuration(yield* DateTime.now, age)) }
-    yield* Effect.repeat(jobs.deleteAll({ state, at }, { limit: deleteBatchSize }), {
-      while: ({ matched }) => matched === deleteBatchSize
-    })
-  })
+  const deleteOlder = (state: "completed" | "failed", age = Duration.infinity) =>
+    Duration.isFinite(age)
+      ? Effect.flatMap(Clock.currentTimeMillis, (ms) =>
+          deleteJobs(state, ms - Duration.toMillis(age))
+        )
+      : Effect.void
 
-  return PersistedQueue.PersistedQueueStore.of({
+  const store = PersistedQueue.PersistedQueueStore.of({
     offer: Effect.fnUntraced(function* (offer) {
       const operations = yield* operationsOfOffer(offer, checkQuota, version)
       // If the queue already has a job with this id, the offer has no effect.
@@ -93,7 +85,13 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
         () => Effect.void
       )
     }, mapToQueueError),
-    take: yield* makeTake(leaseMs),
+    take: (options) =>
+      Effect.suspend(() => {
+        const queue = hashOf(options.name)
+        const isFirst = !names.has(queue)
+        names.set(queue, options.name)
+        return mapToQueueError(take(queue, options, isFirst))
+      }),
     cleanup: ({ failedTimeToLive, timeToLive }) =>
       mapToQueueError(
         Effect.andThen(
@@ -102,119 +100,33 @@ export const make = Effect.fnUntraced(function* (leaseMs: number, checkQuota: Ch
         )
       )
   })
+  return { store, deleteJobs, names: names as ReadonlyMap<string, string> }
 })
 
-/** The update that sets `at` to the log entry's timestamp plus `delay`. */
-const dueIn = (delay: Duration.Input) => ({
-  currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
-})
+export type DeleteJobs = Effect.Success<ReturnType<typeof makeDeleteJobs>>
 
-/** Once a job has ended, `at` is its end time, by which `cleanup` deletes it. */
-const endedNow = dueIn(0)
-
-/** A completed job drops its payload. The document stays, to deduplicate later offers of its id. */
-const markCompleted = { set: { state: "completed", item: "" }, ...endedNow }
-const markFailed = { set: { state: "failed" }, ...endedNow }
-
-/** The update that records how an attempt ended. An interrupted attempt does not count. */
-const outcomeUpdate = (
-  exit: Exit.Exit<unknown, unknown>,
-  { attempts }: Job,
-  { maxAttempts, retryDelay }: TakeOptions
-): Effect.Effect<Operators> => {
-  if (exit._tag === "Success") return Effect.succeed(markCompleted)
-  if (Cause.hasInterruptsOnly(exit.cause))
-    return Effect.succeed({ inc: { attempts: -1 }, ...dueIn(0) })
-  return PersistedQueue.isDeadLetterCause(exit.cause) || attempts >= maxAttempts
-    ? Effect.succeed(markFailed)
-    : Effect.map(retryDelay(attempts), dueIn)
-}
-
-const makeTake = Effect.fnUntraced(function* (leaseMs: number) {
-  const { documents } = yield* Database
-  const random = yield* SecureRandom
-  const awaitDue = yield* makeAwaitDue
-  // One local worker per queue claims at a time, so that a due job causes one write per node, not per worker.
-  const mutexes = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
-
-  const updateIfClaimed = ({ _id: id, claim }: Job, changes: Operators) =>
-    documents
-      .execute({ _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes })
-      .pipe(ignoreObsolete)
-  const releaseClaim = (job: Job, update: Operators) =>
-    updateIfClaimed(job, { ...update, unset: ["claim"] }).pipe(
-      Effect.catch(({ message }) =>
-        Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
-      )
-    )
-
-  /** Leases the earliest due job. When the caller's scope closes, its exit is stored as the job's outcome. */
-  const claimNext = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
-    const { found } = yield* documents.execute({
-      _tag: "UpdateDocuments",
-      collection,
-      filter: { state: "pending", queue },
-      sort: earliestFirst,
-      // Matches only a job whose `at` is at or before the log time.
-      due: "at",
-      limit: 1,
-      set: { claim: yield* random.ulid },
-      inc: { attempts: 1 },
-      ...dueIn(leaseMs),
-      returning: "after"
-    })
-    const job = found?.[0]?.document as Job | undefined
-    if (job === undefined) return Option.none()
-    // The lease of the last allowed attempt expired without an outcome.
-    if (job.attempts > options.maxAttempts)
-      return yield* Effect.as(releaseClaim(job, markFailed), Option.none())
-    yield* Effect.addFinalizer((exit) =>
-      Effect.flatMap(outcomeUpdate(exit, job, options), (update) => releaseClaim(job, update))
-    )
-    return Option.some(job)
-  }, Effect.uninterruptible)
-
-  const awaitAndClaim = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
-    while (true) {
-      yield* awaitDue(queue)
-      const job = yield* claimNext(queue, options)
-      if (Option.isSome(job)) return job.value
-      // Another node was faster, or this node's clock is ahead of the log's.
-      yield* Effect.sleep("50 millis")
-    }
-  }, retryTransient)
-
-  return Effect.fnUntraced(function* (options: TakeOptions) {
-    const queue = hashOf(options.name)
-    const mutex = yield* RcMap.get(mutexes, queue)
-    const job = yield* mutex.withPermits(1)(awaitAndClaim(queue, options))
-    const renew = Effect.ignore(updateIfClaimed(job, dueIn(leaseMs)))
-    yield* renew.pipe(Effect.delay(leaseMs / 3), Effect.forever, Effect.forkScoped)
-    const { element, id } = JSON.parse(job.item) as { element: unknown; id: string }
-    return { id, element, attempts: job.attempts }
-  }, mapToQueueError)
-})
-
-/** Waits without writing, until this node's replica has a job that seems due. */
-const makeAwaitDue = Effect.gen(function* () {
-  const { poll, time: logTime = Clock.currentTimeMillis } = yield* Database
+/** Builds a function that deletes the jobs that ended by `beforeMs`, but none that a run may offer again (WF10). */
+const makeDeleteJobs = Effect.fnUntraced(function* (runs: Runs) {
+  const { barrier, documents } = yield* Database
   const jobs = yield* open(Jobs)
-  return Effect.fnUntraced(function* (queue: string) {
-    const filter = { state: "pending", queue } as const
-    while (true) {
-      const { found, version } = yield* jobs.read(
-        { filter, sort: earliestFirst },
-        { ...fromLocalReplica, limit: 1 }
+  return Effect.fnUntraced(function* (state: "completed" | "failed", beforeMs: number) {
+    const at = { $lte: new Date(Math.max(0, beforeMs)) }
+    yield* barrier
+    const deleteSome = Effect.fnUntraced(function* (queue: string) {
+      const mayBeOfferedAgain = (yield* runs.current).replayTest()
+      const query = { filter: { state, queue, at }, sort: earliestFirst }
+      const ids = yield* jobs.stream(query, { ...fromLocalReplica, limit: 1000 }).pipe(
+        Stream.filter(({ document }) => !mayBeOfferedAgain(document.run, document.at.getTime())),
+        Stream.map(({ document }) => document._id),
+        Stream.take(jobsPerPass),
+        Stream.runCollect
       )
-      // The log time is that of the last applied entry, so it stands still while the log is idle.
-      const nowMs = Math.max(yield* Clock.currentTimeMillis, yield* logTime)
-      const leftMs = (found[0]?.document.at.getTime() ?? Infinity) - nowMs
-      if (leftMs <= 0) return
-      const waitMs = Math.ceil(Math.min(leftMs, pollWaitMaxMs))
-      // A long poll: returns early if one of the queue's pending jobs changes.
-      yield* poll({ collection, filter, after: { version }, limit: 1, waitMs }).pipe(
-        Effect.catchTag("ResumeExpired", () => Effect.void)
-      )
-    }
+      // A job may have been retried, and even have ended again, since the read.
+      for (const page of Arr.chunksOf(ids, jobsPerDelete))
+        yield* jobs.deleteAll({ _id: { $in: page }, $and: [{ state: { $ne: "pending" } }, { at }] })
+      return ids.length
+    })
+    for (const queue of yield* valuesOf(documents, Jobs, { state }, "queue", "at", "position"))
+      yield* Effect.repeat(deleteSome(queue), { while: (count) => count === jobsPerPass })
   })
 })

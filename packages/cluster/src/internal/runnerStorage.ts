@@ -27,12 +27,27 @@ import { ignoreObsolete, Leases, fromLocalReplica, Locks, open, reasonOf } from 
  */
 export type Fence = (shard: string) => ReadonlyArray<SingleOperation> | undefined
 
+/** When a runner took a shard whose owner had ended without releasing it. */
+export interface Takeover {
+  readonly version: number
+  readonly atMs: number
+}
+
+/** What a runner knows of its hold on shards, without asking the database. */
+export interface Ownership {
+  readonly fence: Fence
+  /** Whether the lease was renewed in time, by this node's clock. If not, nothing may start (WF14). */
+  readonly isLeaseLive: () => boolean
+  readonly takeoverOf: (shard: string) => Takeover | undefined
+}
+
 interface Lease {
   readonly id: string
   /** The revisions of its locks, by shard. */
   readonly held: Map<string, LogIndex>
   /** When the runner last tried to acquire or refresh each shard. */
   readonly wantedAtMs: Map<string, number>
+  readonly takeovers: Map<string, Takeover>
   /** By the monotonic clock, as are the times in `wantedAtMs`. */
   renewedAtMs: number
 }
@@ -81,7 +96,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
     register: Effect.fnUntraced(function* (address, runner, isHealthy) {
       const renewedAtMs = yield* monotonicMs
       const { id, machineId } = yield* createLease(address, runner, isHealthy)
-      current = { id, renewedAtMs, held: new Map(), wantedAtMs: new Map() }
+      current = { id, renewedAtMs, held: new Map(), wantedAtMs: new Map(), takeovers: new Map() }
       return machineId
     }, PersistenceError.refail),
     // The lease stays, so that the runner keeps its locks while it hands its shards over.
@@ -97,8 +112,15 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
     release: (_, shard) => withLease(undefined, (lease) => lockManager.release(lease, shard)),
     releaseAll: () => withLease(undefined, lockManager.releaseAll)
   })
-  const fence: Fence = (shard) => current && fenceOf(current, shard)
-  return { storage, fence }
+  const clock = yield* Clock.Clock
+  const ownership: Ownership = {
+    fence: (shard) => current && fenceOf(current, shard),
+    isLeaseLive: () =>
+      current !== undefined &&
+      Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n) - current.renewedAtMs < leaseMs,
+    takeoverOf: (shard) => current?.takeovers.get(shard)
+  }
+  return { storage, ownership }
 })
 
 /** Marks `shards` as wanted, runs `update`, and returns those of them that the lease then holds. */
@@ -154,7 +176,7 @@ const makeCreateLease = Effect.fnUntraced(function* (leaseMs: number) {
 })
 
 const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
-  const { documents } = yield* Database
+  const { documents, version } = yield* Database
   const [leases, locks] = [yield* open(Leases), yield* open(Locks)]
   const { collection } = Locks
 
@@ -177,12 +199,14 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
     const liveLeases = new Set(leaseDocuments.map(({ document }) => document._id))
     if (!liveLeases.has(lease.id)) return lease.held.clear()
     const set = { lease: lease.id }
+    const takeover = { version: yield* version, atMs: yield* Clock.currentTimeMillis }
     // A claim changes nothing if another runner has taken the lock since the read.
     const claims = shards.flatMap((id): Array<SingleOperation> => {
       const owner = ownerByShard.get(id)
       if (owner === undefined)
         return [{ _tag: "UpdateDocument", collection, id, setOnInsert: set, upsert: true }]
       if (liveLeases.has(owner)) return []
+      lease.takeovers.set(id, takeover)
       return [{ _tag: "UpdateDocuments", collection, filter: { _id: id, lease: owner }, set }]
     })
     for (const operations of Arr.chunksOf(claims, claimsPerBatch))

@@ -6,9 +6,11 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
 /** Outside a transaction, this is one that is already closed. */
-const CurrentTransaction = Context.Reference<{
+export const CurrentTransaction = Context.Reference<{
   readonly operations: Array<SingleOperation>
   isOpen: boolean
+  /** Whether its activity has begun a durable sleep. */
+  hasSlept?: boolean
 }>("@distri/cluster/Transaction", { defaultValue: () => ({ operations: [], isOpen: false }) })
 
 /** The buffered writes. Undefined outside a transaction, and in a forked fiber that has outlived it. */

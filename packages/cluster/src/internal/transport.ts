@@ -38,7 +38,7 @@ const messageBytesMax = 1024 * 1024
  */
 const batchLengthThreshold = 256 * 1024
 
-const codecFor = Schema.toCodecJson as CodecFor
+export const codecFor = Schema.toCodecJson as CodecFor
 const features = { codecFor, supportsAck: true, supportsTransferables: false }
 
 type RequestId = string | number

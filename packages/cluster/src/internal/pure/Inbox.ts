@@ -4,18 +4,25 @@
  * acknowledgement of a reply chunk, and the caller's latest interrupt.
  *
  * Claims are not stored: only the owner of a shard reads its requests, and a crash frees all its claims.
+ *
+ * A request that may not be delivered yet is _parked_: it keeps its claim, and the later requests to its entity
+ * are parked behind it, so that they keep their order. One that is set aside holds nothing up.
  */
 import type { Request } from "../collections.ts"
 
-export interface Delivery {
-  readonly kind: "Request" | "AckChunk" | "Interrupt"
-  readonly request: Request
-}
-
-interface Entry {
+export interface Pending {
   readonly request: Request
   /** The log index at which the request was added. Orders the deliveries. */
   readonly position: number
+  /** The log index of its last change. */
+  readonly rev: number
+}
+
+export interface Delivery extends Pending {
+  readonly kind: "Request" | "AckChunk" | "Interrupt"
+}
+
+interface Entry extends Pending {
   /** The id of the last delivered message of each kind. */
   claims: { [Kind in Delivery["kind"]]?: string | undefined }
 }
@@ -32,23 +39,36 @@ export const hasUnacknowledgedChunk = ({ ack, sent }: Request): boolean => sent 
 export class Inbox {
   readonly #shards = new Map<string, Shard>()
   readonly #entries = new Map<string, Entry>()
+  /** The ids of the parked requests, by entity. The first holds the others up. */
+  readonly #parked = new Map<string, Set<string>>()
+
+  get all(): Iterable<Pending> {
+    return this.#entries.values()
+  }
+
+  get(id: string): Pending | undefined {
+    return this.#entries.get(id)
+  }
 
   /**
    * Adds or updates a request, and keeps its claims. `rev` is the log index of its document's last change.
    * A request without `position` has never been updated, so `rev` is the index at which it was added.
    */
   put(request: Request, rev: number): void {
-    const claims = this.#entries.get(request._id)?.claims ?? {}
-    const entry = { request, position: request.position ?? rev, claims }
+    const earlier = this.#entries.get(request._id)
+    const entry = { request, position: request.position ?? rev, rev, claims: earlier?.claims ?? {} }
     const entries = this.#shards.get(request.shard)?.entries ?? new Map<string, Entry>()
     this.#shards.set(request.shard, {
       entries: entries.set(request._id, entry),
       dueAtMs: -Infinity
     })
     this.#entries.set(request._id, entry)
+    if (earlier !== undefined && earlier.request.retries !== request.retries)
+      this.release(request._id)
   }
 
   remove(id: string): void {
+    this.release(id)
     const entry = this.#entries.get(id)
     if (entry !== undefined) this.#shards.get(entry.request.shard)!.entries.delete(id)
     this.#entries.delete(id)
@@ -57,6 +77,19 @@ export class Inbox {
   clear(): void {
     this.#shards.clear()
     this.#entries.clear()
+    this.#parked.clear()
+  }
+
+  /** Parks a claimed request until it is released or removed. */
+  park({ _id, entity }: Request): void {
+    this.#parked.set(entity, (this.#parked.get(entity) ?? new Set<string>()).add(_id))
+  }
+
+  /** Whether a claimed message has to wait for a parked request. If so, it is parked too. */
+  parkIfBehind({ kind, request }: Delivery): boolean {
+    const parked = this.#parked.get(request.entity)
+    if (kind === "Request") parked?.add(request._id)
+    return parked?.has(request._id) ?? false
   }
 
   /** Claims up to `limit` messages that are due, in log order. `entities` limits them to those entities. */
@@ -74,9 +107,9 @@ export class Inbox {
       .slice(0, limit)
       .flatMap((entry) => unclaimedKinds(entry).map((kind) => ({ entry, kind })))
       .slice(0, limit)
-      .map(({ entry: { claims, request }, kind }) => {
-        claims[kind] = messageIdsOf(request)[kind]
-        return { kind, request }
+      .map(({ entry: { claims, ...pending }, kind }) => {
+        claims[kind] = messageIdsOf(pending.request)[kind]
+        return { kind, ...pending }
       })
   }
 
@@ -92,12 +125,17 @@ export class Inbox {
     return nextMs
   }
 
-  /** Clears a request's claims, so that its messages are delivered again. */
+  /** Clears a request's claims, so that its messages are delivered again, and those parked with it. */
   release(id: string): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     entry.claims = {}
-    this.#shards.get(entry.request.shard)!.dueAtMs = -Infinity
+    const { entity, shard } = entry.request
+    this.#shards.get(shard)!.dueAtMs = -Infinity
+    const parked = this.#parked.get(entity)
+    if (parked?.has(id) !== true) return
+    this.#parked.delete(entity)
+    for (const each of parked) this.release(each)
   }
 
   releaseShards(shards: Iterable<string>, entities?: ReadonlySet<string>): void {
@@ -134,9 +172,10 @@ const messageIdsOf = ({ _id, ack, interrupt }: Request) => ({
 
 /**
  * The kinds of message that an entry has yet to deliver. A streaming request has none until its caller
- * acknowledges the last chunk or interrupts it.
+ * acknowledges the last chunk or interrupts it, and one that is set aside until it is retried.
  */
 const unclaimedKinds = ({ claims, request }: Entry) => {
+  if (request.held?.state === "set-aside") return []
   if (hasUnacknowledgedChunk(request) && request.interrupt === undefined) return []
   const ids = messageIdsOf(request)
   return kinds.filter((kind) => ids[kind] !== undefined && ids[kind] !== claims[kind])

@@ -1,0 +1,145 @@
+/**
+ * Guards the runs of Effect's `ClusterCron`: a run at a time that the schedule no longer has is skipped, every
+ * skip is reported, and a repeated run does not repeat its writes (WF15).
+ *
+ * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
+ * _receipt_: a document among the run's replies, whose id is a hash of the write.
+ */
+import { Database } from "@distri/core/database/Database"
+import type { WriteError } from "@distri/core/database/DatabaseError"
+import type { SingleOperation } from "@distri/store/command/Command"
+import * as Clock from "effect/Clock"
+import * as ClusterCron from "effect/cluster/ClusterCron"
+import * as Entity from "effect/cluster/Entity"
+import * as Context from "effect/Context"
+import * as Cron from "effect/Cron"
+import type * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { ShardLost } from "../ClusterError.ts"
+import { fromLocalReplica, open, Replies, Requests } from "./collections.ts"
+import type { Guard } from "./entities.ts"
+import { cronPrefix, hashOf, hashOfWrites } from "./pure/envelopes.ts"
+import { updateOf } from "./requestUpdates.ts"
+import type { Ownership } from "./runnerStorage.ts"
+
+type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
+
+/** How `ClusterDistri.write` writes while a cron run lasts. */
+export const CurrentRun = Context.Reference<{ write?: Write | undefined }>(
+  "@distri/cluster/CronRun",
+  { defaultValue: () => ({}) }
+)
+
+/** A batch has 100 operations, of which a receipt and the fence take three. */
+export const guardedOperationsMax = 97
+
+export const make = Effect.fnUntraced(function* (ownership: Ownership) {
+  const { documents } = yield* Database
+  const requests = yield* open(Requests)
+  const writerOf = yield* makeWriter(ownership)
+  let skipCount = 0
+
+  const report = Effect.fnUntraced(
+    function* (name: string, id: string, skipped: string) {
+      skipCount++
+      yield* Effect.logWarning(`the cron job ${name} skipped ${skipped}`)
+      const found = yield* requests.get(id, fromLocalReplica)
+      if (Option.isSome(found))
+        yield* documents.execute(updateOf(found.value, { set: { skipped } }))
+    },
+    (write) => Effect.ignore(write)
+  )
+
+  const guard: Guard = Effect.fnUntraced(function* (handlers, { protocol, type }) {
+    const shard = (yield* Entity.CurrentAddress).shardId.toString()
+    const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
+    if (schedule === undefined) return handlers
+    const name = type.slice(cronPrefix.length)
+    const call = (tag: string, request: Entity.Request<never>) =>
+      handlers[tag]!(request) as Effect.Effect<void>
+    const run = Effect.fnUntraced(function* (request: Entity.Request<never>) {
+      const id = String(request.requestId)
+      const at = new Date(
+        (request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds
+      )
+      if (!isScheduled(schedule.cron, at)) {
+        yield* report(name, id, `${at.toISOString()}, because its schedule has changed`)
+        // Schedules the next run, unless another run of this schedule has.
+        return yield* call("start", request)
+      }
+      const isTooOld =
+        (yield* Clock.currentTimeMillis) - at.getTime() >
+        Duration.toMillis(schedule.skipIfOlderThan)
+      const current: { write?: Write | undefined } = { write: writerOf(id, shard) }
+      yield* call("run", request).pipe(
+        Effect.provideService(CurrentRun, current),
+        Effect.ensuring(Effect.sync(() => (current.write = undefined)))
+      )
+      const nowMs = yield* Clock.currentTimeMillis
+      const missed = schedule.calculateNextRunFromPrevious
+        ? []
+        : timesAfter(schedule.cron, at, nowMs)
+      if (isTooOld)
+        yield* report(name, id, `${describeTimes([at, ...missed])}, because of skipIfOlderThan`)
+      else if (missed.length > 0)
+        yield* report(name, id, `${describeTimes(missed)}, because the run before ended too late`)
+    })
+    return { ...handlers, run }
+  })
+  return { guard, skipCount: () => skipCount }
+})
+
+/** A time that a change of the clocks has left out is moved, and so does not match. */
+export const isScheduled = (cron: Cron.Cron, at: Date): boolean =>
+  Cron.match(cron, at) ||
+  timesAfter(cron, new Date(at.getTime() - 3 * 3_600_000), at.getTime(), Infinity).some(
+    (time) => time.getTime() === at.getTime()
+  )
+
+const timesListedMax = 100
+
+const timesAfter = (cron: Cron.Cron, after: Date, untilMs: number, limit = timesListedMax) => {
+  const times: Array<Date> = []
+  for (const time of Cron.sequence(cron, after)) {
+    if (time.getTime() > untilMs || times.length >= limit) break
+    times.push(time)
+  }
+  return times
+}
+
+const describeTimes = (times: ReadonlyArray<Date>): string => {
+  const first = times[0]!.toISOString()
+  if (times.length === 1) return first
+  return `${times.length >= timesListedMax ? "at least " : ""}${times.length} runs from ${first}`
+}
+
+const makeWriter = Effect.fnUntraced(function* ({ fence }: Ownership) {
+  const { documents } = yield* Database
+  const replies = yield* open(Replies)
+  return (request: string, shard: string): Write => {
+    /** The receipts of this attempt. A run may make the same write several times. */
+    const taken = new Set<string>()
+    return Effect.fnUntraced(function* (operations) {
+      const hash = hashOfWrites(operations)
+      let _id = hashOf(request, hash)
+      while (taken.has(_id)) _id = hashOf(_id)
+      taken.add(_id)
+      const document = { _id, request, sequence: -1, reply: "" }
+      const receipt = { _tag: "AddDocument", collection: Replies.collection, document } as const
+      const lost = Effect.die(new ShardLost({ shard }))
+      const checks = fence(shard) ?? (yield* lost)
+      if (Option.isSome(yield* Effect.orDie(replies.get(_id, fromLocalReplica)))) return
+      yield* documents
+        .execute({ _tag: "Batch", operations: [...operations, ...checks, receipt] })
+        .pipe(
+          Effect.tapError(() => Effect.sync(() => taken.delete(_id))),
+          Effect.catchTag("BatchRefused", (error) => {
+            if (error.position < operations.length) return Effect.fail(error)
+            return error.reason._tag === "DuplicateKey" ? Effect.void : lost
+          })
+        )
+    })
+  }
+})

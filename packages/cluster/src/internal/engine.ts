@@ -1,0 +1,169 @@
+/**
+ * Wraps Effect's workflow engine. A run whose stored results this release cannot read is suspended, and not
+ * failed (WF12). A step name cannot be used twice (WF16). A caller learns that its run was cancelled (WF17), and
+ * never starts again a run that was deleted while it waited (WF10).
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import * as Workflow from "effect/workflow/Workflow"
+import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../ClusterError.ts"
+import { type Request, retryTransient } from "./collections.ts"
+import type { MessageReads } from "./messageReads.ts"
+import { entityOfRun, outcomeOf, primaryKeyOfRun } from "./pure/envelopes.ts"
+import type { Runs } from "./runs.ts"
+import { CurrentTransaction } from "./transaction.ts"
+
+type Engine = WorkflowEngine["Service"]
+type Instance = WorkflowInstance["Service"]
+
+/** Annotates the interruption with which a cancelled run ends its caller. */
+export class Cancellation extends Context.Service<Cancellation, RunCancelled>()(
+  "@distri/cluster/Cancellation"
+) {}
+
+export const entityOfInstance = ({ executionId, workflow }: Instance): string =>
+  entityOfRun(workflow._tag, executionId)
+
+/** The run in which the current fiber works, if any. */
+export const currentInstance = Effect.map(
+  Effect.serviceOption(WorkflowInstance),
+  Option.getOrUndefined
+)
+
+/** The runs that have just met a result that they cannot read, with the cause. The storage takes them out. */
+export type UnreadableRuns = Map<string, string>
+
+/** Suspends the current run if `effect` meets a stored result that it cannot read. */
+export const suspendIfUnreadable = <A, E, R>(
+  unreadable: UnreadableRuns,
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.catchDefect(effect, (defect) =>
+    Effect.flatMap(currentInstance, (instance) => {
+      if (!(defect instanceof ResultUnreadable) || instance === undefined) return Effect.die(defect)
+      unreadable.set(entityOfInstance(instance), defect.message)
+      return Workflow.suspend(instance)
+    })
+  )
+
+/** As in Effect. */
+const defaultPolling = Schedule.min([Schedule.exponential(200, 1.5), Schedule.spaced(30_000)])
+
+export const guard = (
+  engine: Engine,
+  { reads, runs, unreadable }: { reads: MessageReads; runs: Runs; unreadable: UnreadableRuns }
+): Engine => {
+  const findRun = (workflow: Workflow.Any, executionId: string) =>
+    Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
+  const names = makeStepNames(findRun)
+
+  /** The defect of a step is part of its result, so a `SchemaError` of `read` itself comes from decoding. */
+  const orWait = <A, E, R>(what: string, read: Effect.Effect<A, E, R>, suspended: A) =>
+    Effect.flatMap(WorkflowInstance, (instance) =>
+      // Such a run starts nothing more, not even compensations if it is cancelled.
+      unreadable.size > 0 && unreadable.has(entityOfInstance(instance))
+        ? Effect.succeed(suspended)
+        : Effect.catchDefect(read, (defect) => {
+            if (!Schema.isSchemaError(defect)) return Effect.die(defect)
+            const { message } = new ResultUnreadable({ what, issue: defect.message })
+            unreadable.set(entityOfInstance(instance), message)
+            return Effect.succeed(suspended)
+          })
+    )
+
+  /** Effect's caller sends the request of a suspended run again after each delay. */
+  const pollingOf = (workflow: Workflow.Any, executionId: string, schedule = defaultPolling) =>
+    Schedule.modifyDelay(
+      schedule,
+      Effect.fnUntraced(function* ({ duration }) {
+        const ended = runs.awaitEnd(entityOfRun(workflow._tag, executionId))
+        yield* Effect.timeoutOption(Effect.delay(ended, "10 millis"), duration)
+        if (Option.isSome(yield* findRun(workflow, executionId))) return 0
+        return yield* Effect.die(
+          new WorkDeleted({ what: `the run ${executionId} of ${workflow._tag}` })
+        )
+      })
+    )
+
+  const explainInterruption = Effect.fnUntraced(function* <E>(
+    workflow: Workflow.Any,
+    executionId: string,
+    cause: Cause.Cause<E>
+  ) {
+    const request = Option.getOrUndefined(yield* findRun(workflow, executionId))
+    const reply = request && Option.getOrUndefined(yield* Effect.orDie(reads.lastReplyOf(request)))
+    if (outcomeOf(reply).state !== "cancelled") return yield* Effect.failCause(cause)
+    const cancellation = new RunCancelled({ workflow: workflow._tag, executionId })
+    return yield* Effect.failCause(Cause.annotate(cause, Cancellation.context(cancellation)))
+  })
+
+  return {
+    ...engine,
+    register: (workflow, execute) =>
+      engine.register(workflow, (payload, executionId) =>
+        Effect.andThen(names.begin, () => execute(payload, executionId))
+      ),
+    execute: (workflow, options) => {
+      const { executionId, suspendedRetrySchedule: given } = options
+      const suspendedRetrySchedule = pollingOf(workflow, executionId, given as never)
+      return Effect.catchCause(
+        engine.execute(workflow, { ...options, suspendedRetrySchedule }),
+        (cause) =>
+          Cause.hasInterruptsOnly(cause)
+            ? explainInterruption(workflow, executionId, cause)
+            : Effect.failCause(cause)
+      )
+    },
+    activityExecute: (activity, attempt) =>
+      names.use(
+        activity.name,
+        attempt,
+        orWait(
+          `the step ${activity.name}`,
+          engine.activityExecute(activity, attempt),
+          new Workflow.Suspended({})
+        )
+      ),
+    deferredResult: (deferred) =>
+      orWait(`the deferred ${deferred.name}`, engine.deferredResult(deferred), Option.none()),
+    scheduleClock: (workflow, options) =>
+      Effect.flatMap(CurrentTransaction, (transaction) => {
+        if (transaction.isOpen) transaction.hasSlept = true
+        return names.use(options.clock.name, "sleep", engine.scheduleClock(workflow, options))
+      })
+  }
+}
+
+/** Tracks the names that one replay of a run has used. Activities inside activities are not tracked. */
+const makeStepNames = (
+  findRun: (workflow: Workflow.Any, id: string) => Effect.Effect<Option.Option<Request>>
+) => {
+  const usedBy = new WeakMap<Instance, Set<string>>()
+
+  const refuse = Effect.fnUntraced(function* ({ executionId, workflow }: Instance, step: string) {
+    const error = new StepNameReused({ workflow: workflow._tag, step })
+    yield* Effect.logError(error.message)
+    // A run of an earlier release may be past this step already. Failing now would undo what it has done since.
+    if (Option.getOrUndefined(yield* findRun(workflow, executionId))?.run !== undefined)
+      return yield* Effect.die(error)
+  })
+
+  return {
+    begin: Effect.map(WorkflowInstance, (instance) => usedBy.set(instance, new Set())),
+    use: <A, E, R>(name: string, attempt: number | "sleep", step: Effect.Effect<A, E, R>) =>
+      Effect.flatMap(currentInstance, (instance): Effect.Effect<A, E, R> => {
+        const used = instance && usedBy.get(instance)
+        const key = `${attempt}/${name}`
+        if (used === undefined) return step
+        if (used.has(key)) return Effect.andThen(refuse(instance!, name), step)
+        used.add(key)
+        // A step that was cut short, as by a timeout, may be awaited again.
+        return Effect.onInterrupt(step, () => Effect.sync(() => used.delete(key)))
+      })
+  }
+}

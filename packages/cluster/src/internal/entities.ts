@@ -1,0 +1,193 @@
+/**
+ * Records the entities that this node registers, workflows and cron jobs among them. From that it knows which
+ * stored requests the node can read. It also puts Distri's guards around their handlers.
+ */
+import * as Cause from "effect/Cause"
+import { Abandon } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
+import type { Sharding } from "effect/cluster/Sharding"
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Request } from "./collections.ts"
+import {
+  cronPrefix,
+  envelopeOf,
+  hashOfEntity,
+  isOfWorkflow,
+  workflowPrefix
+} from "./pure/envelopes.ts"
+import type { Ownership } from "./runnerStorage.ts"
+
+type AnyEntity = Entity.Entity<string, Rpc.AnyWithProps>
+export type Handlers = Readonly<Record<string, (request: Entity.Request<never>) => object>>
+/** Runs where Effect builds the handlers of one entity. */
+export type Guard = (
+  handlers: Handlers,
+  entity: AnyEntity
+) => Effect.Effect<Handlers, never, Entity.CurrentAddress | Scope>
+
+/** Why a request cannot be delivered now. */
+export interface Obstacle {
+  /** `onChange` reports this key when the obstacle may be gone. */
+  readonly key: string
+  /** Absent for an obstacle that passes within seconds. */
+  readonly cause?: string
+  readonly isGone: () => boolean
+}
+
+export type Entities = ReturnType<typeof make>
+
+const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
+  Schema.decodeUnknownEffect(Schema.toCodecJson(rpc.payloadSchema))
+)
+
+/** Effect adds this message to every entity. */
+const keepAliveTag = Entity.KeepAliveRpc._tag
+
+export const make = (ownership: Ownership) => {
+  const registered = new Map<string, { entity: AnyEntity; context: Context.Context<never> }>()
+  const listeners: Array<(key: string) => void> = []
+  const notify = (key: string) => listeners.forEach((listener) => listener(key))
+  const signalled = new Map<string, string | undefined>()
+
+  const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
+    const { _id, entity: key, entityType } = request
+    const known = registered.get(entityType)
+    const obstacle = (cause: string): Obstacle => ({
+      key: entityType,
+      cause,
+      isGone: () => registered.get(entityType) !== known
+    })
+    if (known === undefined)
+      return Effect.succeed(obstacle(`this release has no ${describeType(entityType)}`))
+    const { payload, tag } = envelopeOf(request)
+    if (isOfWorkflow(entityType) && tag !== "run") return Effect.undefined
+    if (signalled.has(key) && signalled.get(key) !== _id)
+      return Effect.succeed({ key, isGone: () => !signalled.has(key) })
+    const rpc = known.entity.protocol.requests.get(tag)
+    if (rpc === undefined)
+      return Effect.succeed(
+        tag === keepAliveTag
+          ? undefined
+          : obstacle(`in this release, ${entityType} has no message ${tag}`)
+      )
+    return decoderOf(rpc)(payload).pipe(
+      Effect.provideContext(known.context as Context.Context<unknown>),
+      Effect.matchCause({
+        onSuccess: () => undefined,
+        onFailure: (cause) =>
+          obstacle(`its payload does not fit the schema of this release: ${messageOf(cause)}`)
+      })
+    )
+  }
+
+  /**
+   * Effect remembers the signals of a run until its entity has been idle for some seconds. If the run is deleted
+   * meanwhile, a new one with its key must not get them, and so waits for that.
+   */
+  const trackSignals: Guard = Effect.fnUntraced(function* (handlers) {
+    const address = yield* Entity.CurrentAddress
+    let key: string | undefined
+    let runId: string | undefined
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => key !== undefined && signalled.delete(key) && notify(key))
+    )
+    return {
+      ...handlers,
+      run: (request) => {
+        runId = String(request.requestId)
+        if (key !== undefined) signalled.set(key, runId)
+        return handlers["run"]!(request)
+      },
+      deferred: (request) => {
+        key ??= hashOfEntity(address)
+        if (runId !== undefined) signalled.set(key, runId)
+        return handlers["deferred"]!(request)
+      }
+    }
+  })
+
+  /** Wraps Effect's `registerEntity`. */
+  const register =
+    (sharding: Sharding["Service"], guardCron: Guard): Sharding["Service"]["registerEntity"] =>
+    (anyEntity, build, options) => {
+      const entity = anyEntity as unknown as AnyEntity
+      const isRun = isOfWorkflow(entity.type)
+      const guards = isRun
+        ? [trackSignals]
+        : [...(entity.type.startsWith(cronPrefix) ? [guardCron] : []), guardLease(ownership)]
+      const guarded = guards.reduce(
+        (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
+        build as unknown as ReturnType<Guard>
+      )
+      // Effect keeps a run in memory for 10 s after its end. Its limit of 10,000 entities would cap their rate.
+      const idle = entity.type.startsWith(workflowPrefix)
+        ? { maxIdleTime: "1 second" as const }
+        : {}
+      return Effect.gen(function* () {
+        yield* sharding.registerEntity(anyEntity, guarded as unknown as typeof build, {
+          ...options,
+          ...idle
+        })
+        if (registered.has(entity.type)) return
+        registered.set(entity.type, { entity, context: yield* Effect.context<never>() })
+        notify(entity.type)
+      })
+    }
+
+  return {
+    register,
+    obstacleTo,
+    onChange: (listener: (key: string) => void): void => void listeners.push(listener),
+    get: (type: string): AnyEntity | undefined => registered.get(type)?.entity,
+    types: (): Array<string> => Array.from(registered.keys())
+  }
+}
+
+const describeType = (type: string): string => {
+  if (type.startsWith(workflowPrefix)) return `workflow ${type.slice(workflowPrefix.length)}`
+  return type.startsWith(cronPrefix)
+    ? `cron job ${type.slice(cronPrefix.length)}`
+    : `entity ${type}`
+}
+
+export const messageOf = (cause: Cause.Cause<unknown>): string => {
+  const error = Cause.squash(cause)
+  return error instanceof Error ? error.message : String(error)
+}
+
+/** As Effect does when a shard moves: the request stays for the next owner. */
+const abandon = Effect.withFiber<never>((fiber) => {
+  fiber.interruptUnsafe(fiber.id, Abandon.annotation)
+  return Effect.interruptible(Effect.never)
+})
+
+/**
+ * A message may wait in its entity's mailbox while the node is frozen, so the lease is checked again when its
+ * handler starts (WF14). The steps of a workflow need no such check, because each is delivered when it starts.
+ */
+const guardLease =
+  ({ fence, isLeaseLive }: Ownership): Guard =>
+  (handlers, { protocol }) =>
+    Effect.map(Entity.CurrentAddress, ({ shardId }) => {
+      const shard = shardId.toString()
+      const check: Effect.Effect<void> = Effect.suspend(() => {
+        const isOwner = fence(shard) !== undefined
+        return isOwner && isLeaseLive() ? Effect.void : Effect.delay(isOwner ? check : abandon, 100)
+      })
+      const guard = (work: object) =>
+        Effect.isEffect(work)
+          ? Effect.andThen(check, work)
+          : Stream.unwrap(Effect.as(check, work as Stream.Stream<unknown>))
+      return Object.fromEntries(
+        Array.from(protocol.requests.keys(), (tag) => {
+          const handler = handlers[tag]!
+          return [tag, (request: Entity.Request<never>) => Rpc.wrapMap(handler(request), guard)]
+        })
+      )
+    })

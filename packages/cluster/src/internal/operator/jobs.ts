@@ -1,0 +1,166 @@
+/** Counts, lists and steers the jobs of queues (WF18). A queue whose name no one knows is shown as `#hash`. */
+import type * as Work from "@distri/core/cloud/workflows/Work"
+import type { ListJobs, SteerJobs } from "@distri/core/cloud/workflows/WorkflowServices"
+import { Database } from "@distri/core/database/Database"
+import type { Fields } from "@distri/store/value/Value"
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as Stream from "effect/Stream"
+import { fromLocalReplica, type Job, Jobs, open, valuesOf } from "../collections.ts"
+import { dueIn, earliestFirst, itemOf } from "../jobClaims.ts"
+import { asText, hashOf } from "../pure/envelopes.ts"
+import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
+
+const { collection } = Jobs
+const storedStates = ["pending", "completed", "failed"] as const
+
+const filters: Record<Work.JobState, Fields> = {
+  pending: { state: "pending", waits: { $exists: false } },
+  waiting: { state: "pending", waits: { $exists: true } },
+  completed: { state: "completed" },
+  failed: { state: "failed" }
+}
+
+const stateOf = ({ state, waits }: Job): Work.JobState =>
+  state === "pending" && waits !== undefined ? "waiting" : state
+
+const jobOf = (queue: string, job: Job): Work.Job => {
+  // An earlier release kept nothing of a completed job.
+  const { element, id } = job.item === "" ? { id: "", element: undefined } : itemOf(job)
+  const { at, attempts, cause } = job
+  const payload = element === undefined ? "" : asText(element)
+  return {
+    queue,
+    id,
+    state: stateOf(job),
+    payload,
+    attempts,
+    at,
+    ...(cause !== undefined && { cause })
+  }
+}
+
+export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
+  const { documents } = yield* Database
+  const jobs = yield* open(Jobs)
+  const first = (filter: Fields) =>
+    Effect.map(
+      documents.read(
+        { collection, filter, sort: earliestFirst },
+        { ...fromLocalReplica, limit: 1 }
+      ),
+      ({ found }) => found[0]?.document as Job | undefined
+    )
+
+  /** The names of all queues, by hash. */
+  const allQueues = Effect.gen(function* () {
+    const names = new Map(queueNames)
+    for (const state of storedStates)
+      for (const queue of yield* valuesOf(documents, Jobs, { state }, "queue", "at", "position"))
+        if (!names.has(queue) || names.get(queue) === `#${queue}`)
+          names.set(
+            queue,
+            (yield* first({ state, queue, name: { $exists: true } }))?.name ?? `#${queue}`
+          )
+    return names
+  })
+
+  const findQueue = Effect.fnUntraced(function* (name: string) {
+    const names = yield* allQueues
+    const queue = [hashOf(name), name.slice(1)].find((each) => names.has(each))
+    return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
+  })
+
+  const summarize = Effect.fnUntraced(function* ([queue, name]: readonly [string, string]) {
+    const count = (filter: Fields) =>
+      documents.count(collection, { ...filter, queue }, fromLocalReplica)
+    const counts = yield* Effect.all(Record.map(filters, count))
+    const next = yield* first({ ...filters.pending, queue })
+    const isDue = next !== undefined && next.at.getTime() <= (yield* Clock.currentTimeMillis)
+    return { name, jobs: counts, ...(isDue && { oldestAt: next.at }) }
+  })
+
+  return {
+    summaries: Effect.flatMap(allQueues, (names) => Effect.forEach(names, summarize)),
+    list: Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListJobs>) {
+      const { cursor, limit = defaultLimit, queue: name, state = "failed" } = query
+      const filter = { ...filters[state], queue: yield* findQueue(name) }
+      const { found, next } = yield* jobs.read({ filter, sort: earliestFirst }, { limit, cursor })
+      return {
+        jobs: found.map(({ document }) => jobOf(name, document)),
+        ...(next !== undefined && { next })
+      }
+    }),
+    steer: yield* makeSteer(findQueue)
+  }
+})
+
+/** The states from which each action starts. */
+const startStates = {
+  cancel: ["pending", "waiting"],
+  retry: ["failed", "waiting"],
+  delete: ["failed", "waiting", "completed"]
+} as const
+
+const updates = {
+  cancel: {
+    set: { state: "failed", cause: "an operator has cancelled it" },
+    unset: ["claim", "waits"],
+    ...dueIn(0)
+  },
+  retry: {
+    set: { state: "pending", attempts: 0 },
+    unset: ["claim", "waits", "deliveries", "strikes"],
+    ...dueIn(0)
+  }
+}
+
+const makeSteer = <E>(findQueue: (name: string) => Effect.Effect<string, E>) =>
+  Effect.map(Effect.all([Database, open(Jobs)]), ([{ documents }, jobs]) => {
+    const find = (filter: Fields) =>
+      jobs.stream({ filter: filter as never, sort: earliestFirst }, { limit: 1000 }).pipe(
+        Stream.map(({ document }) => ({
+          _id: document._id,
+          state: stateOf(document)
+        })),
+        Stream.runCollect
+      )
+    return Effect.fnUntraced(function* ({
+      action,
+      id,
+      queue: name
+    }: Rpc.Payload<typeof SteerJobs>) {
+      const queue = yield* findQueue(name)
+      if (id === undefined && action === "cancel") return yield* refuse("name the job to cancel")
+      // Without the name of its queue, the id of a job is only in its item.
+      const byItem = {
+        state: { $in: storedStates },
+        queue,
+        item: { $prefix: `{"id":${JSON.stringify(id)}` }
+      }
+      const byId = queue === hashOf(name) ? { _id: hashOf(name, id ?? "") } : byItem
+      const targets = yield* find(id === undefined ? { ...filters.failed, queue } : byId)
+      if (id !== undefined && targets.length === 0)
+        return yield* notFound(`job ${JSON.stringify(id)} in the queue ${name}`)
+      const state = targets[0]?.state ?? "failed"
+      const allowed: ReadonlyArray<string> = startStates[action]
+      if (!allowed.includes(state))
+        return yield* refuse(
+          `the job ${JSON.stringify(id)} is ${state}; ${action} is for one that is ${allowed.join(" or ")}`
+        )
+      let count = 0
+      for (const page of Arr.chunksOf(targets, 500)) {
+        const filter = { $and: [{ _id: { $in: page.map(({ _id }) => _id) } }, filters[state]] }
+        const { matched } = yield* documents.execute(
+          action === "delete"
+            ? { _tag: "DeleteDocuments", collection, filter }
+            : { _tag: "UpdateDocuments", collection, filter, ...updates[action] }
+        )
+        count += matched
+      }
+      return count
+    })
+  })

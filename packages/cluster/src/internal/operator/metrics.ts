@@ -1,0 +1,84 @@
+/** Publishes the summary of all work as metrics. `docs/observing.md` lists them. */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import * as Work from "@distri/core/cloud/workflows/Work"
+import * as Instruments from "@distri/core/rpc/Instruments"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+
+const refreshEvery = "10 seconds"
+
+export const register = Effect.fnUntraced(function* <E>(
+  summarize: Effect.Effect<Work.WorkSummary, E>,
+  cronSkips: () => number
+) {
+  const { counter, gauge } = yield* Instruments.make((yield* CloudNode).node)
+  const clock = yield* Clock.Clock
+  let latest: Work.WorkSummary | undefined
+  let latestMs = 0
+  // Exporters read synchronously, and a summary scans the jobs.
+  yield* Effect.map(summarize, (summary) => {
+    latest = summary
+    latestMs = clock.currentTimeMillisUnsafe()
+  }).pipe(
+    Effect.ignore,
+    Effect.andThen(Effect.sleep(refreshEvery)),
+    Effect.forever,
+    Effect.forkScoped
+  )
+
+  const sum = (select: (summary: Work.WorkSummary) => ReadonlyArray<number>) => () =>
+    latest === undefined ? 0 : select(latest).reduce((total, each) => total + each, 0)
+  const age = (
+    select: (summary: Work.WorkSummary) => ReadonlyArray<{ readonly oldestAt?: Date }>
+  ) =>
+    sum((summary) => [
+      Math.max(
+        0,
+        ...select(summary).map(({ oldestAt }) => (latestMs - Number(oldestAt ?? latestMs)) / 1000)
+      )
+    ])
+  const unit = { unit: "s" }
+
+  for (const state of Work.RunState.literals) {
+    const read = sum(({ workflows }) => workflows.map(({ runs }) => runs[state]))
+    gauge("distri.workflows.runs", "Stored runs of workflows.", read, { state })
+  }
+  for (const state of Work.JobState.literals) {
+    const read = sum(({ queues }) => queues.map(({ jobs }) => jobs[state]))
+    gauge("distri.jobs", "Stored jobs of queues.", read, { state })
+  }
+  gauge(
+    "distri.workflows.oldest",
+    "Age of the oldest run that has not ended.",
+    age(({ workflows }) => workflows),
+    unit
+  )
+  gauge(
+    "distri.jobs.oldest",
+    "How long the oldest job that no worker has taken is due.",
+    age(({ queues }) => queues),
+    unit
+  )
+  gauge(
+    "distri.messages.oldest",
+    "How long the oldest unanswered message is due.",
+    age(({ backlog }) => [backlog]),
+    unit
+  )
+  gauge(
+    "distri.messages.backlog",
+    "Stored messages that are due and not held.",
+    sum(({ backlog }) => [backlog.messages])
+  )
+  gauge(
+    "distri.messages.held",
+    "Messages to entities that wait or are set aside.",
+    sum(({ heldCount }) => [heldCount])
+  )
+  gauge(
+    "distri.workflows.storage.utilization",
+    "The used part of bytesMax.",
+    sum(({ space }) => [space.bytes / space.bytesMax])
+  )
+  counter("distri.cron.skipped", "Times that this node has skipped runs of a cron job.", cronSkips)
+})

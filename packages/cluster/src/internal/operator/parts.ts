@@ -1,0 +1,54 @@
+/** What the handlers of the operator's services share. */
+import { redirect } from "@distri/core/rpc/RequestContext"
+import {
+  ActionRefused,
+  type NoRunner,
+  WorkNotFound
+} from "@distri/core/cloud/workflows/WorkflowServices"
+import type * as Snowflake from "effect/cluster/Snowflake"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import { isTransient } from "../collections.ts"
+import type { Deletion } from "../deletion.ts"
+import type { Entities } from "../entities.ts"
+import type { MessageReads } from "../messageReads.ts"
+import type { Messages } from "../messageStorage.ts"
+import type { Runs } from "../runs.ts"
+
+/** The parts of a runner. */
+export interface Parts {
+  readonly reads: MessageReads
+  readonly runs: Runs
+  readonly deletion: Deletion
+  readonly messages: Messages
+  readonly entities: Entities
+  /** The queues that this node knows, by the hash of their name. */
+  readonly queueNames: ReadonlyMap<string, string>
+  readonly nextId: Effect.Effect<Snowflake.Snowflake>
+  readonly bytesMax: number
+  readonly keepMs: number
+}
+
+export const defaultLimit = 50
+
+export const refuse = (message: string) => Effect.fail(new ActionRefused({ message }))
+
+/** `known`: the names that exist. */
+export const notFound = (what: string, known: ReadonlyArray<string> = []) => {
+  const others = known.length > 0 ? `; there are ${known.toSorted().slice(0, 20).join(", ")}` : ""
+  return Effect.fail(new WorkNotFound({ message: `there is no ${what}${others}` }))
+}
+
+type Declared = ActionRefused | NoRunner | WorkNotFound
+
+/** Leaves the errors that the services declare. If the database is unavailable, another node may answer. */
+export const orElsewhere = <A, E>(handler: Effect.Effect<A, E>) =>
+  Effect.catch(handler, (error) => {
+    if (error instanceof ActionRefused || error instanceof WorkNotFound) return Effect.fail(error)
+    const cause = Predicate.isTagged(error, "PersistenceError")
+      ? (error as unknown as Error).cause
+      : error
+    return isTransient(cause)
+      ? redirect(`its database is unavailable: ${(cause as Error).message}`, { started: true })
+      : Effect.die(error)
+  }) as Effect.Effect<A, Extract<E, Declared>>

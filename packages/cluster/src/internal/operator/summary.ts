@@ -1,0 +1,137 @@
+/** Sums up all work of the cloud, from this node's replica. */
+import * as Work from "@distri/core/cloud/workflows/Work"
+import { Database } from "@distri/core/database/Database"
+import * as Arr from "effect/Array"
+import * as Clock from "effect/Clock"
+import * as ClusterCron from "effect/cluster/ClusterCron"
+import * as Context from "effect/Context"
+import * as Cron from "effect/Cron"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import { fromLocalReplica, open, type Request, Requests } from "../collections.ts"
+import { isScheduled } from "../cron.ts"
+import {
+  asText,
+  cronPrefix,
+  envelopeOf,
+  hasEnded,
+  isOfWorkflow,
+  isRun,
+  timeOf
+} from "../pure/envelopes.ts"
+import { type RunTable, stateOf, type WithRun } from "../pure/RunTable.ts"
+import { storedBytes } from "../quota.ts"
+import { compareIds, workflowNames } from "./listRuns.ts"
+import type { Parts } from "./parts.ts"
+
+const heldMax = 100
+const recentCronRuns = 20
+
+const byName = <A extends { readonly name: string }>(all: ReadonlyArray<A>) =>
+  all.toSorted((one, other) => (one.name < other.name ? -1 : 1))
+
+const earliest = (times: ReadonlyArray<number>) =>
+  times.length === 0 ? undefined : new Date(times.reduce((one, other) => Math.min(one, other)))
+
+/** Leaves out the fields that are undefined. */
+const present = <A extends object>(fields: A) =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
+    [Key in keyof A]?: Exclude<A[Key], undefined>
+  }
+
+const summarizeWorkflows = (parts: Parts, table: RunTable) => {
+  const byWorkflow = new Map(Object.entries(Arr.groupBy(table.runs, ({ workflow }) => workflow)))
+  return workflowNames(parts, table).map((name) => {
+    const all: ReadonlyArray<WithRun> = byWorkflow.get(name) ?? []
+    const runs = Record.fromIterableWith(Work.RunState.literals, (state) => [state, 0])
+    for (const entry of all) runs[stateOf(entry)]!++
+    const oldestAt = earliest(all.flatMap(({ run }) => (hasEnded(run.state) ? [] : run.startedMs)))
+    return { name, runs: runs as Record<Work.RunState, number>, ...present({ oldestAt }) }
+  })
+}
+
+const heldMessageOf = (request: Request): Work.HeldMessage => {
+  const { address, payload, tag } = envelopeOf(request)
+  const { _id: id, entityType, held } = request
+  const sentAt = new Date(timeOf(id))
+  const { cause, state } = held!
+  return {
+    id,
+    entityType,
+    entityId: address.entityId,
+    tag,
+    state,
+    payload: asText(payload),
+    sentAt,
+    cause
+  }
+}
+
+export const make = Effect.fnUntraced(function* <E>(
+  parts: Parts,
+  queues: Effect.Effect<Work.WorkSummary["queues"], E>
+) {
+  const database = yield* Database
+  const requests = yield* open(Requests)
+
+  const summarizeCron = Effect.fnUntraced(function* (
+    type: string,
+    pending: ReadonlyArray<Request>
+  ) {
+    const annotations = parts.entities.get(type)?.protocol.annotations
+    const cron = annotations && Context.getOrUndefined(annotations, ClusterCron.CronSchedule)?.cron
+    const { found } = yield* requests.read(
+      { filter: { isPending: false, entityType: type }, sort: [["finishedAt", -1]] },
+      { ...fromLocalReplica, limit: recentCronRuns }
+    )
+    const isOnSchedule = ({ deliverAt }: Request) =>
+      deliverAt > 0 && (cron === undefined || isScheduled(cron, new Date(deliverAt)))
+    const ended = found.map(({ document }) => document)
+    const lastMs = ended.find(
+      ({ deliverAt, skipped }) =>
+        deliverAt > 0 && !skipped?.includes(new Date(deliverAt).toISOString())
+    )?.deliverAt
+    const next = pending.filter(
+      (each) => each.entityType === type && !each.held && isOnSchedule(each)
+    )
+    return {
+      name: type.slice(cronPrefix.length),
+      ...present({
+        schedule: cron && Cron.format(cron),
+        nextAt: earliest(next.map(({ deliverAt }) => deliverAt)),
+        lastAt: lastMs === undefined ? undefined : new Date(lastMs),
+        skipped: ended.find(({ skipped }) => skipped !== undefined)?.skipped
+      })
+    }
+  })
+
+  return Effect.gen(function* () {
+    const { bytesMax, entities, keepMs, messages, runs } = parts
+    const workflows = summarizeWorkflows(parts, yield* runs.current)
+    const pending = Array.from(yield* messages.pending, ({ request }) => request)
+    const nowMs = yield* Clock.currentTimeMillis
+    // A run is pending as long as its steps are, and a run's age is shown with its workflow.
+    const due = pending.filter((each) => each.deliverAt <= nowMs && !each.held && !isRun(each))
+    const oldestAt = earliest(due.map(({ _id, deliverAt }) => Math.max(deliverAt, timeOf(_id))))
+    const held = pending.filter((each) => each.held && !isOfWorkflow(each.entityType))
+    const pendingCron = pending.filter(({ entityType }) => entityType.startsWith(cronPrefix))
+    const cronTypes = new Set([
+      ...entities.types().filter((type) => type.startsWith(cronPrefix)),
+      ...pendingCron.map(({ entityType }) => entityType)
+    ])
+    const bytes = yield* Effect.provideService(storedBytes, Database, database)
+    const summary: Work.WorkSummary = {
+      workflows: byName(workflows),
+      queues: byName(yield* queues),
+      crons: byName(yield* Effect.forEach(cronTypes, (type) => summarizeCron(type, pendingCron))),
+      backlog: { messages: due.length, ...present({ oldestAt }) },
+      held: held
+        .toSorted((one, other) => compareIds(one._id, other._id))
+        .slice(0, heldMax)
+        .map(heldMessageOf),
+      heldCount: held.length,
+      space: { bytes, bytesMax, ...(keepMs < Infinity && { keepFinishedMs: keepMs }) }
+    }
+    return summary
+  })
+})

@@ -1,0 +1,113 @@
+/** Reads what Effect's workflows and cron put into stored requests and replies. These names are Effect's. */
+import type { RunState } from "@distri/core/cloud/workflows/Work"
+import * as Sha256 from "@distri/core/sha256"
+import type * as Envelope from "effect/cluster/Envelope"
+import type * as Reply from "effect/cluster/Reply"
+import * as Snowflake from "effect/cluster/Snowflake"
+import * as Hex from "effect/encoding/Hex"
+import type { ExitEncoded } from "effect/rpc/RpcMessage"
+import type { Request } from "../collections.ts"
+
+const encoder = new TextEncoder()
+
+export const hashOf = (...names: ReadonlyArray<string>): string => {
+  const hash = Sha256.make()
+  hash.update(encoder.encode(JSON.stringify(names)))
+  return Hex.encode(hash.digest().subarray(0, 16))
+}
+
+export const hashOfEntity = (address: { readonly entityType: string; readonly entityId: string }) =>
+  hashOf(address.entityType, address.entityId)
+
+export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
+  JSON.parse(request.envelope)
+
+/** When a request or reply was made, by the clock of its node. */
+export const timeOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
+
+/** A run is an entity of the type `Workflow/NAME`. Its steps are requests to that entity. */
+export const workflowPrefix = "Workflow/"
+/** The durable sleeps of a run are requests to the entity of this type that has the run's id. */
+export const timerType = "Workflow/-/DurableClock"
+export const cronPrefix = "ClusterCron/"
+/** The deferred that cancels a run. */
+export const interruptSignal = "Workflow/InterruptSignal"
+/** The field of a run's payload that names its first parent. */
+export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
+
+export const isOfWorkflow = (entityType: string): boolean =>
+  entityType.startsWith(workflowPrefix) && entityType !== timerType
+
+/** Whether this is the request that starts a run, and whose reply is the run's result. */
+export const isRun = (request: Request): boolean =>
+  isOfWorkflow(request.entityType) && envelopeOf(request).tag === "run"
+
+export const entityOfRun = (workflow: string, executionId: string): string =>
+  hashOf(workflowPrefix + workflow, executionId)
+
+export const primaryKeyOfRun = (workflow: string, executionId: string): string =>
+  `${workflowPrefix}${workflow}/${executionId}/run/`
+
+/** Cuts a text that an operator reads, or that is stored as a cause. */
+export const shorten = (text: string): string =>
+  text.length <= 2000 ? text : `${text.slice(0, 1999).replace(/[\uD800-\uDBFF]$/, "")}…`
+
+type Exit = ExitEncoded<unknown, unknown>
+type Reasons = Extract<Exit, { readonly _tag: "Failure" }>["cause"]
+type Result =
+  | { readonly _tag: "Complete"; readonly exit: Exit }
+  | { readonly _tag: "Suspended"; readonly cause?: Reasons | null }
+
+export interface Outcome {
+  readonly state: RunState
+  readonly value?: unknown
+  readonly cause?: string
+}
+
+export const hasEnded = (state: RunState): boolean =>
+  state === "completed" || state === "failed" || state === "cancelled"
+
+/** How a run or an activity stands, from its last reply. */
+export const outcomeOf = (reply: Reply.Encoded | undefined): Outcome => {
+  if (reply?._tag !== "WithExit") return { state: "running" }
+  if (reply.exit._tag === "Failure") return outcomeOfExit(reply.exit)
+  const result = reply.exit.value as Result | null
+  if (result?._tag === "Complete") return outcomeOfExit(result.exit)
+  if (result?._tag !== "Suspended") return { state: "completed", value: result }
+  return result.cause
+    ? { state: "suspended", cause: describe(result.cause) }
+    : { state: "suspended" }
+}
+
+export const outcomeOfExit = (exit: Exit): Outcome => {
+  if (exit._tag === "Success") return { state: "completed", value: exit.value }
+  const cause = describe(exit.cause)
+  return cause === "" ? { state: "cancelled" } : { state: "failed", cause }
+}
+
+const describe = (reasons: Reasons): string =>
+  shorten(
+    reasons
+      .flatMap((reason) => {
+        if (reason._tag === "Interrupt") return []
+        const value = reason._tag === "Fail" ? reason.error : reason.defect
+        const { message, name } = (value ?? {}) as Record<string, unknown>
+        if (typeof name === "string" && typeof message === "string") return `${name}: ${message}`
+        return typeof value === "string" && value !== "" ? value : String(JSON.stringify(value))
+      })
+      .join("\n")
+  )
+
+/** Names a request in a log. */
+export const describeRequest = (request: Request): string => {
+  const { address, tag } = envelopeOf(request)
+  const id = JSON.stringify(address.entityId)
+  return isOfWorkflow(request.entityType)
+    ? `the run ${id} of ${request.entityType.slice(workflowPrefix.length)}`
+    : `the message ${request._id} (${request.entityType}.${tag} to ${id})`
+}
+
+export const hashOfWrites = (operations: ReadonlyArray<unknown>): string =>
+  hashOf(JSON.stringify(operations, (_, value) => (typeof value === "bigint" ? `${value}` : value)))
+
+export const asText = (value: unknown): string => shorten(JSON.stringify(value) ?? "null")

@@ -1,0 +1,130 @@
+/** Builds a runner: Effect's sharding and workflow engine, on Distri's storage and with Distri's guards. */
+import { CloudNode } from "@distri/core/cloud/CloudNode"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as RunnerAddress from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as RunnerServer from "effect/cluster/RunnerServer"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import * as Sharding from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
+import * as Clients from "./clients.ts"
+import * as Collections from "./collections.ts"
+import * as Cron from "./cron.ts"
+import * as Deletion from "./deletion.ts"
+import * as Engine from "./engine.ts"
+import * as Entities from "./entities.ts"
+import * as MessageReads from "./messageReads.ts"
+import * as Messages from "./messageStorage.ts"
+import * as Operator from "./operator/handlers.ts"
+import * as Queues from "./queueStore.ts"
+import { makeCheckQuota } from "./quota.ts"
+import * as Retention from "./retention.ts"
+import * as DistriRunnerStorage from "./runnerStorage.ts"
+import * as Runs from "./runs.ts"
+import * as StoredReplies from "./storedReplies.ts"
+import * as Transport from "./transport.ts"
+import * as Trials from "./trials.ts"
+import * as Unreadable from "./unreadable.ts"
+
+export interface Settings {
+  readonly leaseMs: number
+  readonly bytesMax: number
+  readonly keepMs: number
+  readonly sharding: ShardingConfig.ShardingConfig["Service"]
+}
+
+/** Never completes, so it loses every race. */
+const warnWhileWaiting = Effect.logWarning(
+  "entities and workflows wait until the database accepts writes; check that a majority of the nodes runs"
+).pipe(Effect.delay("10 seconds"), Effect.forever)
+
+export const makeParts = Effect.fnUntraced(function* ({
+  bytesMax,
+  keepMs,
+  leaseMs
+}: Omit<Settings, "sharding">) {
+  yield* Effect.raceFirst(Collections.createAll, warnWhileWaiting)
+  const checkQuota = yield* makeCheckQuota(bytesMax, keepMs < Infinity)
+  const { ownership, storage: runnerStorage } = yield* DistriRunnerStorage.make(leaseMs)
+  const entities = Entities.make(ownership)
+  const trials = yield* Trials.make(leaseMs)
+  const reads = yield* MessageReads.make
+  const runs = yield* Runs.make(reads)
+  const deletion = yield* Deletion.make(runs)
+  const unreadable: Engine.UnreadableRuns = new Map()
+  const shared = { checkQuota, ownership, entities, trials, reads, runs, deletion, unreadable }
+  const messages = yield* Messages.make(shared)
+  const storage = yield* Unreadable.make({ ...shared, storage: messages.storage })
+  const queues = yield* Queues.make({ ...shared, leaseMs })
+  const cron = yield* Cron.make(ownership)
+  return { ...shared, runnerStorage, messages, storage, queues, cron }
+})
+
+export const make = Effect.fnUntraced(function* (settings: Settings) {
+  const parts = yield* makeParts(settings)
+  const { cron, entities, messages, queues, runnerStorage, storage } = parts
+  // Effect first calls `getRunners` after this runner has registered and received its machine id, which makes
+  // message ids unique.
+  const registered = Latch.makeUnsafe()
+  const getRunners = Effect.tap(runnerStorage.getRunners, registered.open)
+
+  const start = Effect.gen(function* () {
+    const { getSnowflake, pollStorage, registerSingleton } = yield* Sharding.Sharding
+    const pollOnWork = Effect.all([messages.hasWork.await, messages.hasWork.close, pollStorage])
+    yield* Effect.forkScoped(Effect.forever(pollOnWork, { disableYield: true }))
+    yield* Effect.raceFirst(registered.await, warnWhileWaiting)
+    const retention = yield* Retention.make({
+      ...parts,
+      ...settings,
+      deleteJobs: queues.deleteJobs
+    })
+    const groups = settings.sharding.availableShardGroups
+    const shardGroup = groups.includes("default") ? "default" : groups[0]
+    yield* registerSingleton("distri/retention", retention, { shardGroup })
+    const forOperator = { ...parts, ...settings, queueNames: queues.names, nextId: getSnowflake }
+    yield* Operator.start(forOperator, cron.skipCount)
+  })
+
+  const guardSharding = (sharding: Sharding.Sharding["Service"]) => ({
+    ...sharding,
+    ...Clients.guard(sharding, parts),
+    registerEntity: entities.register(sharding, cron.guard)
+  })
+  const layer = Layer.effectDiscard(start).pipe(
+    Layer.provideMerge(
+      Layer.effect(
+        WorkflowEngine,
+        WorkflowEngine.useSync((engine) => Engine.guard(engine, parts))
+      )
+    ),
+    Layer.provideMerge([ClusterWorkflowEngine.layer, PersistedQueue.layer]),
+    Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
+    Layer.provide(RunnerServer.layer),
+    Layer.provideMerge(Sharding.layer),
+    Layer.provideMerge(StoredReplies.layer(messages.awaitEnd)),
+    Layer.provideMerge([
+      Layer.succeed(MessageStorage, storage),
+      Layer.succeed(PersistedQueue.PersistedQueueStore, queues.store)
+    ]),
+    Layer.provide([
+      Layer.succeed(RunnerStorage, { ...runnerStorage, getRunners }),
+      // The lease is the health check: no other runner could take a shard before the lease has expired.
+      RunnerHealth.layerNoop,
+      Transport.layer,
+      ShardingConfig.layer({
+        ...settings.sharding,
+        // The host of a runner's address is the node's name. The port is unused.
+        runnerAddress: Option.some(RunnerAddress.make((yield* CloudNode).node, 0)),
+        shardLockExpiration: settings.leaseMs
+      })
+    ])
+  )
+  return { layer, checkQuota: parts.checkQuota }
+})
