@@ -20,7 +20,7 @@ import * as Option from "effect/Option"
 import { ShardLost } from "../ClusterError.ts"
 import { fromLocalReplica, open, Replies, Requests } from "./collections.ts"
 import type { Guard } from "./entities.ts"
-import { cronPrefix, hashOf, hashOfWrites } from "./pure/envelopes.ts"
+import { cronPrefix, dateOf, hashOf, hashOfWrites } from "./envelopes.ts"
 import { updateOf } from "./requestUpdates.ts"
 import type { Ownership } from "./runnerStorage.ts"
 
@@ -61,9 +61,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
       handlers[tag]!(request) as Effect.Effect<void>
     const run = Effect.fnUntraced(function* (request: Entity.Request<never>) {
       const id = String(request.requestId)
-      const at = new Date(
-        (request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds
-      )
+      const at = dateOf((request.payload as { dateTime: DateTime.Utc }).dateTime.epochMilliseconds)
       if (!isScheduled(schedule.cron, at)) {
         yield* report(name, id, `${at.toISOString()}, because its schedule has changed`)
         // Schedules the next run, unless another run of this schedule has.
@@ -94,7 +92,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
 /** A time that a change of the clocks has left out is moved, and so does not match. */
 export const isScheduled = (cron: Cron.Cron, at: Date): boolean =>
   Cron.match(cron, at) ||
-  timesAfter(cron, new Date(at.getTime() - 3 * 3_600_000), at.getTime(), Infinity).some(
+  timesAfter(cron, dateOf(at.getTime() - 3 * 3_600_000), at.getTime(), Infinity).some(
     (time) => time.getTime() === at.getTime()
   )
 

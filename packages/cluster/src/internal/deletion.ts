@@ -6,8 +6,8 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { fromLocalReplica, open, reasonOf, Replies, type Request, Requests } from "./collections.ts"
-import { hashOf, isRun, timerType } from "./pure/envelopes.ts"
-import type { Entry } from "./pure/RunTable.ts"
+import { hashOf, isRun, timerType } from "./envelopes.ts"
+import type { Entry } from "./runTable.ts"
 import type { Runs } from "./runs.ts"
 
 /** The database's limit on the documents that one operation matches. */

@@ -14,7 +14,7 @@ import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowE
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../ClusterError.ts"
 import { type Request, retryTransient } from "./collections.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { entityOfRun, outcomeOf, primaryKeyOfRun } from "./pure/envelopes.ts"
+import { entityOfRun, outcomeOf, primaryKeyOfRun } from "./envelopes.ts"
 import type { Runs } from "./runs.ts"
 import { CurrentTransaction } from "./transaction.ts"
 
@@ -51,6 +51,25 @@ export const suspendIfUnreadable = <A, E, R>(
     })
   )
 
+/** The defect of a step is part of its result, so a `SchemaError` of `read` itself comes from decoding. */
+const orWait = <A, E, R>(
+  unreadable: UnreadableRuns,
+  what: string,
+  read: Effect.Effect<A, E, R>,
+  suspended: A
+) =>
+  Effect.flatMap(WorkflowInstance, (instance) =>
+    // Such a run starts nothing more, not even compensations if it is cancelled.
+    unreadable.size > 0 && unreadable.has(entityOfInstance(instance))
+      ? Effect.succeed(suspended)
+      : Effect.catchDefect(read, (defect) => {
+          if (!Schema.isSchemaError(defect)) return Effect.die(defect)
+          const { message } = new ResultUnreadable({ what, issue: defect.message })
+          unreadable.set(entityOfInstance(instance), message)
+          return Effect.succeed(suspended)
+        })
+  )
+
 /** As in Effect. */
 const defaultPolling = Schedule.min([Schedule.exponential(200, 1.5), Schedule.spaced(30_000)])
 
@@ -61,20 +80,6 @@ export const guard = (
   const findRun = (workflow: Workflow.Any, executionId: string) =>
     Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
   const names = makeStepNames(findRun)
-
-  /** The defect of a step is part of its result, so a `SchemaError` of `read` itself comes from decoding. */
-  const orWait = <A, E, R>(what: string, read: Effect.Effect<A, E, R>, suspended: A) =>
-    Effect.flatMap(WorkflowInstance, (instance) =>
-      // Such a run starts nothing more, not even compensations if it is cancelled.
-      unreadable.size > 0 && unreadable.has(entityOfInstance(instance))
-        ? Effect.succeed(suspended)
-        : Effect.catchDefect(read, (defect) => {
-            if (!Schema.isSchemaError(defect)) return Effect.die(defect)
-            const { message } = new ResultUnreadable({ what, issue: defect.message })
-            unreadable.set(entityOfInstance(instance), message)
-            return Effect.succeed(suspended)
-          })
-    )
 
   /** Effect's caller sends the request of a suspended run again after each delay. */
   const pollingOf = (workflow: Workflow.Any, executionId: string, schedule = defaultPolling) =>
@@ -124,13 +129,19 @@ export const guard = (
         activity.name,
         attempt,
         orWait(
+          unreadable,
           `the step ${activity.name}`,
           engine.activityExecute(activity, attempt),
           new Workflow.Suspended({})
         )
       ),
     deferredResult: (deferred) =>
-      orWait(`the deferred ${deferred.name}`, engine.deferredResult(deferred), Option.none()),
+      orWait(
+        unreadable,
+        `the deferred ${deferred.name}`,
+        engine.deferredResult(deferred),
+        Option.none()
+      ),
     scheduleClock: (workflow, options) =>
       Effect.flatMap(CurrentTransaction, (transaction) => {
         if (transaction.isOpen) transaction.hasSlept = true

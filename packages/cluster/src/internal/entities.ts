@@ -14,13 +14,7 @@ import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Request } from "./collections.ts"
-import {
-  cronPrefix,
-  envelopeOf,
-  hashOfEntity,
-  isOfWorkflow,
-  workflowPrefix
-} from "./pure/envelopes.ts"
+import { cronPrefix, envelopeOf, hashOfEntity, isOfWorkflow, workflowPrefix } from "./envelopes.ts"
 import type { Ownership } from "./runnerStorage.ts"
 
 type AnyEntity = Entity.Entity<string, Rpc.AnyWithProps>
@@ -53,7 +47,7 @@ export const make = (ownership: Ownership) => {
   const registered = new Map<string, { entity: AnyEntity; context: Context.Context<never> }>()
   const listeners: Array<(key: string) => void> = []
   const notify = (key: string) => listeners.forEach((listener) => listener(key))
-  const signalled = new Map<string, string | undefined>()
+  const signalled = new Map<string, string>()
 
   const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
     const { _id, entity: key, entityType } = request
@@ -86,32 +80,6 @@ export const make = (ownership: Ownership) => {
     )
   }
 
-  /**
-   * Effect remembers the signals of a run until its entity has been idle for some seconds. If the run is deleted
-   * meanwhile, a new one with its key must not get them, and so waits for that.
-   */
-  const trackSignals: Guard = Effect.fnUntraced(function* (handlers) {
-    const address = yield* Entity.CurrentAddress
-    let key: string | undefined
-    let runId: string | undefined
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => key !== undefined && signalled.delete(key) && notify(key))
-    )
-    return {
-      ...handlers,
-      run: (request) => {
-        runId = String(request.requestId)
-        if (key !== undefined) signalled.set(key, runId)
-        return handlers["run"]!(request)
-      },
-      deferred: (request) => {
-        key ??= hashOfEntity(address)
-        if (runId !== undefined) signalled.set(key, runId)
-        return handlers["deferred"]!(request)
-      }
-    }
-  })
-
   /** Wraps Effect's `registerEntity`. */
   const register =
     (sharding: Sharding["Service"], guardCron: Guard): Sharding["Service"]["registerEntity"] =>
@@ -119,7 +87,7 @@ export const make = (ownership: Ownership) => {
       const entity = anyEntity as unknown as AnyEntity
       const isRun = isOfWorkflow(entity.type)
       const guards = isRun
-        ? [trackSignals]
+        ? [trackSignals(signalled, notify)]
         : [...(entity.type.startsWith(cronPrefix) ? [guardCron] : []), guardLease(ownership)]
       const guarded = guards.reduce(
         (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
@@ -148,6 +116,34 @@ export const make = (ownership: Ownership) => {
     types: (): Array<string> => Array.from(registered.keys())
   }
 }
+
+/**
+ * Effect remembers the signals of a run until its entity has been idle for some seconds. If the run is deleted
+ * meanwhile, a new one with its key must not get them, and so waits for that.
+ * `signalled` has the request of each such run, by its entity.
+ */
+const trackSignals = (signalled: Map<string, string>, notify: (key: string) => void): Guard =>
+  Effect.fnUntraced(function* (handlers) {
+    const address = yield* Entity.CurrentAddress
+    let key: string | undefined
+    let runId: string | undefined
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => key !== undefined && signalled.delete(key) && notify(key))
+    )
+    return {
+      ...handlers,
+      run: (request) => {
+        runId = String(request.requestId)
+        if (key !== undefined) signalled.set(key, runId)
+        return handlers["run"]!(request)
+      },
+      deferred: (request) => {
+        key ??= hashOfEntity(address)
+        if (runId !== undefined) signalled.set(key, runId)
+        return handlers["deferred"]!(request)
+      }
+    }
+  })
 
 const describeType = (type: string): string => {
   if (type.startsWith(workflowPrefix)) return `workflow ${type.slice(workflowPrefix.length)}`

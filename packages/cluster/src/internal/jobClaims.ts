@@ -21,7 +21,7 @@ import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { fromLocalReplica, type Job, Jobs, open, reasonOf, retryTransient } from "./collections.ts"
 import { messageOf } from "./entities.ts"
-import { shorten } from "./pure/envelopes.ts"
+import { shorten } from "./envelopes.ts"
 import * as Poison from "./pure/Poison.ts"
 import type { Trials } from "./trials.ts"
 

@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { fromLocalReplica, open, Replies, type Request, Requests } from "./collections.ts"
-import { envelopeOf, hashOf, hashOfEntity } from "./pure/envelopes.ts"
+import { envelopeOf, hashOf, hashOfEntity } from "./envelopes.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
 export const replyOf = ({
@@ -25,12 +25,7 @@ export const replyOf = ({
 
 const idsPerReadMax = 1000
 
-export type MessageReads = Effect.Success<typeof make>
-
-export const make = Effect.gen(function* () {
-  const database = yield* Database
-  const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
-
+const makeReadsById = Effect.map(Database, (database) => {
   /** Reads the documents that exist. Skips schema decoding, because callers poll this often for a reply. */
   const getAll = Effect.fnUntraced(function* (
     collection: string,
@@ -58,6 +53,16 @@ export const make = Effect.gen(function* () {
       (found) =>
         new Map(found.map((each) => [each.document["request"] as string, replyOf(each as never)]))
     )
+  return { findRequests, getRequests, lastRepliesOf }
+})
+
+export type MessageReads = Effect.Success<typeof make>
+
+export const make = Effect.gen(function* () {
+  const database = yield* Database
+  const [requests, replies] = [yield* open(Requests), yield* open(Replies)]
+
+  const { findRequests, getRequests, lastRepliesOf } = yield* makeReadsById
   const byPrimaryKey = (key: string) =>
     Effect.map(requests.read({ filter: { primaryKey: hashOf(key) } }), ({ found }) =>
       Option.fromNullishOr(found[0]?.document)

@@ -39,7 +39,7 @@ import {
   outcomeOf,
   timeOf,
   workflowPrefix
-} from "./pure/envelopes.ts"
+} from "./envelopes.ts"
 import type { CheckQuota } from "./quota.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type { Fence } from "./runnerStorage.ts"

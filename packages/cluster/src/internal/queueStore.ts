@@ -10,7 +10,7 @@ import * as Stream from "effect/Stream"
 import { fromLocalReplica, Jobs, open, reasonOf, toJson, valuesOf } from "./collections.ts"
 import { currentInstance, entityOfInstance } from "./engine.ts"
 import { dueIn, earliestFirst, makeTake } from "./jobClaims.ts"
-import { hashOf } from "./pure/envelopes.ts"
+import { dateOf, hashOf } from "./envelopes.ts"
 import type { CheckQuota } from "./quota.ts"
 import type { Runs } from "./runs.ts"
 import type { Trials } from "./trials.ts"
@@ -110,7 +110,7 @@ const makeDeleteJobs = Effect.fnUntraced(function* (runs: Runs) {
   const { barrier, documents } = yield* Database
   const jobs = yield* open(Jobs)
   return Effect.fnUntraced(function* (state: "completed" | "failed", beforeMs: number) {
-    const at = { $lte: new Date(Math.max(0, beforeMs)) }
+    const at = { $lte: dateOf(Math.max(0, beforeMs)) }
     yield* barrier
     const deleteSome = Effect.fnUntraced(function* (queue: string) {
       const mayBeOfferedAgain = (yield* runs.current).replayTest()

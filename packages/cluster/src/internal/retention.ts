@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { fromLocalReplica, isTransient, open, Requests, valuesOf } from "./collections.ts"
 import type { Deletion } from "./deletion.ts"
-import { cronPrefix, workflowPrefix } from "./pure/envelopes.ts"
+import { cronPrefix, workflowPrefix } from "./envelopes.ts"
 import type { DeleteJobs } from "./queueStore.ts"
 import type { Runs } from "./runs.ts"
 

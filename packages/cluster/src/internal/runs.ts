@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import { makeRefresh, Waiters } from "./follower.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { hasEnded, outcomeOf, workflowPrefix } from "./pure/envelopes.ts"
-import { RunTable } from "./pure/RunTable.ts"
+import { hasEnded, outcomeOf, workflowPrefix } from "./envelopes.ts"
+import { RunTable } from "./runTable.ts"
 
 const refreshEveryMs = 250
 

@@ -14,7 +14,7 @@ import {
   hashOfWrites,
   type Outcome,
   workflowPrefix
-} from "./pure/envelopes.ts"
+} from "./envelopes.ts"
 import { CurrentTransaction } from "./transaction.ts"
 
 /** The timer, child or signal that the activity waits for. Each has a key, so it is stored once anyway. */

@@ -21,7 +21,7 @@ import { ResultUnreadable, WorkDeleted } from "../ClusterError.ts"
 import type { Request } from "./collections.ts"
 import type { UnreadableRuns } from "./engine.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { describeRequest, isRun, shorten } from "./pure/envelopes.ts"
+import { describeRequest, isRun, shorten } from "./envelopes.ts"
 import type { Ownership } from "./runnerStorage.ts"
 import type { Runs } from "./runs.ts"
 

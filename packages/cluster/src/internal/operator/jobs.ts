@@ -11,7 +11,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as Stream from "effect/Stream"
 import { fromLocalReplica, type Job, Jobs, open, valuesOf } from "../collections.ts"
 import { dueIn, earliestFirst, itemOf } from "../jobClaims.ts"
-import { asText, hashOf } from "../pure/envelopes.ts"
+import { asText, hashOf } from "../envelopes.ts"
 import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
 
 const { collection } = Jobs

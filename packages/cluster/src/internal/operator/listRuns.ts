@@ -7,6 +7,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import type { Request } from "../collections.ts"
 import {
   asText,
+  dateOf,
   entityOfRun,
   envelopeOf,
   hasEnded,
@@ -16,9 +17,9 @@ import {
   parentKey,
   timeOf,
   workflowPrefix
-} from "../pure/envelopes.ts"
-import { heldOf, type RunTable, stateOf, type WithRun } from "../pure/RunTable.ts"
-import { stepOf } from "../pure/steps.ts"
+} from "../envelopes.ts"
+import { heldOf, type RunTable, stateOf, type WithRun } from "../runTable.ts"
+import { stepOf } from "../steps.ts"
 import { defaultLimit, notFound, type Parts } from "./parts.ts"
 
 const stepsMax = 1000
@@ -63,8 +64,8 @@ const runOf = (entry: WithRun, request: Request, outcome: Outcome): Work.Run => 
     id: entry.executionId,
     state: stateOf(entry),
     payload: asText(payload),
-    startedAt: new Date(entry.run.startedMs),
-    ...(isOver && { endedAt: new Date(entry.sinceMs) }),
+    startedAt: dateOf(entry.run.startedMs),
+    ...(isOver && { endedAt: dateOf(entry.sinceMs) }),
     ...(cause !== undefined && { cause })
   }
 }
@@ -130,6 +131,6 @@ const stepOfChild = (child: WithRun): Work.Step => ({
   name: `${child.workflow}/${child.executionId}`,
   attempt: 1,
   state: stateOf(child),
-  startedAt: new Date(timeOf(child.run.requestId)),
-  ...(hasEnded(child.run.state) && { endedAt: new Date(child.sinceMs) })
+  startedAt: dateOf(timeOf(child.run.requestId)),
+  ...(hasEnded(child.run.state) && { endedAt: dateOf(child.sinceMs) })
 })

@@ -26,19 +26,29 @@ export const register = Effect.fnUntraced(function* <E>(
     Effect.forkScoped
   )
 
-  const sum = (select: (summary: Work.WorkSummary) => ReadonlyArray<number>) => () =>
+  const sum: Read<number> = (select) => () =>
     latest === undefined ? 0 : select(latest).reduce((total, each) => total + each, 0)
-  const age = (
-    select: (summary: Work.WorkSummary) => ReadonlyArray<{ readonly oldestAt?: Date }>
-  ) =>
+  const age: Read<{ readonly oldestAt?: Date }> = (select) =>
     sum((summary) => [
       Math.max(
         0,
         ...select(summary).map(({ oldestAt }) => (latestMs - Number(oldestAt ?? latestMs)) / 1000)
       )
     ])
-  const unit = { unit: "s" }
+  registerGauges(gauge, sum, age)
+  counter("distri.cron.skipped", "Times that this node has skipped runs of a cron job.", cronSkips)
+})
 
+const unit = { unit: "s" }
+
+/** Makes the callback of a gauge from the latest summary. */
+type Read<A> = (select: (summary: Work.WorkSummary) => ReadonlyArray<A>) => () => number
+
+const registerGauges = (
+  gauge: Instruments.Instruments["gauge"],
+  sum: Read<number>,
+  age: Read<{ readonly oldestAt?: Date }>
+) => {
   for (const state of Work.RunState.literals) {
     const read = sum(({ workflows }) => workflows.map(({ runs }) => runs[state]))
     gauge("distri.workflows.runs", "Stored runs of workflows.", read, { state })
@@ -80,5 +90,4 @@ export const register = Effect.fnUntraced(function* <E>(
     "The used part of bytesMax.",
     sum(({ space }) => [space.bytes / space.bytesMax])
   )
-  counter("distri.cron.skipped", "Times that this node has skipped runs of a cron job.", cronSkips)
-})
+}

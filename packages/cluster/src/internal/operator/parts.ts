@@ -43,12 +43,14 @@ type Declared = ActionRefused | NoRunner | WorkNotFound
 
 /** Leaves the errors that the services declare. If the database is unavailable, another node may answer. */
 export const orElsewhere = <A, E>(handler: Effect.Effect<A, E>) =>
-  Effect.catch(handler, (error) => {
-    if (error instanceof ActionRefused || error instanceof WorkNotFound) return Effect.fail(error)
-    const cause = Predicate.isTagged(error, "PersistenceError")
-      ? (error as unknown as Error).cause
-      : error
-    return isTransient(cause)
-      ? redirect(`its database is unavailable: ${(cause as Error).message}`, { started: true })
-      : Effect.die(error)
-  }) as Effect.Effect<A, Extract<E, Declared>>
+  handler.pipe(
+    Effect.catch((error) => {
+      if (error instanceof ActionRefused || error instanceof WorkNotFound) return Effect.fail(error)
+      const cause = Predicate.isTagged(error, "PersistenceError")
+        ? (error as unknown as Error).cause
+        : error
+      return isTransient(cause)
+        ? redirect(`its database is unavailable: ${(cause as Error).message}`, { started: true })
+        : Effect.die(error)
+    })
+  ) as Effect.Effect<A, Extract<E, Declared>>

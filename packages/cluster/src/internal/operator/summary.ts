@@ -13,13 +13,14 @@ import { isScheduled } from "../cron.ts"
 import {
   asText,
   cronPrefix,
+  dateOf,
   envelopeOf,
   hasEnded,
   isOfWorkflow,
   isRun,
   timeOf
-} from "../pure/envelopes.ts"
-import { type RunTable, stateOf, type WithRun } from "../pure/RunTable.ts"
+} from "../envelopes.ts"
+import { type RunTable, stateOf, type WithRun } from "../runTable.ts"
 import { storedBytes } from "../quota.ts"
 import { compareIds, workflowNames } from "./listRuns.ts"
 import type { Parts } from "./parts.ts"
@@ -31,7 +32,7 @@ const byName = <A extends { readonly name: string }>(all: ReadonlyArray<A>) =>
   all.toSorted((one, other) => (one.name < other.name ? -1 : 1))
 
 const earliest = (times: ReadonlyArray<number>) =>
-  times.length === 0 ? undefined : new Date(times.reduce((one, other) => Math.min(one, other)))
+  times.length === 0 ? undefined : dateOf(times.reduce((one, other) => Math.min(one, other)))
 
 /** Leaves out the fields that are undefined. */
 const present = <A extends object>(fields: A) =>
@@ -53,7 +54,7 @@ const summarizeWorkflows = (parts: Parts, table: RunTable) => {
 const heldMessageOf = (request: Request): Work.HeldMessage => {
   const { address, payload, tag } = envelopeOf(request)
   const { _id: id, entityType, held } = request
-  const sentAt = new Date(timeOf(id))
+  const sentAt = dateOf(timeOf(id))
   const { cause, state } = held!
   return {
     id,
@@ -85,11 +86,11 @@ export const make = Effect.fnUntraced(function* <E>(
       { ...fromLocalReplica, limit: recentCronRuns }
     )
     const isOnSchedule = ({ deliverAt }: Request) =>
-      deliverAt > 0 && (cron === undefined || isScheduled(cron, new Date(deliverAt)))
+      deliverAt > 0 && (cron === undefined || isScheduled(cron, dateOf(deliverAt)))
     const ended = found.map(({ document }) => document)
     const lastMs = ended.find(
       ({ deliverAt, skipped }) =>
-        deliverAt > 0 && !skipped?.includes(new Date(deliverAt).toISOString())
+        deliverAt > 0 && !skipped?.includes(dateOf(deliverAt).toISOString())
     )?.deliverAt
     const next = pending.filter(
       (each) => each.entityType === type && !each.held && isOnSchedule(each)
@@ -99,7 +100,7 @@ export const make = Effect.fnUntraced(function* <E>(
       ...present({
         schedule: cron && Cron.format(cron),
         nextAt: earliest(next.map(({ deliverAt }) => deliverAt)),
-        lastAt: lastMs === undefined ? undefined : new Date(lastMs),
+        lastAt: lastMs === undefined ? undefined : dateOf(lastMs),
         skipped: ended.find(({ skipped }) => skipped !== undefined)?.skipped
       })
     }

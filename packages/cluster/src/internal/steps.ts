@@ -1,9 +1,10 @@
 /** Shows the requests of a run as its steps. */
 import type { Step } from "@distri/core/cloud/workflows/Work"
 import type * as Reply from "effect/cluster/Reply"
-import type { Request } from "../collections.ts"
+import type { Request } from "./collections.ts"
 import {
   asText,
+  dateOf,
   envelopeOf,
   hasEnded,
   interruptSignal,
@@ -29,7 +30,7 @@ interface Payload {
 export const stepOf = (request: Request, reply: Reply.Encoded | undefined): Step | undefined => {
   const { payload, tag } = envelopeOf(request)
   const { attempt = 1, exit, name } = payload as Payload
-  const startedAt = new Date(timeOf(request._id))
+  const startedAt = dateOf(timeOf(request._id))
   const step = (
     kind: Step["kind"],
     shown: string,
@@ -41,7 +42,7 @@ export const stepOf = (request: Request, reply: Reply.Encoded | undefined): Step
     attempt,
     state,
     startedAt,
-    ...(endMs !== undefined && { endedAt: new Date(endMs) }),
+    ...(endMs !== undefined && { endedAt: dateOf(endMs) }),
     ...(value !== undefined && value !== null && { result: asText(value) }),
     ...(cause !== undefined && { cause })
   })

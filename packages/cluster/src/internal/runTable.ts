@@ -3,7 +3,7 @@
  * may be deleted (WF10). It is derived, so it needs nothing that an earlier release has not stored.
  */
 import type { RunState } from "@distri/core/cloud/workflows/Work"
-import type { Request } from "../collections.ts"
+import type { Request } from "./collections.ts"
 import {
   entityOfRun,
   envelopeOf,

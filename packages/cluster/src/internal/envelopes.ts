@@ -4,9 +4,10 @@ import * as Sha256 from "@distri/core/sha256"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
+import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
 import type { ExitEncoded } from "effect/rpc/RpcMessage"
-import type { Request } from "../collections.ts"
+import type { Request } from "./collections.ts"
 
 const encoder = new TextEncoder()
 
@@ -24,6 +25,8 @@ export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
 
 /** When a request or reply was made, by the clock of its node. */
 export const timeOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
+
+export const dateOf = (ms: number): Date => DateTime.toDateUtc(DateTime.makeUnsafe(ms))
 
 /** A run is an entity of the type `Workflow/NAME`. Its steps are requests to that entity. */
 export const workflowPrefix = "Workflow/"
