@@ -18,7 +18,7 @@ const collections = [Products, Ledger, SentMails]
 
 export const layer = (node: CloudNodeOptions, options?: ClusterDistri.Options, isBroken = false) =>
   Layer.mergeAll(Orders.layer(isBroken), Warehouse.layer, Mails.layer).pipe(
-    Layer.provide(ClusterDistri.layer(options)),
+    Layer.provide(ClusterDistri.layer({ keepFinished: "7 days", ...options })),
     Layer.provideMerge(CloudNode.layer(Services, { ...node, collections })),
     Layer.provide(placeOrder)
   )

@@ -7,6 +7,8 @@ it.effect("[OP1] the layer refuses a mistake in its options", () =>
   assertRefuses(
     ClusterDistri.layer,
     [{ maxBytes: 1 }, `"bytesMax"?`],
+    [{ retention: "7 days" }, `"keepFinished"?`],
+    [{ keepFinished: 30 }, `at least "1 second"`],
     [{ shardLockExpiration: 5000 }, `"lease"?`],
     [{ sharding: { shardPerGroup: 8 } }, `"shardsPerGroup"?`]
   )

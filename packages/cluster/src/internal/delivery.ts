@@ -5,6 +5,7 @@
  * records which of them were already delivered (claimed).
  */
 import { Database } from "@distri/core/database/Database"
+import * as Clock from "effect/Clock"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as MessageStorage from "effect/cluster/MessageStorage"
@@ -92,12 +93,27 @@ const controlEnvelopeOf = (_tag: "AckChunk" | "Interrupt", request: Request): En
 
 const filter = { isPending: true }
 
+/** Well within the second for which the leader then delays nothing. */
+const hurryEveryMs = 250
+
+/** Under load, a follower learns of a commit up to 20 ms late, unless it asks the leader to hurry (LM26). */
+const makeHurry = Effect.gen(function* () {
+  const { host } = yield* Database
+  let hurriedAtMs = -Infinity
+  return Effect.map(Clock.currentTimeMillis, (nowMs) => {
+    if (Math.abs(nowMs - hurriedAtMs) < hurryEveryMs) return
+    hurriedAtMs = nowMs
+    host?.hurry()
+  })
+})
+
 /** Fills an inbox, and wakes the runner and the callers whose requests change. */
 const followPending = Effect.fnUntraced(function* (
   { fence }: Ownership,
   onHeldEnded: (id: string) => Effect.Effect<void>
 ) {
   const { documents } = yield* Database
+  const hurry = yield* makeHurry
   const inbox = new Inbox()
   const waiters = new Waiters()
   /** Opens when the runner should read again. */
@@ -131,7 +147,7 @@ const followPending = Effect.fnUntraced(function* (
   const refresh = Effect.map(update, () => ended.splice(0).forEach((id) => waiters.wake(id)))
 
   yield* documents.watch({ collection: Requests.collection, filter }).pipe(
-    Stream.runForEachArray(() => refresh),
+    Stream.runForEachArray(() => Effect.andThen(hurry, refresh)),
     Effect.tapError(() => Effect.ignore(refresh)),
     Effect.retry(Schedule.spaced("250 millis")),
     Effect.forkScoped

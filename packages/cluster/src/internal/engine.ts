@@ -73,10 +73,13 @@ const orWait = <A, E, R>(
 /** As in Effect. */
 const defaultPolling = Schedule.min([Schedule.exponential(200, 1.5), Schedule.spaced(30_000)])
 
-export const guard = (
-  engine: Engine,
-  { reads, runs, unreadable }: { reads: MessageReads; runs: Runs; unreadable: UnreadableRuns }
-): Engine => {
+interface Options {
+  readonly reads: MessageReads
+  readonly runs: Runs
+  readonly unreadable: UnreadableRuns
+}
+
+export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Engine => {
   const findRun = (workflow: Workflow.Any, executionId: string) =>
     Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
   const names = makeStepNames(findRun)

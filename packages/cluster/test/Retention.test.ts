@@ -1,0 +1,213 @@
+import { Client, Database, ListRuns } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Array, Cron, Effect, Exit, Fiber, Latch, Layer, Schema } from "effect"
+import { ClusterCron, ClusterSchema, Entity, MessageRetention } from "effect/cluster"
+import { PersistedQueue } from "effect/persistence"
+import { Rpc } from "effect/rpc"
+import { Activity, DurableDeferred, DurableQueue } from "effect/workflow"
+import { simulated } from "../../core/test/simulated.ts"
+import { eventually } from "./cloud.ts"
+import {
+  failureOf,
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  storedCounts,
+  summary,
+  untilState,
+  workflow,
+  write,
+  written
+} from "./runners.ts"
+
+const options = { keepFinished: "2 seconds" } as const
+const untilEmpty = eventually(storedCounts, (counts) => counts.every((count) => count === 0))
+const Child = workflow("Child")
+const Signal = DurableDeferred.make("signal")
+const Till = Entity.make("Till", [
+  Rpc.make("Ring", { payload: { id: Schema.String }, primaryKey: ({ id }) => id })
+]).annotateRpcs(ClusterSchema.Persisted, true)
+const Labels = DurableQueue.make({
+  name: "labels",
+  payload: { id: Schema.String },
+  idempotencyKey: ({ id }) => id
+})
+
+/** Uses every kind of step, and then sleeps for longer than anything is kept. */
+const everything = Layer.mergeAll(
+  Flow.toLayer(
+    Effect.fnUntraced(function* ({ id }) {
+      yield* step("pay")
+      yield* Child.execute({ id })
+      yield* Child.execute({ id: "detached" }, { discard: true, detached: true })
+      yield* Effect.orDie((yield* Till.client)("one").Ring({ id }))
+      yield* DurableQueue.process(Labels, { id })
+      yield* nap(8000)
+      yield* Effect.raceFirst(nap(3_600_000, "never"), step("ship"))
+    })
+  ),
+  Child.toLayer(({ id }) => step("child", `child ${id}`)),
+  Till.toLayer({ Ring: () => write("ring") }),
+  DurableQueue.worker(Labels, () => write("label"))
+)
+const eachOnce = ["child a", "child detached", "label", "pay", "ring", "ship"]
+
+simulated(
+  "[WF10] an ended run goes whole, and nothing that a sleeping run may need goes before",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options })
+      yield* deploy(everything)
+      yield* run(Flow.execute({ id: "a" }))
+      assert.deepEqual(yield* run(written), eachOnce)
+      yield* run(untilEmpty)
+    })
+)
+
+simulated("[WF10] MessageRetention and layerCleanup spare what a sleeping run needs", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const timing = { retention: 1000, interval: 500 }
+    const cleaners = [
+      Entity.make("Workflow/Flow", []),
+      Entity.make("Workflow/Child", []),
+      Till
+    ].map((entity) => MessageRetention.make({ entity: entity as never, ...timing }))
+    yield* deploy(
+      Layer.mergeAll(
+        everything,
+        PersistedQueue.layerCleanup({ timeToLive: 1000, interval: 500 }),
+        ...cleaners
+      )
+    )
+    yield* run(Flow.execute({ id: "a" }))
+    assert.deepEqual(yield* run(written), eachOnce)
+    yield* run(untilEmpty)
+  })
+)
+
+simulated(
+  "[WF10] a run with more steps than a batch goes too, and its key then starts a new one",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options })
+      const steps = Array.makeBy(120, (n) => Activity.make({ name: `${n}`, execute: Effect.void }))
+      let signals = 0
+      const body = Effect.all([
+        Effect.all(steps, { concurrency: 120 }),
+        DurableDeferred.await(Signal)
+      ])
+      yield* deploy(Flow.toLayer(() => Effect.map(body, () => void signals++)))
+      const token = yield* DurableDeferred.tokenFromPayload(Signal, {
+        workflow: Flow,
+        payload: { id: "a" }
+      })
+      const signal = run(DurableDeferred.succeed(Signal, { token, value: undefined }))
+      yield* Effect.all([run(Flow.execute({ id: "a" })), Effect.delay(signal, 1000)], {
+        concurrency: 2
+      })
+      yield* run(untilEmpty)
+      // The second run must not get the signal of the first, which its entity may still remember.
+      yield* run(
+        Effect.andThen(Flow.execute({ id: "a" }, { discard: true }), untilState("a", "suspended"))
+      )
+      assert.equal(signals, 1)
+    })
+)
+
+simulated("[WF10] a late signal to a deleted run is deleted too", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ options })
+    yield* deploy(Flow.toLayer(() => Effect.void))
+    const token = yield* DurableDeferred.tokenFromPayload(Signal, {
+      workflow: Flow,
+      payload: { id: "a" }
+    })
+    yield* run(DurableDeferred.succeed(Signal, { token, value: undefined }))
+    assert.equal((yield* run(storedCounts))[0], 1)
+    yield* run(untilEmpty)
+  })
+)
+
+simulated(
+  "[WF10] a caller on another node gets the result of a long run, and does not start it again",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
+      yield* deploy(Flow.toLayer(({ id }) => Effect.andThen(nap(9000), step("pay", id))))
+      const ids = Array.makeBy(6, String)
+      yield* run(Effect.forEach(ids, (id) => Flow.execute({ id }), { concurrency: 6 }))
+      assert.deepEqual(yield* run(written), ids)
+    })
+)
+
+simulated(
+  "[WF7] [WF11] without keepFinished the store warns and fills, and the option frees it",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, logs, run } = yield* makeCloud({ options: { bytesMax: 30_000 } })
+      const program = Flow.toLayer(({ id }) =>
+        Effect.all([step("a", id), step("b", id), step("c", id)])
+      )
+      yield* deploy(program)
+      let count = 0
+      // A run that was accepted ends, although its steps exceed the limit.
+      const next = run(Effect.suspend(() => Flow.execute({ id: String(count++) })))
+      assert.match(yield* failureOf(Effect.forever(next)), /ClusterStorageFull.*keepFinished/)
+      assert.match(logs[0]!, /take 1\d{4} of 30000 bytes.*set keepFinished/)
+      assert.lengthOf(logs, 2)
+      yield* Effect.sleep("20 seconds")
+      assert.equal((yield* run(Client.use(({ call }) => call(ListRuns, {})))).total, count - 1)
+      yield* deploy(program, options)
+      yield* run(untilEmpty)
+      assert.isTrue(Exit.isSuccess(yield* Effect.exit(next)))
+    })
+)
+
+simulated("[WF11] old cron runs go without keepFinished", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(
+      ClusterCron.make({
+        name: "Tick",
+        cron: Cron.parseUnsafe("*/2 * * * * *", "UTC"),
+        execute: write("tick")
+      })
+    )
+    yield* Effect.sleep("125 seconds")
+    assert.isAbove((yield* run(written)).length, 60)
+    const [requests, replies] = yield* run(storedCounts)
+    assert.isBelow(requests!, 38)
+    assert.isBelow(replies!, 76)
+    assert.isDefined((yield* run(summary)).crons[0]!.lastAt)
+  })
+)
+
+simulated("[WF7] a full database takes the result and the writes of a running activity", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ maxBytes: 20_000 })
+    const isFull = Latch.makeUnsafe()
+    let attempts = 0
+    const execute = Effect.all([Effect.sync(() => attempts++), isFull.await, write("paid")], {
+      discard: true
+    })
+    yield* deploy(
+      Flow.toLayer(() =>
+        Activity.make({ name: "pay", execute }).annotate(ClusterSchema.WithTransaction, true)
+      )
+    )
+    const running = yield* Effect.forkChild(run(Flow.execute({ id: "a" })))
+    yield* eventually(Effect.void, () => attempts > 0)
+    const add = (text: string) =>
+      run(
+        Database.use(({ documents }) =>
+          documents.execute({ _tag: "AddDocument", collection: "notes", document: { text } })
+        )
+      )
+    yield* add("x".repeat(30_000))
+    assert.equal((yield* Effect.flip(add("more")))._tag, "DatabaseFull")
+    yield* Effect.andThen(isFull.open, Effect.timeout(Fiber.join(running), "1 second"))
+    assert.deepEqual([attempts, (yield* run(written))[0]], [1, "paid"])
+  })
+)
