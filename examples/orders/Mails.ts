@@ -8,7 +8,8 @@ import { Ledger, SentMails } from "./shop.ts"
 export const untilDone = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.orDie(Effect.retry(effect, Schedule.spaced("1 second")))
 
-const queue = PersistedQueue.make({ name: "mails", schema: Schema.String })
+export const Mails = { name: "mails", schema: Schema.String }
+const queue = PersistedQueue.make(Mails)
 
 export const send = (id: string, text: string) =>
   untilDone(Effect.flatMap(queue, (mails) => mails.offer(text, { id })))
@@ -32,8 +33,4 @@ const DailyReport = ClusterCron.make({
   })
 })
 
-export const layer = Layer.mergeAll(
-  Layer.effectDiscard(worker),
-  DailyReport,
-  PersistedQueue.layerCleanup()
-)
+export const layer = Layer.merge(Layer.effectDiscard(worker), DailyReport)

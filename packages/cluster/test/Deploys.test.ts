@@ -215,13 +215,14 @@ simulated("[WF12] a node that lacks a workflow stores a signal for it", () =>
   })
 )
 
+const queueOf = (kinds: ReadonlyArray<string>) =>
+  PersistedQueue.make({ name: "notices", schema: Schema.Literals(kinds), maxAttempts: 1 })
+
 simulated(
   "[WF12] a job that no worker can read waits without using attempts, until one starts that can",
   () =>
     Effect.gen(function* () {
       const { deploy, logs, run } = yield* makeCloud()
-      const queueOf = (kinds: ReadonlyArray<string>) =>
-        PersistedQueue.make({ name: "notices", schema: Schema.Literals(kinds), maxAttempts: 1 })
       const workerOf = (kinds: ReadonlyArray<string>) =>
         Layer.effectDiscard(
           Effect.forkScoped(

@@ -1,12 +1,13 @@
 import { Client, Database, SteerRun } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { Clock, Cron, Effect, Fiber, Layer, Schema } from "effect"
+import { Clock, Cron, DateTime, Effect, Fiber, Layer, Schema } from "effect"
 import { ClusterCron, ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred } from "effect/workflow"
 import { simulated } from "../../core/test/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { isScheduled } from "../src/internal/cron.ts"
+import { dateOf } from "../src/internal/envelopes.ts"
 import { eventually } from "./cloud.ts"
 import {
   failureOf,
@@ -22,7 +23,7 @@ import {
 } from "./runners.ts"
 
 /** When simulated time begins. */
-const startMs = Date.UTC(2026, 0)
+const startMs = DateTime.makeUnsafe("2026-01-01").epochMilliseconds
 
 const cronOf = <E, R>(schedule: string, execute: Effect.Effect<void, E, R>, more = {}) =>
   ClusterCron.make({ name: "Report", cron: Cron.parseUnsafe(schedule, "UTC"), execute, ...more })
@@ -127,7 +128,7 @@ simulated.each([false, true])(
     assert.deepEqual(yield* run(written), ["25", "85"])
     const skipped = "2026-01-01T00:00:20.000Z, because its schedule has changed"
     assert.deepEqual(logs, [`the cron job Report skipped ${skipped}`])
-    const [nextAt, lastAt] = [new Date(startMs + 145_000), new Date(startMs + 85_000)]
+    const [nextAt, lastAt] = [dateOf(startMs + 145_000), dateOf(startMs + 85_000)]
     assert.deepEqual((yield* run(summary)).crons, [
       { name: "Report", schedule: "25 * * * * *", nextAt, lastAt, skipped }
     ])
@@ -155,9 +156,9 @@ it("[WF15] a time that a change of the clocks has moved is still on schedule", (
   for (const schedule of ["30 2 * * *", "*/20 2 * * *", "0 3 * * *"])
     for (const day of ["2027-03-27", "2027-10-30"]) {
       const cron = Cron.parseUnsafe(schedule, "Europe/Berlin")
-      for (const time of Cron.sequence(cron, new Date(day)).take(9)) {
+      for (const time of Cron.sequence(cron, day).take(9)) {
         assert.isTrue(isScheduled(cron, time), `${schedule} at ${time.toISOString()}`)
-        assert.isFalse(isScheduled(cron, new Date(time.getTime() + 60_000)))
+        assert.isFalse(isScheduled(cron, dateOf(time.getTime() + 60_000)))
       }
     }
 })

@@ -55,6 +55,12 @@ export const primaryKeyOfRun = (workflow: string, executionId: string): string =
 export const shorten = (text: string): string =>
   text.length <= 2000 ? text : `${text.slice(0, 1999).replace(/[\uD800-\uDBFF]$/, "")}…`
 
+/** Returns a test that holds once for each of the first thousand causes, so that a log is not flooded. */
+export const makeIsNew = () => {
+  const seen = new Set<string>()
+  return (cause: string): boolean => seen.size < 1000 && !seen.has(cause) && !!seen.add(cause)
+}
+
 type Exit = ExitEncoded<unknown, unknown>
 type Reasons = Extract<Exit, { readonly _tag: "Failure" }>["cause"]
 type Result =

@@ -73,7 +73,9 @@ export class RunTable {
 
   put(request: Request, state: RunState): void {
     if (!isOfWorkflow(request.entityType)) return
-    const { _id, entity, held, lastReply } = request
+    const { _id, entity, isPending, lastReply } = request
+    // A node of an earlier release leaves the hold in a request that it finishes.
+    const held = isPending || (state === "suspended" && request.held?.by) ? request.held : undefined
     const known = this.#entries.get(entity)
     // Most changes are those of steps, which need not be parsed.
     const isStep = known?.run && !this.mayBeRun(request) && !request.envelope.includes('"parent"')

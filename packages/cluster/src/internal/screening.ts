@@ -12,7 +12,7 @@ import * as FiberSet from "effect/FiberSet"
 import * as Queue from "effect/Queue"
 import { type Request, retryTransient } from "./collections.ts"
 import type { Entities } from "./entities.ts"
-import { describeRequest, isOfWorkflow, isRun, shorten } from "./envelopes.ts"
+import { describeRequest, isOfWorkflow, isRun, makeIsNew, shorten } from "./envelopes.ts"
 import type { Delivery, Inbox, Pending } from "./pure/Inbox.ts"
 import * as Poison from "./pure/Poison.ts"
 import { updatePending } from "./requestUpdates.ts"
@@ -90,7 +90,7 @@ const reportDelayMs = 2000
 const makeReportWaiting = Effect.fnUntraced(function* ({ inbox }: Mailbox) {
   const { documents } = yield* Database
   const reports = yield* Queue.make<readonly [id: string, cause: string, isGone: () => boolean]>()
-  const logged = new Set<string>()
+  const isNew = makeIsNew()
   yield* Effect.gen(function* () {
     yield* Queue.peek(reports)
     yield* Effect.sleep(reportDelayMs)
@@ -99,7 +99,7 @@ const makeReportWaiting = Effect.fnUntraced(function* ({ inbox }: Mailbox) {
       Arr.groupBy(current, ([, each]) => shorten(each))
     )) {
       const all = group.flatMap(([id]) => inbox.get(id) ?? [])
-      if (all.length > 0 && !logged.has(cause) && logged.add(cause).size < 1000)
+      if (all.length > 0 && isNew(cause))
         yield* Effect.logWarning(
           `${describeRequest(all[0]!.request)} waits for a release that can read it: ${cause}`
         )

@@ -21,7 +21,7 @@ import { ResultUnreadable, WorkDeleted } from "../ClusterError.ts"
 import type { Request } from "./collections.ts"
 import type { UnreadableRuns } from "./engine.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { describeRequest, isRun, shorten } from "./envelopes.ts"
+import { describeRequest, isRun, makeIsNew, shorten } from "./envelopes.ts"
 import type { Ownership } from "./runnerStorage.ts"
 import type { Runs } from "./runs.ts"
 
@@ -90,14 +90,14 @@ const replayEveryMs = 1000
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { ownership, reads, runs, storage, unreadable } = options
   const self = yield* (yield* SecureRandom).ulid
-  const logged = new Set<string>()
+  const isNew = makeIsNew()
 
   const saveReply = Effect.fnUntraced(function* (original: Reply.ReplyWithContext<Rpc.Any>) {
     const { id, requestId } = original.reply
     const [request] = yield* Effect.orDie(reads.getRequests([requestId]))
     const cause = request && unreadable.get(request.entity)
     if (cause === undefined || !isRun(request!)) return yield* storage.saveReply(original)
-    if (!logged.has(cause) && logged.add(cause).size < 1000)
+    if (isNew(cause))
       yield* Effect.logWarning(
         `${describeRequest(request!)} waits for a release that can replay it: ${cause}`
       )
@@ -115,7 +115,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const replayHeld = Effect.gen(function* () {
     const due = (yield* runs.current).heldRuns.filter(({ held, run, shard }) => {
       const by = held?.get(run.requestId)?.by
-      return by !== undefined && by !== self && ownership.fence(shard) !== undefined
+      const isOfAnother = run.state === "suspended" && by !== undefined && by !== self
+      return isOfAnother && ownership.fence(shard) !== undefined
     })
     yield* Effect.forEach(
       due.map(({ run }) => run),
