@@ -83,13 +83,14 @@ export const plural = (count: number, noun: string) =>
 export const formatBytes = (bytes: number) =>
   bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
 
-/** Keeps the two largest units, as in `3h 20m`. Shows milliseconds only below a second. */
-export const formatDuration = (ms: number) =>
-  ms < 1000
-    ? `${Math.max(0, Math.round(ms))}ms`
-    : Duration.format(Duration.seconds(Math.round(ms / 1000)))
-        .split(" ", 2)
-        .join(" ")
+/** Writes `80ms`, `2.5s`, or the two largest units, as in `3h 20m`. */
+export const formatDuration = (ms: number) => {
+  if (ms < 1000) return `${Math.max(0, Math.round(ms))}ms`
+  if (ms < 10_000) return `${formatNumber(ms / 1000)}s`
+  return Duration.format(Duration.seconds(Math.round(ms / 1000)))
+    .split(" ", 2)
+    .join(" ")
+}
 
 /**
  * Sets a command's help, wrapped at 100 columns including an indent of two. The first sentence is its summary

@@ -111,7 +111,8 @@ const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
       }))
       return Effect.succeed({ jobs, ...next })
     },
-    "distri/SteerJobs": (job) => Effect.as(steer(job), 1)
+    "distri/SteerJobs": ({ action, id = "all" }) =>
+      Effect.as(steer({ action, id }), id === "all" ? 2 : 1)
   }
   const node = yield* startNode()
   yield* Effect.provide(serve(handlers), node.context)
@@ -128,7 +129,7 @@ it("renders the summary, with the next steps", () => {
     "Report: 2 runs skipped",
     "",
     "HELD MESSAGE  ENTITY    REQUEST  STATE    AGE  CAUSE",
-    "          77  Cart/ada  Add      waiting  1h   red\\u001b[31m",
+    "          77  Cart/ada  Add      waiting  1h   red\\u001b[31m next",
     "and 4 more",
     "",
     "Backlog: 3 messages, the oldest due for 1m 30s.",
@@ -166,6 +167,14 @@ it("renders each attempt of a run, and when a sleep will end", () => {
     "charge  activity        2  completed  2026-01-31T11:00:00.000Z  2s    7",
     "hold    sleep           1  suspended  2026-01-31T11:00:00.000Z  -     ends 2026-01-31T13:00:00Z (in 1h)"
   ])
+})
+
+it("suggests a retry of a failed run only if its steps are not undone", () => {
+  const step = { name: "a", attempt: 1, state: "completed", startedAt: at(0) } as const
+  const hints = (kind: Work.Step["kind"]) =>
+    render.runHints({ ...runOf("a", "failed"), steps: [{ ...step, kind }], stepCount: 1 }).join()
+  assert.include(hints("activity"), "distri workflows retry Pay a")
+  assert.include(hints("compensation"), "distri workflows delete Pay a")
 })
 
 it.live("[CM7] lists runs and jobs through all pages, and prints their text as text", () =>
@@ -225,7 +234,8 @@ it.live("[CM14] changes many runs or jobs only with --state and --yes, and repor
       yield* text("queues retry sms --state waiting --yes"),
       "retried 0 waiting jobs"
     )
-    assert.deepStrictEqual(takeActions(), ["delete c", "retry f1", "retry f2"])
+    yield* text("queues cancel sms --state pending --yes")
+    assert.deepStrictEqual(takeActions(), ["cancel p1", "delete c", "retry all"])
 
     yield* text("workflows cancel Pay a")
     yield* text("workflows delete --message 77")

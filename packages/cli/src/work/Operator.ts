@@ -138,11 +138,11 @@ export const actOnEach = Effect.fnUntraced(function* <A, E, R, E2, R2>(
   items: Stream.Stream<A, E, R>,
   act: (item: A) => Effect.Effect<unknown, E2 | ActionRefused | WorkNotFound, R2>
 ) {
-  let [changed, refused, firstRefusal] = [0, 0, ""]
+  let [changed, missing, refused, firstRefusal] = [0, 0, 0, ""]
   const actOnOne = (item: A) =>
     act(item).pipe(
       Effect.map(() => void (changed += 1)),
-      Effect.catchIf(Schema.is(WorkNotFound), () => Effect.void),
+      Effect.catchIf(Schema.is(WorkNotFound), () => Effect.sync(() => (missing += 1))),
       Effect.catchIf(Schema.is(ActionRefused), ({ message }) =>
         Effect.sync(() => {
           refused += 1
@@ -155,6 +155,7 @@ export const actOnEach = Effect.fnUntraced(function* <A, E, R, E2, R2>(
     action,
     total
   ).pipe(Stream.runDrain, Effect.ensuring(Effect.suspend(() => reportCount(action, changed, noun))))
+  if (missing > 0) yield* note(`skipped ${plural(missing, noun)} that could not be found again`)
   if (refused > 0)
     yield* failCommand(`could not ${action} ${plural(refused, noun)}; the first: ${firstRefusal}`)
 }, Effect.scoped)

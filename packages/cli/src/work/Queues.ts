@@ -70,6 +70,11 @@ const steerAll = Effect.fnUntraced(function* (
   const total = yield* selected.total
   const noun = `${state} job`
   yield* Operator.requireConfirmation(action, `${plural(total, noun)} of ${queue}`, yes)
+  // The cloud changes failed jobs in batches.
+  if (state === "failed" && action !== "cancel") {
+    const count = yield* call(SteerJobs, { queue, action }, { timeout: "5 minutes" })
+    return yield* Operator.reportCount(action, count, noun)
+  }
   yield* Operator.actOnEach({ action, noun, total }, selected.items(total), ({ id }) =>
     call(SteerJobs, { queue, id, action })
   )

@@ -123,6 +123,9 @@ const messageFlag = textFlag(
   "A held message that distri workflows shows, instead of a run"
 )
 
+const cancelTakesTime =
+  "A run ends only after its running step and its compensations, on a release that can read it."
+
 /** Makes the command that applies `action` to one run, to the runs that match a filter, or to a message. */
 const steer = (action: Operator.Action) =>
   Command.make(
@@ -158,12 +161,13 @@ const steer = (action: Operator.Action) =>
         )
       yield* call(SteerRun, { workflow, id, action })
       yield* report({ action, workflow, id }, `${pastTense[action]} ${workflow} ${id}`)
+      if (action === "cancel") yield* Operator.noteHints([cancelTakesTime])
     }, explainErrors)
   )
 
 const cancel = steer("cancel").pipe(
   describe(
-    "Interrupts runs that have not ended. Their compensations run",
+    "Interrupts runs that have not ended. A step that is running finishes first, and then the compensations run",
     "distri workflows cancel Fulfil order-17",
     "distri workflows cancel Fulfil --state suspended --older-than 30d --yes"
   )
@@ -171,7 +175,7 @@ const cancel = steer("cancel").pipe(
 
 const retry = steer("retry").pipe(
   describe(
-    "Tries runs, or a held message, again. A held run is delivered again, a suspended one resumes, and a failed one repeats its last step",
+    "Tries runs, or a held message, again. A held run is delivered again, a suspended one resumes, and a failed one repeats its last step, unless its compensations have run",
     "distri workflows retry Fulfil order-17",
     "distri workflows retry Fulfil --state set-aside --yes",
     "distri workflows retry --message 263419853174411264"

@@ -27,9 +27,9 @@ const bothTimes = (time: Date | undefined, nowMs: number) =>
 const took = ({ endedAt, startedAt }: Work.Run | Work.Step) =>
   endedAt === undefined ? "-" : ageOf(startedAt, endedAt.getTime())
 
-/** The start of the first line of `text`, for a table. */
+/** The start of `text` as one line, without a stack. `at ["a"]` is no frame, but the path of a schema error. */
 const excerpt = (text: string, lengthMax: number) => {
-  const characters = Array.from(text.split("\n", 1)[0]!)
+  const characters = Array.from(text.split(/\n +at (?!\[)/, 1)[0]!.replaceAll(/\n\s*/g, " "))
   return characters.length > lengthMax
     ? `${characters.slice(0, lengthMax - 3).join("")}...`
     : characters.join("")
@@ -115,7 +115,10 @@ export const workflowHints = ({ held, workflows }: Work.WorkSummary) => {
     runHint("failed", "failed"),
     workflows.some(({ runs }) => runs["set-aside"] > 0) &&
       "After a fix: distri workflows retry --state set-aside --yes",
-    held.length > 0 && "To deliver a held message again: distri workflows retry --message ID"
+    held.some(({ state }) => state === "waiting") &&
+      "A waiting message is delivered when a node runs a release that can read it.",
+    held.some(({ state }) => state === "set-aside") &&
+      "To deliver a message that is set aside: distri workflows retry --message ID"
   ].filter((hint) => hint !== false)
 }
 
@@ -144,7 +147,8 @@ export const runDetail = (run: Work.RunDetail, nowMs: number) => {
     cause: run.cause
   }).flatMap(([name, text]) => (text === undefined ? [] : [name.padEnd(10) + indent(text, 10)]))
   const stepTable = table(steps, {
-    STEP: ({ name }) => name,
+    // A child is named as `show` takes it.
+    STEP: ({ kind, name }) => (kind === "child" ? name.replace(/\/(?=[^/]*$)/, " ") : name),
     KIND: ({ kind }) => kind,
     ATTEMPT: ({ attempt }) => attempt,
     STATE: ({ state }) => state,
@@ -163,12 +167,22 @@ export const runDetail = (run: Work.RunDetail, nowMs: number) => {
   )
 }
 
-/** What to do about a run that is held or has failed. */
-export const runHints = ({ id, state, workflow }: Work.Run) => {
-  const retry = `distri workflows retry ${shellWord(workflow)} ${shellWord(id)}`
+/** Why a run does not go on, or what to do about it. */
+export const runHints = ({ id, state, steps, workflow }: Work.RunDetail) => {
+  const command = (action: string) =>
+    `distri workflows ${action} ${shellWord(workflow)} ${shellWord(id)}`
   if (state === "waiting") return ["It goes on when a node runs a release that can read it."]
-  if (state === "set-aside") return [`After a fix: ${retry}`]
-  return state === "failed" ? [`To repeat its last step: ${retry}`] : []
+  if (state === "set-aside") return [`After a fix: ${command("retry")}`]
+  if (
+    state === "suspended" &&
+    steps.every(({ endedAt }) => endedAt !== undefined) &&
+    !steps.some(isOpen)
+  )
+    return ["No step is open, so it waits for a deferred, a job of a queue, or a retry."]
+  if (state !== "failed") return []
+  return steps.some(({ kind }) => kind === "compensation")
+    ? [`Its steps are undone. To free its key for a new run: ${command("delete")}`]
+    : [`To repeat its last step: ${command("retry")}`]
 }
 
 type QueueSummary = Work.WorkSummary["queues"][number]
