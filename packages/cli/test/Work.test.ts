@@ -29,9 +29,7 @@ const summary: Work.WorkSummary = {
     { name: "my mails", jobs: { pending: 0, waiting: 0, completed: 0, failed: 1 } },
     { name: "sms", jobs: { pending: 1, waiting: 0, completed: 0, failed: 2 } }
   ],
-  crons: [
-    { name: "Report", schedule: "0 6 * * *", nextAt: at(18 * hour), skipped: "2 runs skipped" }
-  ],
+  crons: [{ name: "Report", schedule: "0 6 * * *", nextAt: at(18 * hour), skipped: "2 runs" }],
   backlog: { messages: 3, oldestAt: at(-90_000) },
   held: [
     {
@@ -126,7 +124,7 @@ it("renders the summary, with the next steps", () => {
     "",
     "CRON    SCHEDULE   NEXT                           LAST",
     "Report  0 6 * * *  2026-02-01T06:00:00Z (in 18h)     -",
-    "Report: 2 runs skipped",
+    "Report skipped 2 runs",
     "",
     "HELD MESSAGE  ENTITY    REQUEST  STATE    AGE  CAUSE",
     "          77  Cart/ada  Add      waiting  1h   red\\u001b[31m next",

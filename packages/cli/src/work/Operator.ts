@@ -112,6 +112,7 @@ export const reportList = Effect.fnUntraced(function* <A, E, R, E2, R2>(list: {
 
 export type Action = "cancel" | "retry" | "delete"
 
+const presentTense = { cancel: "cancelling", retry: "retrying", delete: "deleting" } as const
 export const pastTense = { cancel: "cancelled", retry: "retried", delete: "deleted" } as const
 
 export const yes = booleanFlag("yes", "Confirms --state. Without it, the command only counts")
@@ -152,7 +153,7 @@ export const actOnEach = Effect.fnUntraced(function* <A, E, R, E2, R2>(
     )
   yield* Progress.ofItems(
     Stream.mapEffect(items, actOnOne, { concurrency: actionsInFlightMax, unordered: true }),
-    action,
+    presentTense[action],
     total
   ).pipe(Stream.runDrain, Effect.ensuring(Effect.suspend(() => reportCount(action, changed, noun))))
   if (missing > 0) yield* note(`skipped ${plural(missing, noun)} that could not be found again`)

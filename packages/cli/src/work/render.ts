@@ -79,7 +79,7 @@ export const workflowSummary = (summary: Work.WorkSummary, nowMs: number) => {
     LAST: ({ lastAt }) => bothTimes(lastAt, nowMs)
   })
   const skippedLines = crons.flatMap(({ name, skipped }) =>
-    skipped === undefined ? [] : [oneLine(`${name}: ${skipped}`)]
+    skipped === undefined ? [] : [oneLine(`${name} skipped ${skipped}`)]
   )
   const heldTable = table(held, {
     "HELD MESSAGE": ({ id }) => id,
