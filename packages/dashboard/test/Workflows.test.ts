@@ -26,7 +26,7 @@ it.live(
         await page.emulateMedia({ reducedMotion: "reduce" })
         await page.goto(url)
         await shows("#verdict", "1 message cannot go on")
-        await shows(".crons", `skipped ${markup}`)
+        await shows(".crons", `Skipped ${markup}`)
 
         await press(workflow)
         await press("Running")

@@ -20,7 +20,7 @@ const noJobs = { pending: 0, waiting: 0, completed: 0, failed: 0 }
 export const summaryOf = ({ runs = {}, jobs = {}, bytes = 0, heldCount = 0 }): WorkSummary => ({
   workflows: [{ name: `Order ${markup}`, runs: { ...noRuns, ...runs } }],
   queues: [{ name: `mails ${markup}`, jobs: { ...noJobs, ...jobs } }],
-  crons: [{ name: markup, schedule: "0 6 * * *", nextAt: at, skipped: `skipped ${markup}` }],
+  crons: [{ name: markup, schedule: "0 6 * * *", nextAt: at, skipped: markup }],
   backlog: { messages: 0 },
   held: Array.from({ length: heldCount }, (_, index) => ({
     id: `m${index}`,

@@ -3,7 +3,7 @@ import type { Job, JobState } from "@distri/core/cloud/workflows/Work"
 import type { Json } from "../internal/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number } from "./format.ts"
-import { accordion, type Panel, table } from "./widgets.ts"
+import { accordion, cell, type Panel, table } from "./widgets.ts"
 import {
   type Action,
   Actions,
@@ -58,23 +58,25 @@ export class JobsPanel implements Panel {
       ...this.#listing.view(({ jobs }) =>
         jobs.length === 0 ? h("p", {}, `No job is ${this.#state}.`) : this.#table(jobs)
       ),
-      ...this.#actions.outcome()
+      this.#actions.outcome()
     ]
   }
 
   #table(jobs: ReadonlyArray<Json<Job>>) {
     const timeTitle = this.#state === "completed" || this.#state === "failed" ? "Ended" : "Due"
-    const rows = jobs.flatMap((job) =>
-      this.#row(job.id, undefined, [
+    const rows = jobs.flatMap((job) => {
+      const cells = [
         labelled("Attempts", number(job.attempts)),
         labelled(timeTitle, dateTime(job.at)),
         gistCell(job)
-      ])
-    )
+      ]
+      // An earlier release kept no id of a completed job.
+      return job.id === "" ? h("tr", {}, cell("–"), ...cells) : this.#row(job.id, undefined, cells)
+    })
     return h(
       "div",
       { class: "jobs" },
-      table(["Job", "Attempts", timeTitle, "Cause or payload"], rows)
+      table(["Job", "Attempts", timeTitle, "Payload and cause"], rows)
     )
   }
 

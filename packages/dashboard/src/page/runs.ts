@@ -2,7 +2,7 @@
 import type { Run, RunDetail, RunState, Step } from "@distri/core/cloud/workflows/Work"
 import type { Json } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
-import { counted, dateTime, elapsed, number } from "./format.ts"
+import { dateTime, elapsed, number } from "./format.ts"
 import { frozen } from "./freeze.ts"
 import { historyLength as chartWidth } from "./series.ts"
 import {
@@ -43,7 +43,8 @@ const actionsByState: Readonly<Record<RunState, ReadonlyArray<Action>>> = {
 
 export const runStates = Object.keys(actionsByState) as ReadonlyArray<RunState>
 
-const refreshMs = 2000
+/** The least time between two reads of an opened run. */
+const refreshMs = 1000
 
 /** An execution id is a hash, so its start tells runs apart. */
 const shortened = (id: string) => id.slice(0, 12)
@@ -68,9 +69,9 @@ interface RunsPage {
 
 export class RunsPanel implements Panel {
   readonly #workflow: string
-  readonly #actions = new Actions(() => this.#reload())
   /** Undefined while the list shows the result of a search. */
   #state: RunState | "all" | undefined
+  #actions!: Actions
   #listing!: Listing<RunsPage>
   #row!: ReturnType<typeof accordion>
   #open: RunPanel | undefined
@@ -99,12 +100,12 @@ export class RunsPanel implements Panel {
               "div",
               { class: "runs" },
               table(
-                ["Run", "State", "Started", "Duration", "Cause or payload"],
+                ["Run", "State", "Started", "Duration", "Payload and cause"],
                 runs.flatMap((run) => this.#rowsOf(run))
               )
             )
       ),
-      ...this.#actions.outcome()
+      this.#actions.outcome()
     ]
   }
 
@@ -132,16 +133,13 @@ export class RunsPanel implements Panel {
 
   #show(state: RunState | "all" | undefined, readPage: ReadPage<RunsPage>) {
     this.#state = state
+    this.#actions = new Actions(() => Promise.all([this.#open?.load(), this.#listing.load()]))
     this.#listing = new Listing(readPage)
     this.#open = undefined
     this.#row = accordion((id, closed) => {
       closed.addEventListener("abort", () => (this.#open = undefined))
       return (this.#open = new RunPanel(this.#workflow, id, this.#actions))
     })
-  }
-
-  #reload() {
-    return Promise.all([this.#open?.load(), this.#listing.load()])
   }
 }
 
@@ -187,7 +185,9 @@ class RunPanel implements Panel {
         "Steps",
         steps.length < stepCount
           ? `the latest ${number(steps.length)} of ${number(stepCount)}`
-          : counted(stepCount, "step")
+          : stepCount === 0
+            ? "none yet"
+            : "oldest first"
       ),
       steps.length > 0 && stepsTable(run),
       this.#actions.buttons(`the run ${shortened(id)}`, actionsByState[state], (action) =>

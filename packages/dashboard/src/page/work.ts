@@ -27,7 +27,7 @@ export class Actions {
   readonly #onDone: () => unknown
   #isBusy = false
   #outcome = ""
-  #error: string | undefined
+  #failure: { readonly subject: string; readonly message: string } | undefined
 
   constructor(onDone: () => unknown) {
     this.#onDone = onDone
@@ -40,7 +40,6 @@ export class Actions {
     send: (action: A) => Promise<unknown>,
     suffix = ""
   ) {
-    if (actions.length === 0) return undefined
     if (!Actions.areAllowed)
       return h(
         "p",
@@ -57,30 +56,32 @@ export class Actions {
         }
       )
     )
-    return h("div", { class: "tools" }, ...buttons)
+    const error = this.#failure?.subject === subject && errorMessage(this.#failure.message)
+    return h("div", { class: "tools" }, ...buttons, error)
   }
 
+  /** Apart from the buttons, because these may leave the page with their subject. */
   outcome() {
-    return [h("p", { role: "status" }, this.#outcome), errorMessage(this.#error)]
+    return h("p", { role: "status" }, this.#outcome)
   }
 
   async #perform(action: Action, subject: string, send: () => Promise<unknown>) {
     if (action !== "retry" && !confirm(`${capitalized(action)} ${subject}?`)) return
     this.#isBusy = true
     this.#outcome = ""
-    this.#error = undefined
+    this.#failure = undefined
     try {
       await send()
       this.#outcome = `${pastTense[action]} ${subject}.`
     } catch (error) {
-      this.#error = (error as Error).message
+      this.#failure = { subject, message: (error as Error).message }
     }
     await this.#onDone()
     this.#isBusy = false
   }
 }
 
-const pastTense = { cancel: "Cancelled", retry: "Retried", delete: "Deleted" }
+const pastTense = { cancel: "Asked to cancel", retry: "Retried", delete: "Deleted" }
 
 export type ReadPage<Page> = (paging: { limit: number; cursor?: string }) => Promise<Page>
 
@@ -111,7 +112,11 @@ export class Listing<Page extends { readonly next?: string }> {
       this.#readAtMs = Date.now()
       this.#error = undefined
     } catch (error) {
-      if (request === this.#latestRequest) this.#error = (error as Error).message
+      if (request !== this.#latestRequest) return
+      // The cursor may have expired, so Refresh starts again.
+      this.page = undefined
+      this.#cursors = [""]
+      this.#error = (error as Error).message
     }
   }
 
@@ -184,11 +189,17 @@ export const fields = (texts: Readonly<Record<string, string | undefined>>) =>
     )
   )
 
-/** The first line of a cause, or else the payload. */
+/** The payload, and below it the first line of the cause. */
 export const gistCell = ({
   cause,
   payload
 }: {
   readonly cause?: string
   readonly payload: string
-}) => h("td", { class: "gist" }, h("code", {}, cause?.split("\n")[0] ?? payload))
+}) =>
+  h(
+    "td",
+    { class: "gist" },
+    h("code", {}, payload),
+    cause && h("code", { class: "muted" }, cause.split("\n")[0])
+  )

@@ -86,7 +86,7 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
     {},
     figure(
       "Space",
-      `${percent(space.bytes / bytesMax)}: ${bytes(space.bytes)} of ${bytes(bytesMax)}`,
+      `${bytes(space.bytes)} of ${bytes(bytesMax)} (${percent(space.bytes / bytesMax)})`,
       isNearlyFull(space)
     ),
     figure(
@@ -122,7 +122,7 @@ const cronRows = ({ lastAt, name, nextAt, schedule = "–", skipped }: Summary["
     h(
       "tr",
       { key: `note ${name}`, class: "note" },
-      h("td", { colspan: 4 }, h("small", { class: "over" }, skipped))
+      h("td", { colspan: 4 }, h("small", { class: "over" }, `Skipped ${skipped}`))
     )
 ]
 
@@ -152,7 +152,7 @@ const heldView = ({ held, heldCount }: Summary) => {
     return messageRow(id, undefined, cells, `${tag} to ${entityType}/${entityId}`)
   })
   return [
-    part("held", ["Held message", "State", "Sent", "Cause"], rows),
+    part("held", ["Held message", "State", "Sent", "Payload and cause"], rows),
     held.length > collapsedMax &&
       h(
         "div",
@@ -160,6 +160,6 @@ const heldView = ({ held, heldCount }: Summary) => {
         button(isExpanded ? "Show fewer" : "Show more", () => (isExpanded = !isExpanded)),
         muted(`the oldest ${messages.length} of ${number(heldCount)}`)
       ),
-    ...messageActions.outcome()
+    messageActions.outcome()
   ]
 }
