@@ -10,6 +10,7 @@ import { isScheduled } from "../src/internal/cron.ts"
 import { dateOf } from "../src/internal/envelopes.ts"
 import { eventually } from "./cloud.ts"
 import {
+  describeRun,
   failureOf,
   Flow,
   makeCloud,
@@ -232,6 +233,10 @@ simulated(
         Effect.andThen(Flow.execute({ id: "a" }, { discard: true }), untilState("a", "suspended"))
       )
       assert.deepEqual(yield* run(written), ["asked"])
+      assert.deepInclude((yield* run(describeRun("a"))).steps.at(-1), {
+        name: "approval",
+        state: "suspended"
+      })
       const token = yield* DurableDeferred.tokenFromPayload(Approval, {
         workflow: Flow,
         payload: { id: "a" }

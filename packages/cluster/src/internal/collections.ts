@@ -98,6 +98,8 @@ export class Requests extends Collection.make(`${prefix}requests`, {
     ),
     /** How often an operator has asked for another delivery. */
     retries: optional(Schema.Number),
+    /** Of a suspended run: the deferreds that it waits for. */
+    awaits: optional(Schema.Array(Schema.String)),
     /** Of an activity: a finalizer of its run has started it. */
     isCompensation: optional(Schema.Boolean),
     /** Of a transactional activity: the hashes of the writes that it committed when it suspended. */

@@ -12,9 +12,9 @@ import * as Schema from "effect/Schema"
 import * as Workflow from "effect/workflow/Workflow"
 import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../ClusterError.ts"
-import { type Request, retryTransient } from "./collections.ts"
+import { retryTransient } from "./collections.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { entityOfRun, outcomeOf, primaryKeyOfRun } from "./envelopes.ts"
+import { entityOfRun, outcomeOf, primaryKeyOfRun, shorten } from "./envelopes.ts"
 import type { Runs } from "./runs.ts"
 import { CurrentTransaction } from "./transaction.ts"
 
@@ -37,6 +37,20 @@ export const currentInstance = Effect.map(
 
 /** The runs that have just met a result that they cannot read, with the cause. The storage takes them out. */
 export type UnreadableRuns = Map<string, string>
+
+/** The deferreds that the current replay of a run has found empty. The storage takes them out. */
+export type Awaited = Map<string, ReadonlyArray<string>>
+
+const awaitsMax = 20
+
+const noteAwait = (awaited: Awaited, name: string) =>
+  Effect.map(WorkflowInstance, (instance) => {
+    const entity = entityOfInstance(instance)
+    awaited.set(
+      entity,
+      [...new Set([...(awaited.get(entity) ?? []), shorten(name)])].slice(0, awaitsMax)
+    )
+  })
 
 /** Suspends the current run if `effect` meets a stored result that it cannot read. */
 export const suspendIfUnreadable = <A, E, R>(
@@ -70,6 +84,22 @@ const orWait = <A, E, R>(
         })
   )
 
+const findRun = (reads: MessageReads, workflow: Workflow.Any, executionId: string) =>
+  Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
+
+const explainInterruption = Effect.fnUntraced(function* <E>(
+  reads: MessageReads,
+  workflow: Workflow.Any,
+  executionId: string,
+  cause: Cause.Cause<E>
+) {
+  const request = Option.getOrUndefined(yield* findRun(reads, workflow, executionId))
+  const reply = request && Option.getOrUndefined(yield* Effect.orDie(reads.lastReplyOf(request)))
+  if (outcomeOf(reply).state !== "cancelled") return yield* Effect.failCause(cause)
+  const cancellation = new RunCancelled({ workflow: workflow._tag, executionId })
+  return yield* Effect.failCause(Cause.annotate(cause, Cancellation.context(cancellation)))
+})
+
 /** As in Effect. */
 const defaultPolling = Schedule.min([Schedule.exponential(200, 1.5), Schedule.spaced(30_000)])
 
@@ -77,12 +107,11 @@ interface Options {
   readonly reads: MessageReads
   readonly runs: Runs
   readonly unreadable: UnreadableRuns
+  readonly awaited: Awaited
 }
 
-export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Engine => {
-  const findRun = (workflow: Workflow.Any, executionId: string) =>
-    Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
-  const names = makeStepNames(findRun)
+export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Options): Engine => {
+  const names = makeStepNames(reads)
 
   /** Effect's caller sends the request of a suspended run again after each delay. */
   const pollingOf = (workflow: Workflow.Any, executionId: string, schedule = defaultPolling) =>
@@ -91,24 +120,12 @@ export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Eng
       Effect.fnUntraced(function* ({ duration }) {
         const ended = runs.awaitEnd(entityOfRun(workflow._tag, executionId))
         yield* Effect.timeoutOption(Effect.delay(ended, "10 millis"), duration)
-        if (Option.isSome(yield* findRun(workflow, executionId))) return 0
+        if (Option.isSome(yield* findRun(reads, workflow, executionId))) return 0
         return yield* Effect.die(
           new WorkDeleted({ what: `the run ${executionId} of ${workflow._tag}` })
         )
       })
     )
-
-  const explainInterruption = Effect.fnUntraced(function* <E>(
-    workflow: Workflow.Any,
-    executionId: string,
-    cause: Cause.Cause<E>
-  ) {
-    const request = Option.getOrUndefined(yield* findRun(workflow, executionId))
-    const reply = request && Option.getOrUndefined(yield* Effect.orDie(reads.lastReplyOf(request)))
-    if (outcomeOf(reply).state !== "cancelled") return yield* Effect.failCause(cause)
-    const cancellation = new RunCancelled({ workflow: workflow._tag, executionId })
-    return yield* Effect.failCause(Cause.annotate(cause, Cancellation.context(cancellation)))
-  })
 
   return {
     ...engine,
@@ -123,7 +140,7 @@ export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Eng
         engine.execute(workflow, { ...options, suspendedRetrySchedule }),
         (cause) =>
           Cause.hasInterruptsOnly(cause)
-            ? explainInterruption(workflow, executionId, cause)
+            ? explainInterruption(reads, workflow, executionId, cause)
             : Effect.failCause(cause)
       )
     },
@@ -139,11 +156,14 @@ export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Eng
         )
       ),
     deferredResult: (deferred) =>
-      orWait(
-        unreadable,
-        `the deferred ${deferred.name}`,
-        engine.deferredResult(deferred),
-        Option.none()
+      Effect.tap(
+        orWait(
+          unreadable,
+          `the deferred ${deferred.name}`,
+          engine.deferredResult(deferred),
+          Option.none()
+        ),
+        (result) => (Option.isNone(result) ? noteAwait(awaited, deferred.name) : Effect.void)
       ),
     scheduleClock: (workflow, options) =>
       Effect.flatMap(CurrentTransaction, (transaction) => {
@@ -154,16 +174,14 @@ export const guard = (engine: Engine, { reads, runs, unreadable }: Options): Eng
 }
 
 /** Tracks the names that one replay of a run has used. Activities inside activities are not tracked. */
-const makeStepNames = (
-  findRun: (workflow: Workflow.Any, id: string) => Effect.Effect<Option.Option<Request>>
-) => {
+const makeStepNames = (reads: MessageReads) => {
   const usedBy = new WeakMap<Instance, Set<string>>()
 
   const refuse = Effect.fnUntraced(function* ({ executionId, workflow }: Instance, step: string) {
     const error = new StepNameReused({ workflow: workflow._tag, step })
     yield* Effect.logError(error.message)
     // A run of an earlier release may be past this step already. Failing now would undo what it has done since.
-    if (Option.getOrUndefined(yield* findRun(workflow, executionId))?.run !== undefined)
+    if (Option.getOrUndefined(yield* findRun(reads, workflow, executionId))?.run !== undefined)
       return yield* Effect.die(error)
   })
 

@@ -29,20 +29,21 @@ import {
 } from "./collections.ts"
 import { type Deletion, matchesMax, replyDeletionOf } from "./deletion.ts"
 import * as Delivery from "./delivery.ts"
-import { currentInstance, entityOfInstance } from "./engine.ts"
+import { type Awaited, currentInstance, entityOfInstance } from "./engine.ts"
+import * as GroupCommit from "./groupCommit.ts"
 import type { MessageReads } from "./messageReads.ts"
 import {
   cronPrefix,
   hashOf,
   hashOfEntity,
   isOfWorkflow,
+  isRun,
   outcomeOf,
   timeOf,
   workflowPrefix
 } from "./envelopes.ts"
 import type { CheckQuota } from "./quota.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
-import type { Fence } from "./runnerStorage.ts"
 import type { Runs } from "./runs.ts"
 import type * as Screening from "./screening.ts"
 import * as Suspension from "./suspension.ts"
@@ -56,12 +57,13 @@ export interface Options extends Screening.Options {
   readonly runs: Runs
   readonly deletion: Deletion
   readonly checkQuota: CheckQuota
+  readonly awaited: Awaited
 }
 
 export type Messages = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { checkQuota, deletion, ownership, reads } = options
+  const { checkQuota, deletion, reads } = options
   const { documents } = yield* Database
   // An operator on another node may have ended it. A caller on this node then has to look into the storage.
   const onHeldEnded = (id: string): Effect.Effect<void> =>
@@ -78,7 +80,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       envelope._tag === "Request"
         ? saveRequest(envelope, primaryKey, deliverAt)
         : Effect.as(saveControl(envelope), Success()),
-    saveReply: yield* makeSaveReply(reads, ownership.fence),
+    saveReply: yield* makeSaveReply(options),
     clearReplies: Effect.fnUntraced(function* (id, { expectedReplyId } = {}) {
       yield* clearReplies(String(id), expectedReplyId?.toString())
       // Only an unconditional clear forces a new delivery: a conditional one may have changed nothing.
@@ -139,10 +141,16 @@ const deleteProcessed = Effect.fnUntraced(function* (
 
 const makeSaveRequest = Effect.fnUntraced(function* (reads: MessageReads, checkQuota: CheckQuota) {
   const { documents } = yield* Database
-  const insert = (document: Request) =>
-    Transaction.write(documents, [
-      { _tag: "AddDocument", collection: Requests.collection, document }
-    ])
+  const inGroup = yield* GroupCommit.make
+  // In the caller's fiber, so that the database can refuse a message from the body of a transaction.
+  const alone: GroupCommit.Commit = ({ operations }) =>
+    Effect.asVoid(documents.execute(operations[0]!))
+  const insert = (document: Request, isOfRun: boolean) =>
+    Transaction.writeWith(isOfRun ? inGroup : alone, {
+      checks: [],
+      operations: [{ _tag: "AddDocument", collection: Requests.collection, document }],
+      length: document.envelope.length
+    })
 
   /**
    * Finds the request that this one duplicates. Without a primary `key`, that is the stored request with the
@@ -185,7 +193,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (reads: MessageReads, checkQ
     const quotaCheck = yield* Effect.result(checkQuota(isFollowUp))
     // If the quota allows the insert and no transaction defers it, the insert itself detects a duplicate.
     if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
-      const added = yield* Effect.result(insert(document))
+      const added = yield* Effect.result(insert(document, sender !== undefined))
       if (added._tag === "Success") return Success()
       if (reasonOf(added.failure)._tag !== "DuplicateKey") return yield* added.failure
     }
@@ -195,7 +203,7 @@ const makeSaveRequest = Effect.fnUntraced(function* (reads: MessageReads, checkQ
       return Duplicate({ originalId: Snowflake.Snowflake(original._id), lastReceivedReply })
     }
     yield* Effect.fromResult(quotaCheck)
-    yield* insert(document)
+    yield* insert(document, sender !== undefined)
     return Success()
   }, toPersistenceError)
 })
@@ -224,8 +232,10 @@ const makeSaveControl = Effect.gen(function* () {
   }, toPersistenceError)
 })
 
-const makeSaveReply = Effect.fnUntraced(function* (reads: MessageReads, fence: Fence) {
+const makeSaveReply = Effect.fnUntraced(function* ({ awaited, ownership, reads }: Options) {
   const { documents } = yield* Database
+  // Not the one of requests, which a full database would take along with a reply.
+  const inGroup = yield* GroupCommit.make
   return Effect.fnUntraced(function* (reply: Reply.Encoded) {
     const { id, requestId } = reply
     const [request] = yield* reads.findRequests([requestId])
@@ -234,7 +244,7 @@ const makeSaveReply = Effect.fnUntraced(function* (reads: MessageReads, fence: F
     const { entityType, shard } = request.document
     const replyJson = yield* Effect.orDie(toJson(`a result of ${entityType}`, reply))
     // These operations make the batch fail if this runner no longer owns the shard (WF3).
-    const fencingChecks = fence(shard)
+    const fencingChecks = ownership.fence(shard)
     if (fencingChecks === undefined) return yield* new ShardLost({ shard })
     // The final reply sorts after all chunks.
     const sequence = reply._tag === "Chunk" ? reply.sequence : Number.MAX_SAFE_INTEGER
@@ -249,6 +259,9 @@ const makeSaveReply = Effect.fnUntraced(function* (reads: MessageReads, fence: F
       yield* documents.execute({ _tag: "Batch", operations: [...fencingChecks, advance, add] })
     } else {
       const held = yield* CurrentHold
+      const { entity } = request.document
+      const awaits = awaited.has(entity) && isRun(request.document) && awaited.get(entity)
+      if (awaits) awaited.delete(entity)
       const fields = yield* Suspension.settle(request.document, () => outcomeOf(reply))
       const finish = updateOf(request, {
         set: {
@@ -256,12 +269,17 @@ const makeSaveReply = Effect.fnUntraced(function* (reads: MessageReads, fence: F
           isPending: false,
           finishedAt: timeOf(id),
           ...fields,
-          ...(held && { held })
+          ...(held && { held }),
+          ...(awaits && { awaits })
         },
         unset: ["interrupt", ...troubleFields.filter((field) => !(held && field === "held"))],
         if: { isPending: true }
       })
-      yield* Transaction.write(documents, [...fencingChecks, finish, add])
+      yield* Transaction.writeWith(inGroup, {
+        checks: fencingChecks,
+        operations: [finish, add],
+        length: replyJson.length
+      })
     }
   }, toPersistenceError)
 })
@@ -280,7 +298,7 @@ const makeClearReplies = Effect.gen(function* () {
     const request = Option.getOrUndefined(yield* requests.get(id))
     if (request === undefined) return
     const guard = expectedReplyId === undefined ? {} : { if: { lastReply: expectedReplyId } }
-    const unset = ["lastReply", "sent", "ack", "finishedAt", "held"]
+    const unset = ["lastReply", "sent", "ack", "finishedAt", "held", "awaits"]
     // An interrupt that followed the expected reply is meant for the next run.
     if (expectedReplyId === undefined) unset.push("interrupt")
     const reopen = updateOf(request, { ...guard, set: { isPending: true }, unset })

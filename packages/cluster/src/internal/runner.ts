@@ -59,7 +59,18 @@ export const makeParts = Effect.fnUntraced(function* ({
   const runs = yield* Runs.make(reads)
   const deletion = yield* Deletion.make(runs)
   const unreadable: Engine.UnreadableRuns = new Map()
-  const shared = { checkQuota, ownership, entities, trials, reads, runs, deletion, unreadable }
+  const awaited: Engine.Awaited = new Map()
+  const shared = {
+    checkQuota,
+    ownership,
+    entities,
+    trials,
+    reads,
+    runs,
+    deletion,
+    unreadable,
+    awaited
+  }
   const messages = yield* Messages.make(shared)
   const storage = yield* Unreadable.make({ ...shared, storage: messages.storage })
   const queues = yield* Queues.make({ ...shared, leaseMs })

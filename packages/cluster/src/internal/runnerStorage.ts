@@ -43,8 +43,8 @@ export interface Ownership {
 
 interface Lease {
   readonly id: string
-  /** The revisions of its locks, by shard. */
-  readonly held: Map<string, LogIndex>
+  /** The fences of its locks, by shard. */
+  readonly held: Map<string, ReadonlyArray<SingleOperation>>
   /** When the runner last tried to acquire or refresh each shard. */
   readonly wantedAtMs: Map<string, number>
   readonly takeovers: Map<string, Takeover>
@@ -114,7 +114,7 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   })
   const clock = yield* Clock.Clock
   const ownership: Ownership = {
-    fence: (shard) => current && fenceOf(current, shard),
+    fence: (shard) => current?.held.get(shard),
     isLeaseLive: () =>
       current !== undefined &&
       Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n) - current.renewedAtMs < leaseMs,
@@ -135,13 +135,19 @@ const heldAfter = Effect.fnUntraced(function* <E>(
   return shards.filter((shard) => lease.held.has(shard))
 })
 
-const fenceOf = ({ held, id }: Lease, shard: string): ReturnType<Fence> => {
-  const ifRev = held.get(shard)
-  if (ifRev === undefined) return undefined
-  // Two no-op updates: the first fails if the lease has ended, the second if the lock has changed. `max`
-  // changes nothing, because no machine id is below 0.
-  return [
-    { _tag: "UpdateDocument", collection: Leases.collection, id, max: { machineId: 0 } },
+/**
+ * A fence is two no-op updates: the first fails if the lease has ended, the second if the lock has changed. `max`
+ * changes nothing, because no machine id is below 0.
+ */
+const fencesOf = (id: string) => {
+  const ofLease = {
+    _tag: "UpdateDocument",
+    collection: Leases.collection,
+    id,
+    max: { machineId: 0 }
+  } as const
+  return (shard: string, ifRev: LogIndex): ReadonlyArray<SingleOperation> => [
+    ofLease,
     { _tag: "UpdateDocument", collection: Locks.collection, id: shard, set: { lease: id }, ifRev }
   ]
 }
@@ -184,8 +190,9 @@ const makeLockManager = Effect.fnUntraced(function* (leaseMs: number) {
     const found = yield* Stream.runCollect(
       locks.stream({ filter: { lease: id } }, fromLocalReplica)
     )
+    const fenceOf = fencesOf(id)
     held.clear()
-    for (const { document, rev } of found) held.set(document._id, rev)
+    for (const { document, rev } of found) held.set(document._id, fenceOf(document._id, rev))
   }, Semaphore.makeUnsafe(1).withPermits(1))
 
   const acquire = Effect.fnUntraced(function* (lease: Lease, shards: ReadonlyArray<string>) {

@@ -26,6 +26,18 @@ interface Payload {
   readonly exit: Parameters<typeof outcomeOfExit>[0]
 }
 
+/** The signals that a suspended run waits for. Its sleeps are steps already. */
+export const awaitedStepsOf = ({ awaits = [], finishedAt = 0 }: Request): Array<Step> =>
+  awaits
+    .filter((name) => !name.startsWith(sleepPrefix))
+    .map((name) => ({
+      kind: "signal",
+      name,
+      attempt: 1,
+      state: "suspended",
+      startedAt: dateOf(finishedAt)
+    }))
+
 /** Undefined for the run's own request, and for those that only Effect needs. */
 export const stepOf = (request: Request, reply: Reply.Encoded | undefined): Step | undefined => {
   const { payload, tag } = envelopeOf(request)

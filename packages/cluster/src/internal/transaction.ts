@@ -4,6 +4,7 @@ import type { Documents } from "@distri/core/database/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { Commit, Write } from "./groupCommit.ts"
 
 /** Outside a transaction, this is one that is already closed. */
 export const CurrentTransaction = Context.Reference<{
@@ -31,6 +32,14 @@ export const write = (
     if (buffered === undefined)
       return Effect.asVoid(documents.execute({ _tag: "Batch", operations }))
     buffered.push(...operations)
+    return Effect.void
+  })
+
+/** Adds a write to the transaction. Outside a transaction, gives it to `commit`. */
+export const writeWith = (commit: Commit, each: Write): Effect.Effect<void, WriteError> =>
+  Effect.flatMap(bufferedWrites, (buffered) => {
+    if (buffered === undefined) return commit(each)
+    buffered.push(...each.checks, ...each.operations)
     return Effect.void
   })
 

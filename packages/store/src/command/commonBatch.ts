@@ -1,6 +1,6 @@
 /**
- * Recognizes the usual commit of a mutation, several times faster than the `Command` schema: a batch under an
- * idempotency key that reads, and writes by id. It accepts only what the schema accepts, without unknown
+ * Recognizes the usual commit of a mutation or a workflow's step, several times faster than the `Command` schema:
+ * a batch that reads, and writes by id. It accepts only what the schema accepts, without unknown
  * fields. The caller checks the language, and lets the schema decide about all other commands.
  */
 import * as Schema from "effect/Schema"
@@ -45,18 +45,21 @@ const operations = new Map<unknown, Check>([
   [
     "UpdateDocument",
     struct(byId, {
+      ifRev: isNatural,
       if: isFilter,
       replace: isObject,
       set: isObject,
       unset: arrayOf(isString),
       inc: isObject,
+      min: isObject,
+      max: isObject,
       currentDate: isObject,
       upsert: isBoolean,
       returning: oneOf("before", "after"),
       constraints: arrayOf(struct({ filter: isFilter, path: isErrorText, issue: isErrorText }))
     })
   ],
-  ["DeleteDocument", struct(byId, { if: isFilter })]
+  ["DeleteDocument", struct(byId, { ifRev: isNatural, if: isFilter })]
 ])
 
 const isOperation: Check = (value) =>
@@ -67,10 +70,18 @@ const isRead = struct(
   { sort: Schema.is(SortSchema), limit: isNatural, count: isBoolean }
 )
 
+const isKey = struct({ _tag: oneOf("Key"), owner: isString, key: isString, fingerprint: isNatural })
+const isSession = struct({
+  _tag: oneOf("Session"),
+  session: isString,
+  seq: isNatural,
+  ack: isNatural
+})
+
 /** @category predicates */
 export const isCommonBatch: Check = struct({
   language: isNatural,
-  sender: struct({ _tag: oneOf("Key"), owner: isString, key: isString, fingerprint: isNatural }),
+  sender: (value) => isKey(value) || isSession(value),
   operation: struct(
     { _tag: oneOf("Batch"), operations: arrayOf(isOperation) },
     { reads: arrayOf(isRead) }

@@ -19,7 +19,7 @@ import {
   workflowPrefix
 } from "../envelopes.ts"
 import { heldOf, type RunTable, stateOf, type WithRun } from "../runTable.ts"
-import { stepOf } from "../steps.ts"
+import { awaitedStepsOf, stepOf } from "../steps.ts"
 import { defaultLimit, notFound, type Parts } from "./parts.ts"
 
 const stepsMax = 1000
@@ -117,6 +117,7 @@ export const describeRun = Effect.fnUntraced(function* (parts: Parts, entry: Wit
   ]
     .toSorted(([one], [other]) => compareIds(one, other))
     .flatMap(([, step]) => step ?? [])
+    .concat(stateOf(entry) === "suspended" ? awaitedStepsOf(own) : [])
   const outcome = outcomeOf(replies.get(own._id))
   return {
     ...runOf(entry, own, outcome),

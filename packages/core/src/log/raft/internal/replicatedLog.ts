@@ -113,7 +113,7 @@ const append =
       // A hung leader never replies, so stop waiting when the leader changes.
       return Effect.raceFirst(
         options.remote.append(target, data, { id, deadline }),
-        Effect.andThen(raftNode.leaderChanged, Effect.fail(new Ambiguous({ id })))
+        Effect.flatMap(raftNode.leaderChanged, () => Effect.fail(new Ambiguous({ id })))
       )
     })
 
