@@ -100,7 +100,7 @@ const describe = (reasons: Reasons): string =>
       .flatMap((reason) => {
         if (reason._tag === "Interrupt") return []
         const value = reason._tag === "Fail" ? reason.error : reason.defect
-        const { message, name } = (value ?? {}) as Record<string, unknown>
+        const { _tag, message, name = _tag } = (value ?? {}) as Record<string, unknown>
         if (typeof name === "string" && typeof message === "string") return `${name}: ${message}`
         return typeof value === "string" && value !== "" ? value : String(JSON.stringify(value))
       })

@@ -88,7 +88,13 @@ export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
     list: Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListJobs>) {
       const { cursor, limit = defaultLimit, queue: name, state = "failed" } = query
       const filter = { ...filters[state], queue: yield* findQueue(name) }
-      const { found, next } = yield* jobs.read({ filter, sort: earliestFirst }, { limit, cursor })
+      const { found, next } = yield* jobs
+        .read({ filter, sort: earliestFirst }, { limit, cursor })
+        .pipe(
+          Effect.catchTag(["CursorInvalid", "CursorExpired"], () =>
+            notFound("page at this cursor; list from the start")
+          )
+        )
       return {
         jobs: found.map(({ document }) => jobOf(name, document)),
         ...(next !== undefined && { next })
