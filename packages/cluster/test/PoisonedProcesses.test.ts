@@ -1,0 +1,8 @@
+import { it } from "@effect/vitest"
+import * as Check from "./poison/check.ts"
+
+it.live.each(["message", "job"] as const)(
+  "a %s that ends real processes is set aside while writes go on, and a retry finishes it @long",
+  (kind) => Check.run([kind], 5000),
+  180_000
+)

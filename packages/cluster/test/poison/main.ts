@@ -1,0 +1,24 @@
+/** `pnpm check-poison`: see `--help`. */
+import { Command, Flag } from "effect/cli"
+import { run } from "../../../cli/src/Program.ts"
+import { countFlag } from "../flags.ts"
+import * as Check from "./check.ts"
+import { Kind } from "./program.ts"
+
+const flags = {
+  only: Flag.Literals("only", ["all", ...Kind.literals]).pipe(
+    Flag.withDefault("all" as const),
+    Flag.withDescription("What to poison. Default: all, one after the other")
+  ),
+  lease: countFlag("lease", "The lease in seconds", 10)
+}
+
+run(
+  Command.make("check-poison", flags, ({ lease, only }) =>
+    Check.run(only === "all" ? Kind.literals : [only], lease * 1000)
+  ).pipe(
+    Command.withDescription(
+      "Gives three supervised processes work that ends its process. It must be set aside while writes go on"
+    )
+  )
+)

@@ -1,0 +1,82 @@
+/** Runs a program on three real processes with disks, and starts each again when it ends. */
+import { CloudNode, type CloudNodeOptions } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { Console, Effect, Exit, Latch, Layer } from "effect"
+import { mkdtempSync, rmSync } from "node:fs"
+import { flushCompileCache } from "node:module"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import * as FreePorts from "../../../examples/image-cloud/FreePorts.ts"
+import * as ProgramProcess from "../../node/test/ProgramProcess.ts"
+
+/** The main function of a supervised process. `settings` are those given to `start` or `deploy`. */
+export const runNode = <Settings, E>(
+  layer: (
+    node: CloudNodeOptions,
+    settings: Settings
+  ) => Layer.Layer<CloudNode, E, Layer.Success<typeof DistriNode.layer>>
+) => {
+  const [node, settings] = JSON.parse(process.argv[2]!) as [CloudNodeOptions, Settings]
+  const program = Effect.gen(function* () {
+    // Shortens the next start. Node.js would write its cache only on a normal exit.
+    flushCompileCache()
+    process.send!("ready")
+    return yield* (yield* CloudNode).halted
+  })
+  process.once("disconnect", () => process.exit(1)).channel!.unref()
+  DistriNode.runMain(
+    Effect.provide(program, Layer.provide(layer(node, settings), DistriNode.layer))
+  )
+}
+
+/** The folder stays if the check fails, because it has the nodes' logs. */
+const makeFolder = Effect.acquireRelease(
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "distri-check-"))),
+  (folder, exit) =>
+    Exit.isSuccess(exit)
+      ? Effect.sync(() => rmSync(folder, { recursive: true }))
+      : Console.error(`the logs of the nodes are in ${folder}`)
+)
+
+/** Starts `file`, which calls `runNode`, and waits until all nodes are ready. */
+export const start = Effect.fnUntraced(function* <Settings>(file: string, first: Settings) {
+  const folder = yield* makeFolder
+  const seeds = yield* FreePorts.find(3)
+  const nodes = seeds.map((listen, index) => ({
+    options: { listen, seeds, data: join(folder, String(index)) },
+    settings: first,
+    isReady: Latch.makeUnsafe(),
+    stop: Effect.void
+  }))
+  /** A node is down from the end of its process until the next one is ready. */
+  const counts = { crashes: 0, downMax: 0 }
+  const environment = { NODE_COMPILE_CACHE: join(folder, "cache") }
+
+  const runOnce = Effect.fnUntraced(function* (node: (typeof nodes)[number]) {
+    const { ended, signal } = yield* ProgramProcess.start({
+      file,
+      args: [JSON.stringify([node.options, node.settings])],
+      logFile: `${node.options.data}.log`,
+      environment,
+      onMessage: () => node.isReady.openUnsafe()
+    })
+    node.stop = signal("SIGTERM")
+    if ((yield* ended) !== "status 0") counts.crashes++
+    node.isReady.closeUnsafe()
+    const down = nodes.filter(({ isReady }) => !isReady.isOpen()).length
+    counts.downMax = Math.max(counts.downMax, down)
+  }, Effect.scoped)
+
+  for (const node of nodes) yield* Effect.forkScoped(Effect.forever(runOnce(node)))
+  for (const { isReady } of nodes) yield* isReady.await
+
+  /** Replaces one node after the other. Each stops by SIGTERM, once the one before it is ready. */
+  const deploy = Effect.fnUntraced(function* (settings: Settings) {
+    for (const node of nodes) {
+      yield* node.isReady.await
+      node.settings = settings
+      yield* Effect.all([node.isReady.close, node.stop, node.isReady.await])
+    }
+  })
+  return { seeds, counts, deploy }
+})
