@@ -153,6 +153,18 @@ simulated("[WF15] cron runs that were too old, or due while another ran, are rep
   })
 )
 
+simulated("[WF15] a time that passes while it is being scheduled is not reported as skipped", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, run } = yield* makeCloud()
+    const untilNext = Effect.flatMap(Clock.currentTimeMillis, (ms) =>
+      Effect.sleep(997 - (ms % 1000))
+    )
+    yield* deploy(cronOf("* * * * * *", Effect.andThen(writeTime(), untilNext)))
+    assert.deepEqual(yield* eventually(run(written), (all) => all.length > 3), ["1", "2", "3", "4"])
+    assert.isEmpty(logs)
+  })
+)
+
 it("[WF15] a time that a change of the clocks has moved is still on schedule", () => {
   for (const schedule of ["30 2 * * *", "*/20 2 * * *", "0 3 * * *"])
     for (const day of ["2027-03-27", "2027-10-30"]) {

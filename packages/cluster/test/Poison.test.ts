@@ -8,7 +8,16 @@ import { Activity } from "effect/workflow"
 import { simulated } from "../../core/test/simulated.ts"
 import * as Poison from "../src/internal/pure/Poison.ts"
 import { eventually } from "./cloud.ts"
-import { Flow, makeCloud, step, summary, untilState, write, written } from "./runners.ts"
+import {
+  describeRun,
+  Flow,
+  makeCloud,
+  step,
+  summary,
+  untilState,
+  write,
+  written
+} from "./runners.ts"
 
 const Desk = Entity.make("Desk", [Rpc.make("Work", { payload: { id: Schema.String } })])
   .annotateRpcs(ClusterSchema.Persisted, true)
@@ -21,7 +30,7 @@ const supervised = Effect.fnUntraced(function* (fuseMs: number) {
     options: { sharding: { shardsPerGroup: 3, entityTerminationTimeout: 10 } }
   })
   const crashes = yield* Queue.make<void>()
-  const state = { crashes: 0, isMended: false }
+  const state = { crashes: 0, isMended: false, isHandedOver: false }
   const crash = Effect.all([
     Effect.sleep(fuseMs),
     cloud.crash,
@@ -30,8 +39,11 @@ const supervised = Effect.fnUntraced(function* (fuseMs: number) {
   ])
   const work = (id: string) =>
     Effect.suspend(() => {
-      if (id === "bad" && !state.isMended) return crash
-      return Effect.andThen(Effect.sleep(id.startsWith("slow") ? 20_000 : 50), write(id))
+      if (id.startsWith("bad") && !state.isMended) return crash
+      return Effect.andThen(
+        Effect.sleep(id.startsWith("slow") ? 20_000 : id === "brief" ? 2800 : 50),
+        write(id)
+      )
     }).pipe(Effect.asVoid, Effect.interruptible)
   const worker = Effect.flatMap(jobs, ({ take }) => Effect.forkScoped(Effect.forever(take(work))))
   const program = Layer.mergeAll(
@@ -51,7 +63,11 @@ const supervised = Effect.fnUntraced(function* (fuseMs: number) {
   )
   yield* cloud.deploy(program)
   yield* Queue.take(crashes).pipe(
-    Effect.andThen(() => (state.crashes++, cloud.deploy(program))),
+    // A runner without the program takes the shards over, and releases them.
+    Effect.andThen(() =>
+      ++state.crashes === 2 && state.isHandedOver ? cloud.deploy(Layer.empty) : Effect.void
+    ),
+    Effect.andThen(cloud.deploy(program)),
     Effect.forever,
     Effect.forkScoped
   )
@@ -133,6 +149,30 @@ simulated(
       assert.equal(yield* call(SteerJobs, { queue: "jobs", action: "retry" }), 1)
       yield* untilWritten(5)
     })
+)
+
+simulated("[WF13] a suspect is not blamed for new work that ends the process", () =>
+  Effect.gen(function* () {
+    const { run, state, untilWritten } = yield* supervised(100)
+    yield* run(startRuns(["brief", "bad"]))
+    // Each new one crashes twice before it is a suspect itself.
+    for (const crashes of [2, 3, 4]) {
+      yield* eventually(Effect.void, () => state.crashes >= crashes)
+      yield* Effect.delay(Effect.ignoreCause(run(startRuns([`bad${crashes}`]))), 2500)
+    }
+    assert.deepEqual(yield* Effect.timeout(untilWritten(1), "1 minute"), ["brief"])
+  })
+)
+
+simulated("[WF13] the count holds when a suspect's shard is handed over in between", () =>
+  Effect.gen(function* () {
+    const { run, state } = yield* supervised(100)
+    state.isHandedOver = true
+    yield* run(startRuns(["bad"]))
+    yield* eventually(Effect.void, () => state.crashes >= 4)
+    yield* Effect.sleep("10 seconds")
+    assert.deepEqual([(yield* run(describeRun("bad"))).state, state.crashes], ["set-aside", 4])
+  })
 )
 
 it("[WF13] a thousand suspects that do not end have all started within a few leases", () => {

@@ -135,7 +135,7 @@ simulated(
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
-      yield* deploy(Flow.toLayer(({ id }) => Effect.andThen(nap(9000), step("pay", id))))
+      yield* deploy(Flow.toLayer(({ id }) => Effect.andThen(nap(11_000), step("pay", id))))
       const ids = Array.makeBy(6, String)
       yield* run(Effect.forEach(ids, (id) => Flow.execute({ id }), { concurrency: 6 }))
       assert.deepEqual(yield* run(written), ids)

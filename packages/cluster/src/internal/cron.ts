@@ -52,6 +52,19 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
     (write) => Effect.ignore(write)
   )
 
+  /** The times that have passed since `at`, up to the one that its run has scheduled. */
+  const missedAfter = Effect.fnUntraced(function* (entityType: string, cron: Cron.Cron, at: Date) {
+    const passed = timesAfter(cron, at, yield* Clock.currentTimeMillis)
+    for (const [index, time] of passed.entries()) {
+      const stored = requests.count(
+        { entity: hashOf(entityType, time.toISOString()) },
+        fromLocalReplica
+      )
+      if ((yield* Effect.orElseSucceed(stored, () => 0)) > 0) return passed.slice(0, index)
+    }
+    return passed
+  })
+
   const guard: Guard = Effect.fnUntraced(function* (handlers, { protocol, type }) {
     const shard = (yield* Entity.CurrentAddress).shardId.toString()
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
@@ -75,10 +88,9 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
         Effect.provideService(CurrentRun, current),
         Effect.ensuring(Effect.sync(() => (current.write = undefined)))
       )
-      const nowMs = yield* Clock.currentTimeMillis
       const missed = schedule.calculateNextRunFromPrevious
         ? []
-        : timesAfter(schedule.cron, at, nowMs)
+        : yield* missedAfter(type, schedule.cron, at)
       if (isTooOld)
         yield* report(name, id, `${describeTimes([at, ...missed])}, because of skipIfOlderThan`)
       else if (missed.length > 0)

@@ -28,9 +28,9 @@ export const make = Effect.fnUntraced(function* (
   options: Screening.Options,
   onHeldEnded: (id: string) => Effect.Effect<void>
 ) {
-  const { ownership } = options
+  const { ownership, trials } = options
   const { awaitEnd, hasWork, inbox, refresh } = yield* followPending(ownership, onHeldEnded)
-  const nextDueTimer = yield* FiberHandle.make()
+  const [nextDueTimer, trialEnd] = [yield* FiberHandle.make(), yield* FiberHandle.make()]
   /** The interrupts for requests that are no longer pending, and so cannot be claimed from the inbox. */
   const interrupts: Array<Pick<Delivery, "kind" | "request">> = []
   const release = (id: string) => {
@@ -44,7 +44,10 @@ export const make = Effect.fnUntraced(function* (
       yield* refresh
       // A runner that has been frozen may have lost its shards, and not know it yet.
       if (!ownership.isLeaseLive()) return []
-      const entities = addresses && new Set(addresses.map(hashOfEntity))
+      const only = trials.onlyEntities()
+      if (only !== undefined)
+        yield* FiberHandle.run(trialEnd, Effect.andThen(trials.awaitOpen, hasWork.open))
+      const entities = only ?? (addresses && new Set(addresses.map(hashOfEntity)))
       const claimed = inbox.claim(shards, nowMs, limit ?? Infinity, entities)
       const passed = yield* Effect.onError(screen(claimed), () =>
         Effect.sync(() => claimed.forEach(({ request }) => inbox.release(request._id)))

@@ -158,6 +158,7 @@ export const makeTake = Effect.fnUntraced(function* (leaseMs: number, trials: Tr
   const awaitAndClaim = Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
     while (true) {
       yield* awaitDue(queue)
+      yield* trials.awaitOpen
       const claimedAtMs = yield* monotonicMs
       const job = yield* claimNext(queue, options)
       if (job !== undefined) return { job, claimedAtMs }

@@ -6,6 +6,8 @@ import * as Schedule from "effect/Schedule"
 import * as Poison from "./pure/Poison.ts"
 
 export interface Suspect extends Poison.History {
+  /** The entity of a message, whose other messages it may need. */
+  readonly entity?: string
   /** Stores a strike, and starts the suspect. False if it is gone. */
   readonly start: Effect.Effect<boolean>
   readonly ended: Effect.Effect<void>
@@ -23,6 +25,12 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   const waiting: Array<Suspect> = []
   const hasWaiting = Latch.makeUnsafe()
   const neighbours: Array<Effect.Effect<void>> = []
+  const isOpen = Latch.makeUnsafe(true)
+  let deciding: Suspect | undefined
+  const reopen = Effect.suspend(() => {
+    deciding = undefined
+    return isOpen.open
+  })
 
   // A trial may end this node, which must not be the one that completes the majority.
   const awaitTolerance = stats.pipe(
@@ -39,12 +47,20 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
     const suspect = waiting.splice(Math.max(0, accused), 1)[0]!
     if (waiting.length === 0) hasWaiting.closeUnsafe()
     const windowMs = Poison.windowMsOf(suspect, waiting.length, leaseMs)
+    if (suspect.strikes > 0) {
+      deciding = suspect
+      isOpen.closeUnsafe()
+    }
     if (!(yield* suspect.start)) return
-    yield* Effect.raceFirst(suspect.ended, Effect.delay(hasWaiting.await, windowMs)).pipe(
+    const displaced = Effect.andThen(
+      Effect.delay(reopen, Math.min(leaseMs, windowMs)),
+      Effect.delay(hasWaiting.await, Math.max(0, windowMs - leaseMs))
+    )
+    yield* Effect.raceFirst(suspect.ended, displaced).pipe(
       Effect.timeoutOption(Poison.clearedAfterMs),
       Effect.ensuring(suspect.acquit)
     )
-  })
+  }).pipe(Effect.ensuring(reopen))
 
   yield* Effect.gen(function* () {
     yield* hasWaiting.await
@@ -53,6 +69,10 @@ export const make = Effect.fnUntraced(function* (leaseMs: number) {
   }).pipe(Effect.forever, Effect.forkScoped)
 
   return {
+    /** During a deciding trial, the only entities whose messages may start. */
+    onlyEntities: () => deciding && new Set([deciding.entity ?? ""]),
+    /** Waits until other work may start. */
+    awaitOpen: isOpen.await,
     add: (suspect: Suspect): void => {
       waiting.push(suspect)
       hasWaiting.openUnsafe()

@@ -5,8 +5,8 @@
  *
  * One crash says nothing, since machines fail. After two, the _suspects_ start one after the other, each with a
  * _strike_ stored beforehand. The strike is taken back when the suspect ends, or the next one starts. So only the
- * suspect that started last keeps it in a crash. It may be the wrong one, so it takes a second trial, with the
- * longest window, to set it aside.
+ * suspect that started last keeps it in a crash. It may be the wrong one, so it takes a second trial to set it
+ * aside. That one has the longest window, and in its first lease nothing else starts on the node.
  */
 
 export interface History {
