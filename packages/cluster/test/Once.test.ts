@@ -156,12 +156,14 @@ simulated("[WF15] cron runs that were too old, or due while another ran, are rep
 simulated("[WF15] a time that passes while it is being scheduled is not reported as skipped", () =>
   Effect.gen(function* () {
     const { deploy, logs, run } = yield* makeCloud()
+    let runs = 0
+    // Each run ends a little earlier before the next second.
     const untilNext = Effect.flatMap(Clock.currentTimeMillis, (ms) =>
-      Effect.sleep(997 - (ms % 1000))
+      Effect.sleep(1000 - 2 * runs++ - (ms % 1000))
     )
     yield* deploy(cronOf("* * * * * *", Effect.andThen(writeTime(), untilNext)))
-    assert.deepEqual(yield* eventually(run(written), (all) => all.length > 3), ["1", "2", "3", "4"])
-    assert.isEmpty(logs)
+    const seconds = (yield* eventually(run(written), (all) => all.length > 9)).map(Number)
+    assert.lengthOf(logs, Math.max(...seconds) - seconds.length)
   })
 )
 
