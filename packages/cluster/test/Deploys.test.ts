@@ -8,6 +8,7 @@ import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../core/test/simulated.ts"
 import { eventually } from "./cloud.ts"
 import {
+  describeRun,
   failureOf,
   Flow,
   makeCloud,
@@ -244,4 +245,18 @@ simulated(
       yield* deploy(workerOf(["mail", "sms"]))
       assert.deepEqual(yield* Effect.timeout(run(untilWritten(2)), 1000), ["mail", "sms"])
     })
+)
+
+simulated("[WF18] a run that was cancelled while it waited takes no step", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(Layer.empty)
+    yield* run(Flow.execute({ id: "a" }, { discard: true }))
+    yield* run(
+      Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "cancel" }))
+    )
+    yield* deploy(Flow.toLayer(() => step("pay")))
+    yield* Effect.sleep("1 second")
+    assert.deepEqual([(yield* run(describeRun("a"))).state, yield* run(written)], ["cancelled", []])
+  })
 )

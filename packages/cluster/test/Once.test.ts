@@ -131,7 +131,7 @@ simulated.each([false, true])(
     assert.deepEqual(logs, [`the cron job Report skipped ${skipped}`])
     const [nextAt, lastAt] = [dateOf(startMs + 145_000), dateOf(startMs + 85_000)]
     assert.deepEqual((yield* run(summary)).crons, [
-      { name: "Report", schedule: "25 * * * * *", nextAt, lastAt, skipped }
+      { name: "Report", schedule: "25 * * * * * UTC", nextAt, lastAt, skipped }
     ])
   })
 )
@@ -143,7 +143,7 @@ simulated("[WF15] cron runs that were too old, or due while another ran, are rep
     yield* eventually(Effect.void, () => logs.length > 0)
     assert.match(
       logs[0]!,
-      /skipped 2 runs from 2026-01-01T00:00:20.000Z, because the run before ended too late/
+      /skipped 2 runs from 2026-01-01T00:00:20.000Z, because the run before began or ended too late/
     )
     yield* Effect.andThen(deploy(Layer.empty), Effect.sleep("20 seconds"))
     yield* deploy(cronOf("*/10 * * * * *", Effect.void, { skipIfOlderThan: "5 seconds" }))

@@ -1,4 +1,4 @@
-import { Client, Database, ListRuns } from "@distri/core"
+import { Client, Database, ListRuns, SteerJobs } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Cron, Effect, Exit, Fiber, Latch, Layer, Schema } from "effect"
 import { ClusterCron, ClusterSchema, Entity, MessageRetention } from "effect/cluster"
@@ -209,5 +209,36 @@ simulated("[WF7] a full database takes the result and the writes of a running ac
     assert.equal((yield* Effect.flip(add("more")))._tag, "DatabaseFull")
     yield* Effect.andThen(isFull.open, Effect.timeout(Fiber.join(running), "1 second"))
     assert.deepEqual([attempts, (yield* run(written))[0]], [1, "paid"])
+  })
+)
+
+simulated("[WF10] [WF18] more jobs than one filter can name are woken, retried and deleted", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ options })
+    yield* deploy(Layer.empty)
+    const queue = yield* run(PersistedQueue.make({ name: "many", schema: Schema.Int }))
+    yield* Effect.forEach(Array.range(1, 600), (n) => queue.offer(n), { concurrency: 600 })
+    const { documents } = yield* run(Effect.service(Database))
+    const collection = "distri--cluster-jobs"
+    const setAll = (set: object, inMs: number) =>
+      documents.execute({
+        _tag: "UpdateDocuments",
+        collection,
+        filter: {},
+        set: { ...set },
+        currentDate: { at: inMs }
+      })
+    yield* setAll({ waits: 9 }, 300_000)
+    yield* Effect.timeout(
+      queue.take(() => Effect.void),
+      1000
+    )
+    yield* setAll({ state: "failed" }, 0)
+    assert.equal(
+      yield* run(Client.use(({ call }) => call(SteerJobs, { queue: "many", action: "retry" }))),
+      600
+    )
+    yield* setAll({ state: "completed" }, 0)
+    yield* Effect.timeout(run(untilEmpty), 5000)
   })
 )

@@ -157,6 +157,9 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
 }) {}
 export type Job = Collection.Type<typeof Jobs>
 
+/** So many hashes fit into the 16 KiB of a filter. */
+export const idsPerFilterMax = 400
+
 /** The options of a read from this node's replica, which has all writes of this node. */
 export const fromLocalReplica = { consistency: "local" } as const
 

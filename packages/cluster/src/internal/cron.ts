@@ -94,7 +94,11 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
       if (isTooOld)
         yield* report(name, id, `${describeTimes([at, ...missed])}, because of skipIfOlderThan`)
       else if (missed.length > 0)
-        yield* report(name, id, `${describeTimes(missed)}, because the run before ended too late`)
+        yield* report(
+          name,
+          id,
+          `${describeTimes(missed)}, because the run before began or ended too late`
+        )
     })
     return { ...handlers, run }
   })

@@ -5,7 +5,15 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, open, reasonOf, Replies, type Request, Requests } from "./collections.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  open,
+  reasonOf,
+  Replies,
+  type Request,
+  Requests
+} from "./collections.ts"
 import { hashOf, isRun, timerType } from "./envelopes.ts"
 import type { Entry } from "./runTable.ts"
 import type { Runs } from "./runs.ts"
@@ -14,7 +22,8 @@ import type { Runs } from "./runs.ts"
 export const matchesMax = 10_000
 /** A batch has at most 100 operations: one for each request, one for their replies, and one check. */
 const requestsPerBatchMax = 98
-const runsPerRead = 200
+/** A run and its timers are two entities. */
+const runsPerRead = idsPerFilterMax / 2
 
 export const replyDeletionOf = (ids: ReadonlyArray<string>) =>
   ({

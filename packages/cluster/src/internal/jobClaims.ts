@@ -19,7 +19,15 @@ import * as RcMap from "effect/RcMap"
 import * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, type Job, Jobs, open, reasonOf, retryTransient } from "./collections.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  type Job,
+  Jobs,
+  open,
+  reasonOf,
+  retryTransient
+} from "./collections.ts"
 import { messageOf } from "./entities.ts"
 import { shorten } from "./envelopes.ts"
 import * as Poison from "./pure/Poison.ts"
@@ -229,7 +237,7 @@ const makeWakeWaiting = Effect.gen(function* () {
         Stream.map(({ document }) => document._id),
         Stream.runCollect
       )
-      for (const page of Arr.chunksOf(ids, 500))
+      for (const page of Arr.chunksOf(ids, idsPerFilterMax))
         yield* jobs.updateAll(
           { _id: { $in: page }, waits: filter.waits, claim: filter.claim },
           { set: { waits: 0 }, ...dueIn(0) }

@@ -7,7 +7,15 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, Jobs, open, reasonOf, toJson, valuesOf } from "./collections.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  Jobs,
+  open,
+  reasonOf,
+  toJson,
+  valuesOf
+} from "./collections.ts"
 import { currentInstance, entityOfInstance } from "./engine.ts"
 import { dueIn, earliestFirst, makeTake } from "./jobClaims.ts"
 import { dateOf, hashOf } from "./envelopes.ts"
@@ -19,7 +27,6 @@ type Store = PersistedQueue.PersistedQueueStore["Service"]
 
 const { collection } = Jobs
 const jobsPerPass = 10_000
-const jobsPerDelete = 500
 
 const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.mapError(
@@ -122,7 +129,7 @@ const makeDeleteJobs = Effect.fnUntraced(function* (runs: Runs) {
         Stream.runCollect
       )
       // A job may have been retried, and even have ended again, since the read.
-      for (const page of Arr.chunksOf(ids, jobsPerDelete))
+      for (const page of Arr.chunksOf(ids, idsPerFilterMax))
         yield* jobs.deleteAll({ _id: { $in: page }, $and: [{ state: { $ne: "pending" } }, { at }] })
       return ids.length
     })

@@ -8,7 +8,14 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { retryTransient } from "./collections.ts"
 import type { Entities } from "./entities.ts"
-import { describeRequest, makeIsNew, shorten } from "./envelopes.ts"
+import {
+  describeRequest,
+  envelopeOf,
+  interruptSignal,
+  isOfWorkflow,
+  makeIsNew,
+  shorten
+} from "./envelopes.ts"
 import type { Delivery, Pending } from "./pure/Inbox.ts"
 import { updatePending } from "./requestUpdates.ts"
 import type { Ownership } from "./runnerStorage.ts"
@@ -58,9 +65,19 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
     yield* suspects.count(inherited)
     const readable = passed.filter(({ request }) => request.held !== undefined)
     yield* updatePending(documents, readable, { unset: ["held"] })
-    return passed
+    // A run that was cancelled while it waited must learn of that before its next step.
+    const [others, cancellations] = [
+      passed.filter((each) => !isCancellation(each)),
+      passed.filter(isCancellation)
+    ]
+    return [...cancellations, ...others]
   })
 })
+
+const isCancellation = ({ request }: Delivery): boolean =>
+  isOfWorkflow(request.entityType) &&
+  request.envelope.includes(interruptSignal) &&
+  envelopeOf(request).tag === "deferred"
 
 /** A layer may register its entity a little later than the runner starts, so the first report waits. */
 const reportDelayMs = 2000

@@ -9,7 +9,14 @@ import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, type Job, Jobs, open, valuesOf } from "../collections.ts"
+import {
+  fromLocalReplica,
+  idsPerFilterMax,
+  type Job,
+  Jobs,
+  open,
+  valuesOf
+} from "../collections.ts"
 import { dueIn, earliestFirst, itemOf } from "../jobClaims.ts"
 import { asText, hashOf } from "../envelopes.ts"
 import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
@@ -158,7 +165,7 @@ const makeSteer = <E>(findQueue: (name: string) => Effect.Effect<string, E>) =>
           `the job ${JSON.stringify(id)} is ${state}; ${action} is for one that is ${allowed.join(" or ")}`
         )
       let count = 0
-      for (const page of Arr.chunksOf(targets, 500)) {
+      for (const page of Arr.chunksOf(targets, idsPerFilterMax)) {
         const filter = { $and: [{ _id: { $in: page.map(({ _id }) => _id) } }, filters[state]] }
         const { matched } = yield* documents.execute(
           action === "delete"

@@ -6,7 +6,9 @@ import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import * as Context from "effect/Context"
 import * as Cron from "effect/Cron"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Record from "effect/Record"
 import { fromLocalReplica, open, type Request, Requests } from "../collections.ts"
 import { isScheduled } from "../cron.ts"
@@ -50,6 +52,9 @@ const summarizeWorkflows = (parts: Parts, table: RunTable) => {
     return { name, runs: runs as Record<Work.RunState, number>, ...present({ oldestAt }) }
   })
 }
+
+const describeSchedule = (cron: Cron.Cron): string =>
+  [Cron.format(cron), ...Option.toArray(cron.tz).map(DateTime.zoneToString)].join(" ")
 
 const heldMessageOf = (request: Request): Work.HeldMessage => {
   const { address, payload, tag } = envelopeOf(request)
@@ -98,7 +103,7 @@ export const make = Effect.fnUntraced(function* <E>(
     return {
       name: type.slice(cronPrefix.length),
       ...present({
-        schedule: cron && Cron.format(cron),
+        schedule: cron && describeSchedule(cron),
         nextAt: earliest(next.map(({ deliverAt }) => deliverAt)),
         lastAt: lastMs === undefined ? undefined : dateOf(lastMs),
         skipped: ended.find(({ skipped }) => skipped !== undefined)?.skipped
