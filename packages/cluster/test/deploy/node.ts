@@ -2,4 +2,6 @@
 import { runNode } from "../supervisor.ts"
 import * as Program from "./program.ts"
 
-runNode((node, release: Program.Release) => Program.layer(node, release, {}))
+runNode((node, release: Program.Release) =>
+  Program.layer(node, release, { sharding: { shardsPerGroup: 24 } })
+)
