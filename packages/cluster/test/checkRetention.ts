@@ -127,7 +127,10 @@ const check = Effect.fnUntraced(function* (options: Record<keyof typeof flags, n
 
     const token = DurableDeferred.tokenFromExecutionId(Alarm, { workflow: Sleeper, executionId })
     yield* DurableDeferred.succeed(Alarm, { token, value: "good morning" })
-    const greeting = yield* Effect.timeout(Sleeper.execute({ number: 0 }), "1 minute")
+    const greeting = yield* Effect.timeoutOrElse(Sleeper.execute({ number: 0 }), {
+      duration: "20 seconds",
+      orElse: () => failCommand("the run that slept has not woken")
+    })
     const outcome = `"${greeting}", with the steps ${(yield* readSteps)["sleeper"]}`
     yield* Console.log(`the run that slept through all of it has returned ${outcome}`)
     if (outcome !== `"good morning", with the steps after,before`)

@@ -22,7 +22,7 @@ const onProcesses = Effect.gen(function* () {
       yield* Console.log(`the ${release} release is everywhere`)
     }
   })
-  const buying = Customer.run({ everyMs: 500, sleepMaxMs: 40_000 }, deploys)
+  const buying = Customer.run({ everyMs: 500, sleepMaxMs: 25_000 }, deploys)
   const tally = yield* Effect.provide(buying, Client.layer({ seeds }))
   yield* Console.log(Customer.describe(tally))
   if (counts.crashes > 0) yield* failCommand(`${counts.crashes} processes have crashed`)

@@ -29,7 +29,9 @@ export class Buy extends Mutation.make("Buy", { payload: Purchase }) {}
 export class AwaitOrder extends Service.make("AwaitOrder", {
   payload: Purchase,
   success: Schema.Int,
-  repeat: "keyed"
+  repeat: "keyed",
+  // Otherwise each stopping node would wait for these calls until its `drainTimeout`.
+  waits: true
 }) {}
 
 const byId = { payload: Purchase, idempotencyKey: ({ id }: Purchase) => id }
