@@ -1,6 +1,6 @@
 import { Client, Database, SteerRun } from "@distri/core"
 import { assert, it } from "@effect/vitest"
-import { Clock, Cron, DateTime, Effect, Fiber, Layer, Schema } from "effect"
+import { Clock, Cron, DateTime, Effect, Fiber, Iterable, Layer, Schema } from "effect"
 import { ClusterCron, ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred } from "effect/workflow"
@@ -100,7 +100,7 @@ simulated(
           collection: "notes",
           id: "none"
         } as const)
-        seen.push((yield* Effect.flip(ClusterDistri.write(missing)))._tag)
+        seen.push((yield* Effect.flip(ClusterDistri.write<never>(missing)))._tag)
         yield* documents.execute({
           _tag: "DeleteDocuments",
           collection: "distri--cluster-leases",
@@ -171,7 +171,7 @@ it("[WF15] a time that a change of the clocks has moved is still on schedule", (
   for (const schedule of ["30 2 * * *", "*/20 2 * * *", "0 3 * * *"])
     for (const day of ["2027-03-27", "2027-10-30"]) {
       const cron = Cron.parseUnsafe(schedule, "Europe/Berlin")
-      for (const time of Cron.sequence(cron, day).take(9)) {
+      for (const time of Iterable.take(Cron.sequence(cron, day), 9)) {
         assert.isTrue(isScheduled(cron, time), `${schedule} at ${time.toISOString()}`)
         assert.isFalse(isScheduled(cron, dateOf(time.getTime() + 60_000)))
       }

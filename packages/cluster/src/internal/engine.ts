@@ -9,12 +9,13 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
 import * as Workflow from "effect/workflow/Workflow"
 import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../ClusterError.ts"
 import { retryTransient } from "./collections.ts"
 import type { MessageReads } from "./messageReads.ts"
-import { entityOfRun, outcomeOf, primaryKeyOfRun, shorten } from "./envelopes.ts"
+import { entityOfRun, outcomeOf, primaryKeyOfRun, racePrefix, shorten } from "./envelopes.ts"
 import type { Runs } from "./runs.ts"
 import { CurrentTransaction } from "./transaction.ts"
 
@@ -52,14 +53,19 @@ const noteAwait = (awaited: Awaited, name: string) =>
     )
   })
 
-/** Suspends the current run if `effect` meets a stored result that it cannot read. */
+/** The second is Effect's defect for a message whose shard this node owns, but not its handler. */
+const isOfOtherRelease = (defect: unknown): defect is Error =>
+  defect instanceof ResultUnreadable ||
+  (defect instanceof Error && /^Entity type '.*' not registered$/.test(defect.message))
+
+/** Suspends the current run if `effect` meets a stored result that it cannot read, or an unknown entity. */
 export const suspendIfUnreadable = <A, E, R>(
   unreadable: UnreadableRuns,
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.catchDefect(effect, (defect) =>
     Effect.flatMap(currentInstance, (instance) => {
-      if (!(defect instanceof ResultUnreadable) || instance === undefined) return Effect.die(defect)
+      if (!isOfOtherRelease(defect) || instance === undefined) return Effect.die(defect)
       unreadable.set(entityOfInstance(instance), defect.message)
       return Workflow.suspend(instance)
     })
@@ -82,6 +88,17 @@ const orWait = <A, E, R>(
           unreadable.set(entityOfInstance(instance), message)
           return Effect.succeed(suspended)
         })
+  )
+
+/** A run that will be replayed must not compensate now. Effect skips the finalizers of an abandoned one. */
+const holdFinalizers = (unreadable: UnreadableRuns) =>
+  WorkflowInstance.use((instance) =>
+    unreadable.size > 0 && unreadable.has(entityOfInstance(instance))
+      ? Scope.addFinalizer(
+          instance.scope,
+          Effect.sync(() => void (instance.abandoned = true))
+        )
+      : Effect.void
   )
 
 const findRun = (reads: MessageReads, workflow: Workflow.Any, executionId: string) =>
@@ -131,7 +148,9 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
     ...engine,
     register: (workflow, execute) =>
       engine.register(workflow, (payload, executionId) =>
-        Effect.andThen(names.begin, () => execute(payload, executionId))
+        Effect.andThen(names.begin, () => execute(payload, executionId)).pipe(
+          Effect.ensuring(holdFinalizers(unreadable))
+        )
       ),
     execute: (workflow, options) => {
       const { executionId, suspendedRetrySchedule: given } = options
@@ -155,16 +174,25 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
           new Workflow.Suspended({})
         )
       ),
-    deferredResult: (deferred) =>
-      Effect.tap(
-        orWait(
-          unreadable,
-          `the deferred ${deferred.name}`,
-          engine.deferredResult(deferred),
-          Option.none()
-        ),
-        (result) => (Option.isNone(result) ? noteAwait(awaited, deferred.name) : Effect.void)
-      ),
+    deferredResult: (deferred) => {
+      const { name } = deferred
+      const read = orWait(
+        unreadable,
+        `the deferred ${name}`,
+        engine.deferredResult(deferred),
+        Option.none()
+      )
+      if (!name.startsWith(racePrefix))
+        return Effect.tap(read, (result) =>
+          Option.isNone(result) ? noteAwait(awaited, name) : Effect.void
+        )
+      // Without a result, Effect would run the race again.
+      return Effect.tap(names.use(name.slice(racePrefix.length), "race", read), () =>
+        WorkflowInstance.use((instance) =>
+          unreadable.has(entityOfInstance(instance)) ? Workflow.suspend(instance) : Effect.void
+        )
+      )
+    },
     scheduleClock: (workflow, options) =>
       Effect.flatMap(CurrentTransaction, (transaction) => {
         if (transaction.isOpen) transaction.hasSlept = true
@@ -175,7 +203,7 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
 
 /** Tracks the names that one replay of a run has used. Activities inside activities are not tracked. */
 const makeStepNames = (reads: MessageReads) => {
-  const usedBy = new WeakMap<Instance, Set<string>>()
+  const usedBy = new WeakMap<object, Set<string>>()
 
   const refuse = Effect.fnUntraced(function* ({ executionId, workflow }: Instance, step: string) {
     const error = new StepNameReused({ workflow: workflow._tag, step })
@@ -186,10 +214,18 @@ const makeStepNames = (reads: MessageReads) => {
   })
 
   return {
-    begin: Effect.map(WorkflowInstance, (instance) => usedBy.set(instance, new Set())),
-    use: <A, E, R>(name: string, attempt: number | "sleep", step: Effect.Effect<A, E, R>) =>
+    begin: Effect.map(WorkflowInstance, (instance) =>
+      usedBy.set(instance, new Set()).set(instance.completedDeferreds, new Set())
+    ),
+    use: <A, E, R>(
+      name: string,
+      attempt: number | "sleep" | "race",
+      step: Effect.Effect<A, E, R>
+    ) =>
       Effect.flatMap(currentInstance, (instance): Effect.Effect<A, E, R> => {
-        const used = instance && usedBy.get(instance)
+        // A race works on a copy of the instance, which shares its sets. Races may share a sleep as their deadline.
+        const used =
+          instance && usedBy.get(attempt === "sleep" ? instance : instance.completedDeferreds)
         const key = `${attempt}/${name}`
         if (used === undefined) return step
         if (used.has(key)) return Effect.andThen(refuse(instance!, name), step)

@@ -35,6 +35,8 @@ export const timerType = "Workflow/-/DurableClock"
 export const cronPrefix = "ClusterCron/"
 /** The deferred that cancels a run. */
 export const interruptSignal = "Workflow/InterruptSignal"
+/** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
+export const racePrefix = "raceAll/"
 /** The field of a run's payload that names its first parent. */
 export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 

@@ -31,6 +31,7 @@ import {
 import { messageOf } from "./entities.ts"
 import { shorten } from "./envelopes.ts"
 import * as Poison from "./pure/Poison.ts"
+import { monotonicMs } from "./runnerStorage.ts"
 import type { Trials } from "./trials.ts"
 
 type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0]
@@ -153,8 +154,6 @@ const makeClaims = Effect.fnUntraced(function* (leaseMs: number) {
 
   return { update, claimNext }
 })
-
-const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
 export const makeTake = Effect.fnUntraced(function* (leaseMs: number, trials: Trials) {
   const { claimNext, update } = yield* makeClaims(leaseMs)

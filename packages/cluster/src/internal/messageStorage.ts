@@ -36,6 +36,7 @@ import {
   cronPrefix,
   hashOf,
   hashOfEntity,
+  interruptSignal,
   isOfWorkflow,
   isRun,
   outcomeOf,
@@ -190,7 +191,9 @@ const makeSaveRequest = Effect.fnUntraced(function* (reads: MessageReads, checkQ
       sender !== undefined ||
       address.entityType.startsWith(cronPrefix) ||
       (isForRun && !(isOfWorkflow(address.entityType) && tag === "run"))
-    const quotaCheck = yield* Effect.result(checkQuota(isFollowUp))
+    // Cancelling runs is a way out of a full store.
+    const isExempt = isForRun && key?.endsWith(`/deferred/${interruptSignal}`) === true
+    const quotaCheck = yield* Effect.result(isExempt ? Effect.void : checkQuota(isFollowUp))
     // If the quota allows the insert and no transaction defers it, the insert itself detects a duplicate.
     if (quotaCheck._tag === "Success" && (yield* Transaction.bufferedWrites) === undefined) {
       const added = yield* Effect.result(insert(document, sender !== undefined))

@@ -44,6 +44,9 @@ export const heldOf = ({ held }: Entry) => held?.values().next().value
 export const stateOf = (entry: WithRun): RunState =>
   hasEnded(entry.run.state) ? entry.run.state : (heldOf(entry)?.state ?? entry.run.state)
 
+/** Whether `put` needs the state of this request: it may be that of a run. */
+export const mayBeRun = ({ envelope }: Request): boolean => envelope.includes('"run"')
+
 type Parent = { readonly workflowName: string; readonly executionId: string } | null | undefined
 
 export class RunTable {
@@ -65,12 +68,6 @@ export class RunTable {
     return Array.from(this.#everHeld).flatMap((entity) => this.get(entity) ?? [])
   }
 
-  /** Whether `put` needs the state of this request: it may be that of a run. */
-  mayBeRun({ _id, entity, envelope }: Request): boolean {
-    const run = this.#entries.get(entity)?.run
-    return run === undefined ? envelope.includes('"run"') : run.requestId === _id
-  }
-
   put(request: Request, state: RunState): void {
     if (!isOfWorkflow(request.entityType)) return
     const { _id, entity, isPending, lastReply } = request
@@ -78,7 +75,7 @@ export class RunTable {
     const held = isPending || (state === "suspended" && request.held?.by) ? request.held : undefined
     const known = this.#entries.get(entity)
     // Most changes are those of steps, which need not be parsed.
-    const isStep = known?.run && !this.mayBeRun(request) && !request.envelope.includes('"parent"')
+    const isStep = known?.run && !mayBeRun(request) && !request.envelope.includes('"parent"')
     const envelope = isStep ? undefined : envelopeOf(request)
     const entry = known ?? {
       entity,
@@ -115,8 +112,13 @@ export class RunTable {
     this.#entries.clear()
   }
 
-  childrenOf(entity: string): Array<WithRun> {
-    return this.runs.filter(({ parents }) => parents.includes(entity))
+  /** The children of each run, by its entity. */
+  get children(): ReadonlyMap<string, ReadonlyArray<WithRun>> {
+    const byParent = new Map<string, Array<WithRun>>()
+    for (const child of this.runs)
+      for (const parent of child.parents)
+        if (!byParent.get(parent)?.push(child)) byParent.set(parent, [child])
+    return byParent
   }
 
   /** The runs that ended before `beforeMs`, unless a parent could ask for them again, and old orphans. */
@@ -124,9 +126,18 @@ export class RunTable {
     const isOver = (entry: Entry | undefined) =>
       entry === undefined ||
       (entry.sinceMs < beforeMs && (entry.run === undefined || hasEnded(entry.run.state)))
-    return Array.from(this.#entries.values()).filter(
-      (entry) => isOver(entry) && entry.parents.every((parent) => isOver(this.get(parent)))
-    )
+    return Array.from(this.#entries.values()).filter((entry) => {
+      if (!isOver(entry)) return false
+      // A failed parent can be retried as long as its own parents keep it. The set grows while it is walked.
+      const ancestors = new Set(entry.parents)
+      for (const each of ancestors) {
+        const ancestor = this.get(each)
+        if (!isOver(ancestor)) return false
+        if (ancestor?.run.state === "failed")
+          ancestor.parents.forEach((next) => ancestors.add(next))
+      }
+      return true
+    })
   }
 
   /**
@@ -134,16 +145,18 @@ export class RunTable {
    * still needed. If `run` is undefined, an earlier release stored it, and any run before it may be its sender.
    */
   replayTest(): (run: string | null | undefined, endedMs: number) => boolean {
-    const oldestMs = this.runs.reduce(
+    const { runs } = this
+    const oldestMs = runs.reduce(
       (ms, { run }) => (hasEnded(run.state) ? ms : Math.min(ms, run.startedMs)),
       Infinity
     )
-    return (run, endedMs) => {
-      if (run === undefined) return oldestMs <= endedMs
-      const state = run === null ? undefined : this.get(run)?.run.state
-      // An operator can retry a failed run.
-      return state !== undefined && (state === "failed" || !hasEnded(state))
-    }
+    // A copy, because the table is empty while it is loaded anew. An operator can retry a failed run.
+    const replayable = new Set<string | null>(
+      runs.flatMap(({ entity, run }) =>
+        run.state === "failed" || !hasEnded(run.state) ? entity : []
+      )
+    )
+    return (run, endedMs) => (run === undefined ? oldestMs <= endedMs : replayable.has(run))
   }
 }
 

@@ -96,7 +96,8 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
       ...settings,
       deleteJobs: queues.deleteJobs
     })
-    const groups = settings.sharding.availableShardGroups
+    // A group that has a runner. If nodes choose different ones, each deletes what is due, which does no harm.
+    const groups = settings.sharding.assignedShardGroups
     const shardGroup = groups.includes("default") ? "default" : groups[0]
     yield* registerSingleton("distri/retention", retention, { shardGroup })
     const forOperator = { ...parts, ...settings, queueNames: queues.names, nextId: getSnowflake }
@@ -119,7 +120,7 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
     Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
     Layer.provide(RunnerServer.layer),
     Layer.provideMerge(Sharding.layer),
-    Layer.provideMerge(StoredReplies.layer(messages.awaitEnd)),
+    Layer.provideMerge(StoredReplies.layer(parts.reads, messages.awaitEnd)),
     Layer.provideMerge([
       Layer.succeed(MessageStorage, storage),
       Layer.succeed(PersistedQueue.PersistedQueueStore, queues.store)

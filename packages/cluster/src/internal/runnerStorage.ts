@@ -52,7 +52,9 @@ interface Lease {
   renewedAtMs: number
 }
 
-const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
+export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) =>
+  Number(nanos / 1_000_000n)
+)
 /** A Snowflake id has 10 bits for the machine id. */
 const machineIdCount = 1024
 const lockPageSize = 1000

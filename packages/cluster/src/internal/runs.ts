@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { makeRefresh, Waiters } from "./follower.ts"
 import type { MessageReads } from "./messageReads.ts"
 import { hasEnded, outcomeOf, workflowPrefix } from "./envelopes.ts"
-import { RunTable } from "./runTable.ts"
+import { mayBeRun, RunTable } from "./runTable.ts"
 
 const refreshEveryMs = 250
 
@@ -18,9 +18,7 @@ export const make = Effect.fnUntraced(function* (reads: MessageReads) {
     clear: () => table.clear(),
     apply: Effect.fnUntraced(function* (changes) {
       const replies = yield* reads.lastRepliesOf(
-        changes.flatMap(({ hasLeft, request }) =>
-          !hasLeft && table.mayBeRun(request) ? request : []
-        )
+        changes.flatMap(({ hasLeft, request }) => (!hasLeft && mayBeRun(request) ? request : []))
       )
       for (const { hasLeft, request } of changes) {
         const reply = replies.get(request._id)

@@ -110,7 +110,7 @@ export const describeRun = Effect.fnUntraced(function* (parts: Parts, entry: Wit
   if (own === undefined)
     return yield* notFound(`run ${entry.executionId} of ${entry.workflow} any more`)
   const replies = yield* parts.reads.lastRepliesOf(requests)
-  const children = (yield* parts.runs.current).childrenOf(entry.entity)
+  const children = (yield* parts.runs.current).children.get(entry.entity) ?? []
   const steps = [
     ...requests.map((each) => [each._id, stepOf(each, replies.get(each._id))] as const),
     ...children.map((child) => [child.run.requestId, stepOfChild(child)] as const)

@@ -4,7 +4,7 @@ import * as Envelope from "effect/cluster/Envelope"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import { ignoreObsolete } from "../collections.ts"
-import { envelopeOf, hasEnded, interruptSignal, isOfWorkflow } from "../envelopes.ts"
+import { envelopeOf, hasEnded, interruptSignal, isOfWorkflow, racePrefix } from "../envelopes.ts"
 import { type RunTable, stateOf, type WithRun } from "../runTable.ts"
 import { stepOf } from "../steps.ts"
 import { troubleFields, updateOf } from "../requestUpdates.ts"
@@ -45,7 +45,10 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
       return yield* refuse(
         `${nameOf(entry)} is ${state}, and only a held, suspended or failed run can be retried${state === "running" ? "" : "; delete it, and start it again"}`
       )
-    if (state === "failed") yield* forgetLastFailures(parts, entry)
+    if (state === "failed") {
+      yield* checkParents(parts, entry)
+      yield* forgetLastFailures(parts, entry)
+    }
     yield* redeliverHeld(entry)
     if (lastReply !== undefined)
       yield* messages.storage.clearReplies(Snowflake.Snowflake(requestId), {
@@ -86,6 +89,24 @@ const sendInterrupt = Effect.fnUntraced(function* (
   return saved._tag === "Duplicate" ? String(saved.originalId) : requestId
 })
 
+/** A parent that has acted on the failure would take another path in its next replay, or has undone its steps. */
+const checkParents = Effect.fnUntraced(function* ({ deletion, runs }: Parts, entry: WithRun) {
+  const table = yield* runs.current
+  const parents = entry.parents.flatMap((entity) => table.get(entity) ?? [])
+  for (const parent of parents.filter(({ run }) => run.state !== "completed")) {
+    const all = (yield* deletion.requestsOf([parent])).get(parent.entity) ?? []
+    const hasGoneOn = all.some(
+      ({ document }) =>
+        compareIds(document._id, entry.run.lastReply!) > 0 &&
+        (stepOf(document, undefined)?.kind ?? "signal") !== "signal"
+    )
+    if (hasGoneOn)
+      return yield* refuse(
+        `${nameOf(parent)} has gone on since its child failed, and may have acted on that; start the child anew with another key`
+      )
+  }
+})
+
 /** Deletes the failed activities after which no step began, so that a replay runs them again. */
 const forgetLastFailures = Effect.fnUntraced(function* (
   { deletion, reads }: Parts,
@@ -95,7 +116,9 @@ const forgetLastFailures = Effect.fnUntraced(function* (
   const replies = yield* reads.lastRepliesOf(all.map(({ document }) => document))
   const steps = all.flatMap((found) => {
     const step = stepOf(found.document, replies.get(found.document._id))
-    return step === undefined || step.kind === "signal" ? [] : [{ found, ...step }]
+    return step === undefined || (step.kind === "signal" && !step.name.startsWith(racePrefix))
+      ? []
+      : [{ found, ...step }]
   })
   const cure = "to run it anew, delete it and start it again"
   if (steps.some(({ kind }) => kind === "compensation"))
@@ -106,12 +129,15 @@ const forgetLastFailures = Effect.fnUntraced(function* (
     return yield* refuse(
       `${nameOf(entry)} is of an earlier release of Distri, which did not record compensations; ${cure}`
     )
-  const lastId = steps
-    .map(({ found }) => found.document._id)
-    .toSorted(compareIds)
-    .at(-1)!
+  const lastId =
+    steps
+      .filter(({ kind }) => kind !== "signal")
+      .map(({ found }) => found.document._id)
+      .toSorted(compareIds)
+      .at(-1) ?? ""
   const failures = steps.filter(
-    ({ found, state }) => state === "failed" && compareIds(found.document.lastReply!, lastId) > 0
+    ({ found, state }) =>
+      state === "failed" && compareIds(found.document.lastReply ?? "", lastId) > 0
   )
   yield* deletion.deleteRequests(failures.map(({ found }) => found))
 })
@@ -128,8 +154,9 @@ const deleteRun = Effect.fnUntraced(function* ({ deletion, runs }: Parts, entry:
     )
   // A set that grows while it is walked.
   const family = new Set([entry.entity])
+  const byParent = table.children
   for (const each of family)
-    for (const child of table.childrenOf(each))
+    for (const child of byParent.get(each) ?? [])
       if (hasEnded(child.run.state) && !openParentOf(table, child, family)) family.add(child.entity)
   const children = [...family].slice(1).flatMap((each) => table.get(each) ?? [])
   if ((yield* deletion.deleteRuns([entry])) === 0)
