@@ -25,8 +25,8 @@ import { services } from "./Services.ts"
 import { share } from "./Share.ts"
 import { nodes, stats, top } from "./Status.ts"
 import { view } from "./View.ts"
-import { queues } from "./work/Queues.ts"
-import { workflows } from "./work/Workflows.ts"
+import { queues } from "./operator/Queues.ts"
+import { workflows } from "./operator/Workflows.ts"
 
 const db = Command.make("db").pipe(
   describe(

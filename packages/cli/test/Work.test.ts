@@ -3,8 +3,8 @@ import { ActionRefused, Client, ServiceNotFound, type Work, WorkNotFound } from 
 import { type Handlers, serve } from "@distri/core/cloud/workflows/WorkflowServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { explainErrors } from "../src/work/Operator.ts"
-import * as render from "../src/work/render.ts"
+import { explainErrors } from "../src/operator/Operator.ts"
+import * as render from "../src/operator/render.ts"
 import { startNode } from "./inProcess.ts"
 
 const hour = 3_600_000
