@@ -10,6 +10,7 @@ import { functions } from "./functions/functions.ts"
 import { gateway } from "./gateway/gateway.ts"
 import * as Harness from "./harness.ts"
 import { idle, idleCloud } from "./idle/idle.ts"
+import { lists } from "./lists/lists.ts"
 import { log } from "./log/log.ts"
 import { query } from "./query/query.ts"
 import { raft } from "./raft/raft.ts"
@@ -116,6 +117,7 @@ const benchmarks = [
   ...database,
   ...query,
   ...functions,
+  ...lists,
   ...raft,
   ...contention,
   cluster,
