@@ -20,12 +20,14 @@ import type { LogIndex, LogTime } from "../value/LogIndex.ts"
 import type { Change, Dropped } from "../watch/Change.ts"
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
+import * as builds from "./builds.ts"
 import * as byFilter from "./byFilter.ts"
 import * as collections from "./collections.ts"
 import { conflict, hashOfWrites, runRead } from "./conflicts.ts"
 import * as documents from "./documents.ts"
 import { resultWithoutApplying, storeResult } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"
+import * as mutations from "./mutations.ts"
 import * as sessions from "./sessions.ts"
 
 /** @category models @since 0.1.0 */
@@ -139,10 +141,13 @@ const applyEntry = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<App
   if (invalidSender !== undefined) return { state: draft.state, result: invalidSender, changes: [] }
   const knownResult = resultWithoutApplying(draft.state, sender)
   if (knownResult !== undefined) return { state: draft.state, result: knownResult, changes: [] }
-  return Work.andThen(applyCommand(draft, command), (result): Applied => {
+  return Work.andThen(applyCommand(draft, command), (result): Work.Work<Applied> => {
     if (result._tag !== "Written") return recordRefusal(before, entry, sender, result, edit)
     storeResult(draft, sender, result)
-    return { state: draft.state, result, changes: draft.changes }
+    const applied = { state: draft.state, result, changes: draft.changes }
+    return draft.state.builds.length === 0
+      ? applied
+      : Work.andThen(builds.follow(draft), () => applied)
   })
 }
 
@@ -176,7 +181,9 @@ const rethrowFatal = (defect: unknown): void => {
   if (defect instanceof RangeError || defect instanceof InvariantViolation) throw defect
 }
 
-const applyCommand = (draft: Draft.Draft, { language, operation }: Command): Work.Work<Result> => {
+const applyCommand = (draft: Draft.Draft, command: Command): Work.Work<Result> => {
+  const { language, operation, sender } = command
+  if (mutations.isOutdated(draft.state, sender)) return conflict
   if (language > draft.state.language)
     return { _tag: "InvalidCommand", path: "language", issue: "it is not allowed yet" }
   const refused = checkMetadata(operation, language)
@@ -188,6 +195,12 @@ const applyCommand = (draft: Draft.Draft, { language, operation }: Command): Wor
       return sessions.expire(draft, operation)
     case "ExpireDocuments":
       return expireDocuments(draft)
+    case "ContinueBuild":
+      return builds.step(draft, operation)
+    case "AbortBuild":
+      return builds.abort(draft, operation)
+    case "CommitMutations":
+      return mutations.commit(draft, operation, applyMembers)
     case "SetLanguage":
       draft.state.language = Math.max(draft.state.language, operation.language)
       return Draft.writtenResult(draft, /* matched */ 0, /* modified */ 0)
@@ -255,15 +268,19 @@ const applySingle = (
 }
 
 /** Applies a batch atomically. Each operation sees the writes of the earlier ones. */
-const applyBatchOperation = Work.fn(function* (
+const applyBatchOperation = (draft: Draft.Draft, batch: typeof Batch.Type) => {
+  // A later operation may be refused, so the writes must not mutate the earlier state in place.
+  Draft.savepoint(draft)
+  return applyMembers(draft, batch)
+}
+
+const applyMembers = Work.fn(function* (
   draft: Draft.Draft,
   { operations, reads = [] }: typeof Batch.Type
 ): Work.Steps<Written | Refused> {
   let matched = 0
   let modified = 0
   let found: ReadonlyArray<Found> | undefined
-  // A later operation may be refused, so the writes must not mutate the earlier state in place.
-  Draft.savepoint(draft)
   // A transaction's read is rerun after `read.position` operations. The last round has only reads.
   for (let position = 0; position <= operations.length; position += 1) {
     for (const read of reads) {

@@ -12,10 +12,11 @@ import type {
   DeleteIndex
 } from "../command/Command.ts"
 import { collectionsMax } from "../command/Limits.ts"
+import * as Builds from "../state/Builds.ts"
 import * as Collections from "../state/Collections.ts"
 import type { Collection, IndexDefinition } from "../state/State.ts"
-import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
+import * as builds from "./builds.ts"
 import * as Draft from "./Draft.ts"
 import { countUnexpired, expireUntil } from "./expiry.ts"
 
@@ -41,17 +42,21 @@ export const alter = Work.fn(function* (
   const before = Draft.getCollection(draft, op.collection)
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = (op.indexes ?? []).map(toIndexDefinition)
+  const target = { options: optionsOf(op), indexes: requested }
+  const visitsDocuments =
+    Builds.changesExpiry(before, target) || Builds.newIndexes(before, requested).length > 0
+  if (op.background === true && visitsDocuments) return builds.begin(draft, before, target)
   // Expired documents must not reappear when the expiry field changes.
   let pruned = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
-    if (!requested.some(isSameAs(index))) pruned = Collections.withoutIndex(pruned, index.name)
-  let putOrRefusal = yield* Work.wait(Collections.withOptions(pruned, optionsOf(op)))
+    if (!requested.some(Builds.isSameIndex(index)))
+      pruned = Collections.withoutIndex(pruned, index.name)
+  let putOrRefusal = yield* Work.wait(Collections.withOptions(pruned, target.options))
   for (const index of requested)
-    if (putOrRefusal._tag === "Put" && !pruned.indexes.some(isSameAs(index)))
+    if (putOrRefusal._tag === "Put" && !pruned.indexes.some(Builds.isSameIndex(index)))
       putOrRefusal = yield* Work.wait(Collections.withIndex(putOrRefusal.collection, index))
   if (putOrRefusal._tag !== "Put") return putOrRefusal
-  Draft.putCollection(draft, before, putOrRefusal.collection)
-  return successWithZeroCounts(draft)
+  return redefine(draft, before, putOrRefusal.collection)
 })
 
 /** @category combinators */
@@ -63,6 +68,7 @@ export const remove = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const unexpiredCount = yield* Work.wait(countUnexpired(before, draft.state))
   Draft.drop(draft, before)
+  builds.discard(draft, before.name)
   return Draft.writtenResult(draft, unexpiredCount, unexpiredCount)
 })
 
@@ -75,7 +81,8 @@ export const createIndex = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (before.indexes.some(isSameAs(requested))) return successWithZeroCounts(draft)
+  if (before.indexes.some(Builds.isSameIndex(requested))) return successWithZeroCounts(draft)
+  if (op.background === true) return addInBackground(draft, before, requested)
   const refused =
     Collections.checkNewIndex(before, requested) ??
     Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
@@ -84,18 +91,35 @@ export const createIndex = Work.fn(function* (
   const unexpired = yield* Work.wait(removeAllExpired(draft, before))
   const putOrRefusal = yield* Work.wait(Collections.withIndex(unexpired, requested))
   if (putOrRefusal._tag !== "Put") return putOrRefusal
-  Draft.putCollection(draft, before, putOrRefusal.collection)
-  return successWithZeroCounts(draft)
+  return redefine(draft, before, putOrRefusal.collection)
 })
+
+/** A running build starts over with the further index, so that neither of two senders is refused. */
+const addInBackground = (draft: Draft.Draft, collection: Collection, index: IndexDefinition) => {
+  const base = builds.getRunning(draft, collection.name)?.target ?? Builds.definitionOf(collection)
+  if (base.indexes.some(Builds.isSameIndex(index))) return builds.begin(draft, collection, base)
+  return (
+    Collections.checkNewIndex(Collections.make({ ...collection, ...base }), index) ??
+    builds.begin(draft, collection, { ...base, indexes: [...base.indexes, index] })
+  )
+}
 
 /** @category combinators */
 export const removeIndex = (draft: Draft.Draft, op: typeof DeleteIndex.Type): Draft.Outcome => {
   const before = Draft.getCollection(draft, op.collection)
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const { collection, index } = op
-  if (!Collections.userIndexes(before).some(({ name }) => name === index))
+  // Deleting an index that is being built cancels the build.
+  const planned = Builds.get(draft.state, collection)?.target.indexes ?? []
+  if (![...Collections.userIndexes(before), ...planned].some(({ name }) => name === index))
     return { _tag: "IndexNotFound", collection, index }
-  Draft.putCollection(draft, before, Collections.withoutIndex(before, index))
+  return redefine(draft, before, Collections.withoutIndex(before, index))
+}
+
+/** A build would undo the new definition at its end, so it is discarded. */
+const redefine = (draft: Draft.Draft, before: Collection, after: Collection) => {
+  Draft.putCollection(draft, before, after)
+  builds.discard(draft, before.name)
   return successWithZeroCounts(draft)
 }
 
@@ -105,9 +129,6 @@ const neverStop = () => false
 
 const removeAllExpired = (draft: Draft.Draft, collection: Collection) =>
   expireUntil(draft, collection, neverStop)
-
-const isSameAs = (one: IndexDefinition) => (other: IndexDefinition) =>
-  one.name === other.name && one.unique === other.unique && equals(one.keys, other.keys)
 
 const toIndexDefinition = (index: (typeof CreateIndex.Type)["index"]): IndexDefinition => ({
   name: index.name,

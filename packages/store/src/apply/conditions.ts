@@ -19,7 +19,8 @@ type CheckResult = Work.Work<OperationRefused | undefined>
  */
 export const checkBefore = (
   op: Pick<typeof DeleteDocument.Type, "collection" | "id" | "ifRev" | "if">,
-  before: Stored | undefined
+  before: Stored | undefined,
+  language?: number
 ): CheckResult => {
   const { collection, id, ifRev: expected } = op
   const actual = before?.rev ?? revOfMissing
@@ -28,20 +29,33 @@ export const checkBefore = (
   if (op.if === undefined || before === undefined) return undefined
   const issue = `"${id}" of "${collection}" does not match the condition of the write`
   // The schema of the errors decodes an `InvalidCommand` at `conditionPath` as `ConditionFailed`.
-  return requireMatch(op.if, before, { _tag: "InvalidCommand", path: conditionPath, issue })
+  return requireMatch(op.if, before, language, {
+    _tag: "InvalidCommand",
+    path: conditionPath,
+    issue
+  })
 }
 
 /** Returns the refusal for the first constraint that `after` violates, if any. @category predicates */
-export const checkAfter = (constraints: ReadonlyArray<Constraint>, after: Stored): CheckResult =>
+export const checkAfter = (
+  constraints: ReadonlyArray<Constraint>,
+  after: Stored,
+  language?: number
+): CheckResult =>
   Work.reduce<Constraint, OperationRefused | undefined>(
     constraints,
     undefined,
     (refused, { filter, issue, path }) =>
-      refused ?? requireMatch(filter, after, { _tag: "InvalidDocument", path, issue })
+      refused ?? requireMatch(filter, after, language, { _tag: "InvalidDocument", path, issue })
   )
 
-const requireMatch = (filter: Fields, stored: Stored, refusal: OperationRefused): CheckResult => {
-  const parsed = parseFilter(filter)
+const requireMatch = (
+  filter: Fields,
+  stored: Stored,
+  language: number | undefined,
+  refusal: OperationRefused
+): CheckResult => {
+  const parsed = parseFilter(filter, language)
   if (parsed._tag !== "Filter") return parsed
   return Work.andThen(Matcher.test(Matcher.make(parsed.node), stored), (isMatch) =>
     isMatch ? undefined : refusal

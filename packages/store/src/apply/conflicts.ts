@@ -58,7 +58,7 @@ const runQuery = Work.fn(function* (
   collection: Collection,
   read: Read
 ): Work.Steps<ReadResult | OperationRefused> {
-  const selection = Selection.parse(read)
+  const selection = Selection.parse(read, draft.language)
   if (selection._tag !== "Selection") return selection
   if (read.count === true)
     return { _tag: "ReadResult", matches: [], hash: yield* countMatches(draft.state, read) }

@@ -12,7 +12,7 @@ import { unacknowledgedMax } from "../command/Limits.ts"
 import type { Result } from "../command/Result.ts"
 import * as Footprint from "../state/Footprint.ts"
 import { keyName, ofKey as fingerprintOfKey } from "../state/resultFingerprints.ts"
-import type { StoredResult, Session, State } from "../state/State.ts"
+import { orderOf, type StoredResult, type Session, type State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
@@ -101,14 +101,26 @@ export const storeResult = (draft: Draft, sender: Sender, result: Result): void 
 }
 
 const storeUnderKey = (draft: Draft, sender: KeySender, result: Result) => {
+  const { index, time } = draft.state
+  putKey(draft, keyName(sender), { index, time, fingerprint: sender.fingerprint, result })
+}
+
+/** Stores a result in `State.keys`, in place of the one with that name, if any. @category combinators */
+export const putKey = (draft: Draft, name: string, storedResult: StoredResult): void => {
   const { edit, state } = draft
-  const { index, time } = state
-  const name = keyName(sender)
-  const storedResult: StoredResult = { index, time, fingerprint: sender.fingerprint, result }
+  const replaced = Tree.get(state.keys, name)
+  if (replaced !== undefined) forgetKey(draft, name, replaced)
   state.keys = Tree.set(state.keys, name, storedResult, edit)
-  state.keyOrder = Tree.set(state.keyOrder, index, name, edit)
+  state.keyOrder = Tree.set(state.keyOrder, orderOf(storedResult), name, edit)
   state.keysSum = Fingerprint.add(state.keysSum, fingerprintOfKey(name, storedResult))
-  state.keysFootprint += Footprint.ofReturned(result)
+  state.keysFootprint += Footprint.ofKey(storedResult)
+}
+
+/** Removes a result from all that is derived from `State.keys`, but not from there. @category combinators */
+export const forgetKey = ({ edit, state }: Draft, name: string, stored: StoredResult): void => {
+  state.keyOrder = Tree.remove(state.keyOrder, orderOf(stored), edit)
+  state.keysSum = Fingerprint.subtract(state.keysSum, fingerprintOfKey(name, stored))
+  state.keysFootprint -= Footprint.ofKey(stored)
 }
 
 const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, result: Result) => {

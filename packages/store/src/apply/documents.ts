@@ -49,7 +49,10 @@ export const update = (
   if (before === undefined && upsert !== true)
     return { _tag: "DocumentNotFound", collection: name, id }
   // `Changes.of` parses the update operators into a tree, whose root is a `Branch`.
-  const parsed = Work.andThen(checkBefore(op, before), (refused) => refused ?? Changes.of(op))
+  const parsed = Work.andThen(
+    checkBefore(op, before, draft.language),
+    (refused) => refused ?? Changes.of(op)
+  )
   return Work.andThen(parsed, (changes) =>
     changes._tag === "Branch"
       ? updateStored(draft, op, changes, before?.document ?? { _id: id }, before)
@@ -95,7 +98,9 @@ export const updateStored = Work.fn(function* (
     op.replace && normalize
   )
   if (candidate._tag !== "Stored") return candidate
-  const refused = op.constraints && (yield* Work.wait(checkAfter(op.constraints, candidate.stored)))
+  const refused =
+    op.constraints &&
+    (yield* Work.wait(checkAfter(op.constraints, candidate.stored, draft.language)))
   if (refused !== undefined) return refused
   draft.updatedBytes += Math.max(candidate.stored.bytes, before?.bytes ?? 0)
   // An update that changes nothing keeps the revision and emits no change.
@@ -125,7 +130,7 @@ export const remove = (
     return op.returning === undefined ? written : { ...written, found: [toFound(draft, before)] }
   }
   return Work.andThen(
-    checkBefore(op, before),
+    checkBefore(op, before, draft.language),
     (refused) => refused ?? Work.andThen(removeStored(draft, collection, before), finish)
   )
 }

@@ -1,12 +1,10 @@
 /** Opens sessions, and expires idle sessions and old idempotency keys. */
 import type { ExpireSessions, OpenSession } from "../command/Command.ts"
 import { forgetMax } from "../command/Limits.ts"
-import * as Footprint from "../state/Footprint.ts"
-import { ofKey as fingerprintOfKey } from "../state/resultFingerprints.ts"
 import { emptyResults, type Session } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
+import { forgetKey } from "./deduplication.ts"
 import * as Draft from "./Draft.ts"
 
 /** Opens a session. Does nothing if the same owner has already opened it. @category combinators */
@@ -39,29 +37,25 @@ export const expire = (draft: Draft.Draft, op: typeof ExpireSessions.Type): Draf
   // Removals must not mutate the trees that are being scanned.
   Draft.savepoint(draft)
   const { edit, state } = draft
-  let { keyOrder, keys, keysFootprint, keysSum, resultBytes, sessions } = state
   let deletedSessionsAndResults = 0
   for (const [id, session] of Tree.entries(state.sessions)) {
     if (deletedSessionsAndResults >= forgetMax) break
     if (session.seen > op.sessionsBefore) continue
     deletedSessionsAndResults += 1 + session.results.size
-    resultBytes -= session.resultBytes
-    sessions = Tree.remove(sessions, id, edit)
+    state.resultBytes -= session.resultBytes
+    state.sessions = Tree.remove(state.sessions, id, edit)
   }
-  const remainingKeysMin = keys.size - forgetMax
-  for (const [index, key] of Tree.entries(state.keyOrder)) {
-    if (keys.size <= remainingKeysMin) break
-    const storedResult = Tree.get(keys, key)!
+  const remainingKeysMin = state.keys.size - forgetMax
+  for (const [, key] of Tree.entries(state.keyOrder)) {
+    if (state.keys.size <= remainingKeysMin) break
+    const storedResult = Tree.get(state.keys, key)!
     // Log time never decreases, so none of the remaining keys has expired.
     if (storedResult.time > op.keysBefore) break
-    keysSum = Fingerprint.subtract(keysSum, fingerprintOfKey(key, storedResult))
-    keysFootprint -= Footprint.ofReturned(storedResult.result)
-    keys = Tree.remove(keys, key, edit)
-    keyOrder = Tree.remove(keyOrder, index, edit)
+    forgetKey(draft, key, storedResult)
+    state.keys = Tree.remove(state.keys, key, edit)
   }
   // The cost is a flat estimate, however much was deleted.
   Work.spend(forgetMax * Work.entryCost)
-  draft.state = { ...state, keyOrder, keys, keysFootprint, keysSum, resultBytes, sessions }
   return noDocumentsWritten(draft)
 }
 

@@ -61,8 +61,14 @@ export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
 
 const { _tag, ...definitionFields } = CreateCollection.fields
 
+/** If true, the command only begins a change that has to visit the documents (`apply/builds.ts`). */
+const background = Schema.optionalKey(Schema.Boolean)
+
 /** Replaces the definition of a collection, and removes omitted indexes and options. @category models */
-export const AlterCollection = Schema.TaggedStruct("AlterCollection", definitionFields)
+export const AlterCollection = Schema.TaggedStruct("AlterCollection", {
+  ...definitionFields,
+  background
+})
 
 /** @category models */
 export const DeleteCollection = Schema.TaggedStruct("DeleteCollection", {
@@ -72,7 +78,8 @@ export const DeleteCollection = Schema.TaggedStruct("DeleteCollection", {
 /** @category models */
 export const CreateIndex = Schema.TaggedStruct("CreateIndex", {
   collection: Schema.String,
-  index: IndexSchema
+  index: IndexSchema,
+  background
 })
 
 /** @category models */
@@ -243,6 +250,27 @@ export const Batch = Schema.TaggedStruct("Batch", {
 })
 
 /**
+ * One call of a mutation. `key` and `seq` name the call, and `fingerprint` is a hash of its service and payload.
+ * If `batch` is applied, `outcome` is stored for the retries of the call.
+ *
+ * @category models
+ */
+export const Mutation = Schema.Struct({
+  key: Schema.String,
+  seq: Schema.Natural,
+  fingerprint: Schema.Natural,
+  batch: Batch,
+  outcome: Schema.String
+})
+/** @category models */
+export type Mutation = typeof Mutation.Type
+
+/** Commits mutations in order (`apply/mutations.ts`). Proposed by the node that ran them. @category models */
+export const CommitMutations = Schema.TaggedStruct("CommitMutations", {
+  mutations: Schema.Array(Mutation)
+})
+
+/**
  * Opens a session. `session` is a newly generated id, and `owner` identifies the caller that may use it.
  *
  * @category models
@@ -265,6 +293,19 @@ export const ExpireSessions = Schema.TaggedStruct("ExpireSessions", {
 
 /** Removes up to 1,000 expired documents. Proposed by the leader. @category models */
 export const ExpireDocuments = Schema.TaggedStruct("ExpireDocuments", {})
+
+/** One step of a build, of about `limit` index entries. Proposed by the leader. @category models */
+export const ContinueBuild = Schema.TaggedStruct("ContinueBuild", {
+  collection: Schema.String,
+  limit: Schema.Natural
+})
+
+/** Fails the build whose id is `build`, with the reason `issue`. Proposed by the leader. @category models */
+export const AbortBuild = Schema.TaggedStruct("AbortBuild", {
+  collection: Schema.String,
+  build: LogIndex,
+  issue: ErrorText
+})
 
 /** Allows commands up to this language version. Proposed by the leader. @category models */
 export const SetLanguage = Schema.TaggedStruct("SetLanguage", { language: Schema.Natural })
@@ -289,7 +330,10 @@ export const Operation = Schema.Union([
   OpenSession,
   ExpireSessions,
   ExpireDocuments,
-  SetLanguage
+  SetLanguage,
+  ContinueBuild,
+  AbortBuild,
+  CommitMutations
 ])
 /** @category models */
 export type Operation = typeof Operation.Type
@@ -301,7 +345,7 @@ export type Operation = typeof Operation.Type
  * - `Key`: a command outside any session, from the caller `owner`, with the idempotency key `key`.
  *   `fingerprint` is a hash of the operation without generated ids, and detects reuse of the key for a
  *   different command.
- * - `System`: a maintenance command of the leader, which is safe to apply twice.
+ * - `System`: a command of a node that is safe to apply twice.
  *
  * @category models
  */

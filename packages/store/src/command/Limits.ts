@@ -12,6 +12,8 @@ export const depthMax = 100
 export const commandMaxBytes = 900 * 1024
 /** Operations in a batch. @category configuration */
 export const batchMax = 100
+/** Mutations that share a command. A power of 2, for `State.orderOf`. @category configuration */
+export const mutationsMax = 256
 /** @category configuration */
 export const collectionsMax = 1000
 /** Indexes of one collection. @category configuration */
@@ -34,7 +36,7 @@ export const indexEntriesMax = 1000
 /** Bytes of one document's keys in one index. @category configuration */
 export const indexEntriesMaxBytes = 256 * 1024
 /**
- * Documents in a collection at `CreateIndex`. The build blocks all other commands.
+ * Documents in a collection at a `CreateIndex` without `background`, which blocks all other commands.
  *
  * @category configuration
  */

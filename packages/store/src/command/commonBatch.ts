@@ -78,12 +78,24 @@ const isSession = struct({
   ack: isNatural
 })
 
+const isBatch = struct(
+  { _tag: oneOf("Batch"), operations: arrayOf(isOperation) },
+  { reads: arrayOf(isRead) }
+)
+
+const isMutation = struct({
+  key: isString,
+  seq: isNatural,
+  fingerprint: isNatural,
+  batch: isBatch,
+  outcome: isString
+})
+const isCommit = struct({ _tag: oneOf("CommitMutations"), mutations: arrayOf(isMutation) })
+const isSystem = struct({ _tag: oneOf("System") })
+
 /** @category predicates */
 export const isCommonBatch: Check = struct({
   language: isNatural,
-  sender: (value) => isKey(value) || isSession(value),
-  operation: struct(
-    { _tag: oneOf("Batch"), operations: arrayOf(isOperation) },
-    { reads: arrayOf(isRead) }
-  )
+  sender: (value) => isSystem(value) || isKey(value) || isSession(value),
+  operation: (value) => isCommit(value) || isBatch(value)
 })

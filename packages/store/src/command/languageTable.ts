@@ -98,8 +98,21 @@ const language2: Row = {
   }
 }
 
+/** It also raises the limits of `$in` and `$nin`, which have no name: see `Language.of`. */
+const language3: Row = {
+  fields: {
+    CreateIndex: words("background"),
+    AlterCollection: words("background"),
+    ContinueBuild: words("collection limit"),
+    AbortBuild: words("collection build issue"),
+    CommitMutations: words("mutations"),
+    "CommitMutations.mutations": words("key seq fingerprint batch outcome"),
+    "CommitMutations.mutations.batch": words("Batch")
+  }
+}
+
 /** The row of language `n` is at index `n - 1`. @category configuration */
-export const rows: ReadonlyArray<Row> = [language1, language2]
+export const rows: ReadonlyArray<Row> = [language1, language2, language3]
 
 /**
  * The fields around the operation, which are the same in all languages: a command's language follows from

@@ -18,7 +18,7 @@ import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Command from "./Command.ts"
 import * as Language from "./Language.ts"
-import { batchMax, documentMaxBytes, indexesMax, readsMax } from "./Limits.ts"
+import { batchMax, documentMaxBytes, indexesMax, mutationsMax, readsMax } from "./Limits.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
 /** Returns the refusal for an invalid operation, or undefined for a valid one. @category predicates */
@@ -58,7 +58,17 @@ const checkOperation = (
       return checkId("session", operation.session) ?? checkId("owner", operation.owner)
     case "ExpireSessions":
     case "ExpireDocuments":
+    case "ContinueBuild":
+    case "AbortBuild":
       return undefined
+    case "CommitMutations":
+      return operation.mutations.length > mutationsMax
+        ? { _tag: "LimitReached", what: "mutations in a command", max: mutationsMax }
+        : Work.reduce<Command.Mutation, Refused | undefined>(
+            operation.mutations,
+            undefined,
+            (refused, { batch }) => refused ?? checkBatch(batch, extent, language)
+          )
     case "SetLanguage":
       return operation.language >= 1
         ? undefined

@@ -1,8 +1,8 @@
 /**
  * Defines the records of a snapshot, a stored format, and generates them from a state.
  *
- * The order is: the header, each collection followed by its documents, each session followed by its
- * results, the results of one-shot commands (those with an idempotency key instead of a session), and the
+ * The order is: the header, each collection followed by its documents, the builds (`buildRecords.ts`), each
+ * session followed by its results, the results of one-shot commands (those with an idempotency key instead of a session), and the
  * footer. Collections are sorted by name, documents and sessions by id, a session's results by sequence
  * number, and one-shot results by log index. Equal states therefore produce equal records.
  *
@@ -11,6 +11,7 @@
  * fields of the records.
  */
 import * as Schema from "effect/Schema"
+import { mutationsMax } from "../command/Limits.ts"
 import { Refusal } from "../command/Refusal.ts"
 import { WrittenV2 } from "../command/Result.ts"
 import { userIndexes } from "../state/Collections.ts"
@@ -21,6 +22,7 @@ import * as Tree from "../tree/Tree.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import { sortFields } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import { IndexesField, OptionsField, toRecord as buildRecord } from "./buildRecords.ts"
 
 /** The version of the snapshot format. */
 export const format = 1
@@ -50,7 +52,7 @@ export const HeaderRecord = Schema.Tuple([
 
 /**
  * A collection: the log index of its creation, the log index of its last change, its name, its options and
- * its user-defined indexes. `multi` marks a multikey index.
+ * its user-defined indexes.
  *
  * @category schemas
  */
@@ -59,19 +61,8 @@ export const CollectionRecord = Schema.Tuple([
   LogIndex,
   LogIndex,
   Schema.String,
-  Schema.Struct({
-    expires: Schema.optionalKey(Schema.String),
-    documentsMax: Schema.optionalKey(Schema.Natural),
-    bytesMax: Schema.optionalKey(Schema.Natural)
-  }),
-  Schema.Array(
-    Schema.Struct({
-      name: Schema.String,
-      keys: Schema.Array(Schema.String),
-      unique: Schema.Boolean,
-      multi: Schema.Boolean
-    })
-  )
+  OptionsField,
+  IndexesField
 ])
 
 const CommandResult = Schema.Union([WrittenV2, Schema.toEncoded(Refusal)])
@@ -96,6 +87,7 @@ export const ResultRecord = Schema.Tuple([
 
 /**
  * A one-shot result: owner and key as one string, log index, log time, operation fingerprint and result.
+ * That of a mutation, from language 3 on, also has its position in the command, its `seq` and its outcome.
  *
  * @category schemas
  */
@@ -105,7 +97,14 @@ export const KeyRecord = Schema.Tuple([
   LogIndex,
   LogTime,
   Schema.Natural,
-  CommandResult
+  CommandResult,
+  Schema.optionalKey(
+    Schema.Tuple([
+      Schema.Natural.check(Schema.isLessThan(mutationsMax)),
+      Schema.Natural,
+      Schema.String
+    ])
+  )
 ])
 
 /**
@@ -166,6 +165,7 @@ export function* contents(state: State): Generator<SizedRecord, void> {
       yield { record: ["d", rev, sortFields(document)], bytes: bytes + recordOverheadBytes }
     }
   }
+  for (const build of state.builds) yield withSize(buildRecord(build))
   for (const [id, session] of Tree.entries(state.sessions)) {
     // Cache the fingerprint now, so that the digest in the footer need not hash all sessions at once.
     fingerprintSession(id, session)
@@ -175,8 +175,10 @@ export function* contents(state: State): Generator<SizedRecord, void> {
       yield withSize(["r", seq, index, time, resultToValue(result)])
   }
   for (const [, ownerAndKey] of Tree.entries(state.keyOrder)) {
-    const { fingerprint, index, result, time } = Tree.get(state.keys, ownerAndKey)!
-    yield withSize(["k", ownerAndKey, index, time, fingerprint, resultToValue(result)])
+    const { fingerprint, index, mutation, result, time } = Tree.get(state.keys, ownerAndKey)!
+    const record = ["k", ownerAndKey, index, time, fingerprint, resultToValue(result)]
+    if (mutation !== undefined) record.push([mutation.position, mutation.seq, mutation.outcome])
+    yield withSize(record)
   }
 }
 

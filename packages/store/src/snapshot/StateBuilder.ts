@@ -18,6 +18,7 @@ import {
   byText,
   empty as emptyState,
   emptyResults,
+  orderOf,
   type Collection,
   type StoredResult,
   type Session,
@@ -31,6 +32,7 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogIndex } from "../value/LogIndex.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
+import { fromRecords as buildsFromRecords } from "./buildRecords.ts"
 import { CollectionRecord, KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
 
 /** The fields of the state that come from the snapshot's header. @category models */
@@ -49,6 +51,7 @@ export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
   const collections = makeCollectionsBuilder(header.index)
   const sessions = makeSessionsBuilder(header.index)
   const keys = makeKeysBuilder(header.index)
+  const buildRecords: Array<Value> = []
   return {
     add: (record) => {
       if (!Array.isArray(record)) return unknownRecord
@@ -57,6 +60,8 @@ export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
           return collections.addDocument(record)
         case "c":
           return collections.begin(record)
+        case "b":
+          return header.language >= 3 ? void buildRecords.push(record) : unknownRecord
         case "s":
           return sessions.begin(record)
         case "r":
@@ -70,12 +75,16 @@ export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
     *finish() {
       const restored = yield* collections.finish()
       if (typeof restored === "string") return restored
+      const byName = Tree.fromSorted(
+        byText,
+        restored.map((collection) => [collection.name, collection] as const)
+      )
+      const builds = yield* buildsFromRecords(buildRecords, byName)
+      if (typeof builds === "string") return builds
       return {
         ...header,
-        collections: Tree.fromSorted(
-          byText,
-          restored.map((collection) => [collection.name, collection] as const)
-        ),
+        collections: byName,
+        builds,
         documents: restored.reduce((sum, { documents }) => sum + documents.size, 0),
         bytes: restored.reduce((sum, { bytes }) => sum + bytes, 0),
         footprint: restored.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
@@ -233,15 +242,21 @@ const makeKeysBuilder = (snapshotIndex: LogIndex) => {
     add: (record: Value): string | undefined => {
       const decoded = decodeKey(record)
       if (decoded._tag === "Failure") return decoded.failure.message
-      const [, ownerAndKey, index, time, fingerprint, result] = decoded.success
-      if (!comesAfter(keysByLogIndex, index)) return "results of one-shot commands are out of order"
+      const [, ownerAndKey, index, time, fingerprint, result, ofMutation] = decoded.success
+      const mutation = ofMutation && {
+        position: ofMutation[0],
+        seq: ofMutation[1],
+        outcome: ofMutation[2]
+      }
+      const storedResult = { index, time, fingerprint, result, ...(mutation && { mutation }) }
+      if (!comesAfter(keysByLogIndex, orderOf(storedResult)))
+        return "results of one-shot commands are out of order"
       if (index > snapshotIndex)
         return "a result of a one-shot command refers to a later entry than the snapshot"
-      keysByLogIndex.push([index, ownerAndKey])
-      const storedResult = { index, time, fingerprint, result }
+      keysByLogIndex.push([orderOf(storedResult), ownerAndKey])
       keys = Tree.set(keys, ownerAndKey, storedResult, edit)
       keysSum = Fingerprint.add(keysSum, fingerprintKey(ownerAndKey, storedResult))
-      keysFootprint += Footprint.ofReturned(result)
+      keysFootprint += Footprint.ofKey(storedResult)
       const isDuplicate = keys.size < keysByLogIndex.length
       return isDuplicate ? "two results of the same one-shot command" : undefined
     },

@@ -369,7 +369,8 @@ const withExpiryIndex = (
     ? indexes
     : [...indexes, { name: expiresIndex, keys: [expires], unique: false }]
 
-const checkCapacity = (
+/** Returns `CollectionFull` if the totals exceed a limit of the collection. @category predicates */
+export const checkCapacity = (
   { name, options }: Collection,
   documentCount: number,
   bytes: number

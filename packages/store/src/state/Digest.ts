@@ -11,7 +11,7 @@ import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import { ofSessions } from "./resultFingerprints.ts"
-import type { Collection, Index, State, Stored } from "./State.ts"
+import type { Build, Collection, Index, State, Stored } from "./State.ts"
 
 /** Scratch space for two 53-bit numbers. Hashing them as strings would take ten times as long. */
 const units = new Uint16Array(8)
@@ -59,7 +59,9 @@ const hashState = (state: State, sessionsSum: number): string => {
     sessions.size,
     resultsByIdempotencyKey.size,
     Fingerprint.add(resultsSum, sessionsSum),
-    collections
+    collections,
+    // Only language 3 has builds.
+    ...state.builds.map(buildSummary)
   ]
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify(hashedParts)))
 }
@@ -85,6 +87,19 @@ const collectionSummary = ({
   options.bytesMax ?? null,
   indexes.map(indexSummary)
 ]
+
+const buildSummary = (build: Build) => {
+  const { indexes, options } = build.target
+  return [
+    build.collection,
+    build.id,
+    [options.expires, options.documentsMax, options.bytesMax],
+    indexes.map(({ keys, name, unique }) => [name, keys, unique]),
+    build._tag === "Running"
+      ? [build.cursor, build.last, collectionSummary(build.partial)]
+      : build.reason._tag
+  ]
+}
 
 const indexSummary = ({ bytes, entries, keys, multi: isMultikey, name, unique }: Index) => [
   name,

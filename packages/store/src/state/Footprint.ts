@@ -10,7 +10,7 @@ import type { Result } from "../command/Result.ts"
 import { isDate } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { isWide } from "./KeyText.ts"
-import type { Collection, State } from "./State.ts"
+import type { Collection, State, StoredResult } from "./State.ts"
 
 const pointerBytes = 8
 const bytesPerDocument = 128
@@ -32,6 +32,21 @@ export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection)
     (sum, { bytes: keyBytes, entries }) => sum + keyBytes + bytesPerIndexEntry * entries.size,
     documentsBytes
   )
+
+/** The heap size of the running builds, which share their documents with the collections. @category getters */
+export const ofBuilds = ({ builds }: State): number => {
+  let sum = 0
+  for (const build of builds) {
+    if (build._tag !== "Running") continue
+    const { partial } = build
+    sum += ofCollection(partial) - partial.footprint + bytesPerIndexEntry * partial.documents.size
+  }
+  return sum
+}
+
+/** The heap size of what a result under a key holds beyond its fixed part. @category getters */
+export const ofKey = ({ mutation, result }: StoredResult): number =>
+  ofReturned(result) + (mutation === undefined ? 0 : ofString(mutation.outcome, false))
 
 /** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
 export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>

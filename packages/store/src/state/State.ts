@@ -6,6 +6,8 @@
  * structure with the old one, so readers, cursors, watchers and snapshots get a consistent view by holding a
  * reference.
  */
+import { mutationsMax } from "../command/Limits.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
 import type { Result } from "../command/Result.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
@@ -77,6 +79,38 @@ export interface Collection {
   readonly sum: number
 }
 
+/** The options and the user-defined indexes of a collection. @category models */
+export interface Definition {
+  readonly options: CollectionOptions
+  readonly indexes: ReadonlyArray<IndexDefinition>
+}
+
+/** A change of a collection's definition that runs in steps (`Builds.ts`). @category models */
+export type Build = RunningBuild | FailedBuild
+
+interface BuildBase {
+  readonly collection: string
+  /** The log index at which it began. */
+  readonly id: LogIndex
+  readonly target: Definition
+}
+
+/** @category models */
+export interface RunningBuild extends BuildBase {
+  readonly _tag: "Running"
+  /** The steps have yet to visit the ids above `cursor`, up to `last`, the greatest id when the build began. */
+  readonly cursor: string
+  readonly last: string
+  /** Invariant: it has all other documents of the collection. */
+  readonly partial: Collection
+}
+
+/** @category models */
+export interface FailedBuild extends BuildBase {
+  readonly _tag: "Failed"
+  readonly reason: OperationRefused
+}
+
 /** The result of an applied command, stored for deduplication. @category models */
 export interface StoredResult {
   readonly index: LogIndex
@@ -84,6 +118,8 @@ export interface StoredResult {
   /** The operation's fingerprint. 0 for a session command, which its sequence number identifies. */
   readonly fingerprint: number
   readonly result: Result
+  /** For a mutation: its position in the command, and the fields that `Command.Mutation` describes. */
+  readonly mutation?: { readonly position: number; readonly seq: number; readonly outcome: string }
 }
 
 /** @category models */
@@ -113,21 +149,27 @@ export interface State {
   readonly bytes: number
   /** Invariant: the estimated heap bytes of all collections, with their indexes. */
   readonly footprint: number
+  /** At most one for each collection, sorted by its name. The totals above do not include them. */
+  readonly builds: ReadonlyArray<Build>
   readonly sessions: Tree.Tree<string, Session>
   /** Invariant: the total size of all session results (see `apply/deduplication.ts`). */
   readonly resultBytes: number
   /**
    * Results of commands sent without a session, by caller and idempotency key (`keyName` in
-   * `resultFingerprints.ts`).
+   * `resultFingerprints.ts`), and the outcomes of mutations (`apply/mutations.ts`).
    */
   readonly keys: Tree.Tree<string, StoredResult>
-  /** Maps the log index of each command in `keys` to its key there. Results expire in this order. */
+  /** Maps the `orderOf` each result in `keys` to its key there. Results expire in this order. */
   readonly keyOrder: Tree.Tree<number, string>
   /** Invariant: the sum of the fingerprints of all results in `keys`. */
   readonly keysSum: number
   /** Invariant: the estimated heap bytes of the documents and cursors that the results in `keys` hold. */
   readonly keysFootprint: number
 }
+
+/** The log index of a result, with a fraction for the mutations that share an entry. @category getters */
+export const orderOf = ({ index, mutation }: StoredResult): number =>
+  index + (mutation?.position ?? 0) / mutationsMax
 
 /** Compares strings by UTF-16 code unit. */
 export const byText = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
@@ -145,6 +187,7 @@ export const empty: State = {
   documents: 0,
   bytes: 0,
   footprint: 0,
+  builds: [],
   sessions: Tree.empty<string, Session>(byText),
   resultBytes: 0,
   keys: Tree.empty<string, StoredResult>(byText),

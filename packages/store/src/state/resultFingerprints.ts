@@ -20,8 +20,11 @@ export const keyName = ({ key, owner }: Extract<Sender, { readonly _tag: "Key" }
   JSON.stringify([owner, key])
 
 /** The fingerprint of the result stored under an idempotency key, named by `keyName`. @category getters */
-export const ofKey = (name: string, storedResult: StoredResult): number =>
-  ofStoredResult(name, storedResult)
+export const ofKey = (name: string, storedResult: StoredResult): number => {
+  if (storedResult.mutation === undefined) return ofStoredResult(name, storedResult)
+  const { outcome, position, seq } = storedResult.mutation
+  return ofStoredResult(`${position} ${seq} ${name} ${outcome}`, storedResult)
+}
 
 /**
  * The sum of all sessions' fingerprints. Sessions change with every write, but the digest is needed at most

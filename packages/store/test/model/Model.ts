@@ -2,7 +2,13 @@
  * A naive database for tests to compare with: plain maps, JSON, no trees, no sharing. A refused
  * command throws, and what was there before is put back from a deep copy.
  */
-import type { Command, Operation, Sender, SingleOperation } from "../../src/command/Command.ts"
+import {
+  type Command,
+  isUserOperation,
+  type Operation,
+  type Sender,
+  type SingleOperation
+} from "../../src/command/Command.ts"
 import { matches } from "./filter.ts"
 import { compare, plain, same, size, text, type Doc, type Json } from "./Json.ts"
 import { refuse, Refusal } from "./refuse.ts"
@@ -144,6 +150,7 @@ export class Model {
       case "SetLanguage":
         return this.written(0, 0)
       default:
+        if (!isUserOperation(op)) throw new Error(`the model has no ${op._tag}`)
         check(op)
         return this.single(op)
     }

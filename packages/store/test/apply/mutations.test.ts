@@ -1,0 +1,136 @@
+/** The commit of mutations in language 3. */
+import { assert, it } from "@effect/vitest"
+import { isConflict, runRead } from "../../src/apply/conflicts.ts"
+import * as Draft from "../../src/apply/Draft.ts"
+import { find, owner } from "../../src/apply/mutations.ts"
+import type { Sender } from "../../src/command/Command.ts"
+import * as CommandCodec from "../../src/command/CommandCodec.ts"
+import { digest } from "../../src/state/Digest.ts"
+import * as State from "../../src/state/State.ts"
+import * as Tree from "../../src/tree/Tree.ts"
+import * as Work from "../../src/Work.ts"
+import { add, batch, create, Node, type Op, system, update } from "../model/node.ts"
+import { ofKeys } from "../model/sums.ts"
+import { bytesOf, restored } from "../snapshot/states.ts"
+
+const start = () => {
+  const node = new Node({ ...State.empty, language: 3 })
+  node.run(batch(create(), add("x", { n: 0 }), add("y", { n: 0 })))
+  return node
+}
+
+const plusOne = (id: string) => update(id, { inc: { n: 1 } })
+
+const call = (
+  key: string,
+  seq: number,
+  operations: ReadonlyArray<Op>,
+  reads?: ReadonlyArray<object>
+) => ({
+  key,
+  seq,
+  fingerprint: 1,
+  outcome: `${key} ${seq}`,
+  batch: { _tag: "Batch", operations, ...(reads && { reads }) }
+})
+
+const commit = (node: Node, ...mutations: ReadonlyArray<object>) => {
+  const entry = node.entry({ _tag: "CommitMutations", mutations }, system, 3)
+  const command = entry.command!
+  assert.deepStrictEqual(CommandCodec.decode(CommandCodec.encode(command)), {
+    _tag: "Known",
+    command
+  })
+  return node.apply(entry)
+}
+
+const readOf = (node: Node, id: string) => {
+  const read = { collection: "a", filter: { _id: id } }
+  const draft = Draft.make(node.state, node.entry(batch()), Tree.makeEdit())
+  const { hash } = Work.finish(runRead(draft, read)) as { readonly hash: number }
+  return { ...read, position: 0, hash }
+}
+
+const countOf = ({ state }: Node, id: string) =>
+  Tree.get(Tree.get(state.collections, "a")!.documents, id)!.document["n"]
+const outcomeOf = ({ state }: Node, key: string) => find(state, key)?.mutation?.outcome
+
+it("[FN17] the next call of a slot replaces its outcome, and a late duplicate does nothing", () => {
+  const node = start()
+  const results = [1, 1, 2, 1, 2, 5].map(
+    (seq) => commit(node, call("s", seq, [plusOne("x")])).result
+  )
+  assert.deepStrictEqual(results.map(isConflict), [false, true, false, true, true, false])
+  const { keyOrder, keys, keysSum } = node.state
+  assert.deepStrictEqual(
+    [countOf(node, "x"), outcomeOf(node, "s"), keys.size, keyOrder.size, keysSum],
+    [3, "s 5", 1, 1, ofKeys(keys)]
+  )
+})
+
+it("[FN18] mutations share an entry up to the first that cannot commit", () => {
+  const stale = (node: Node) => {
+    const read = readOf(node, "y")
+    node.run(plusOne("y"))
+    return call("c", 0, [plusOne("x")], [read])
+  }
+  const refused = () => call("c", 0, [plusOne("x"), add("y")])
+  const repeated = () => call("a", 0, [plusOne("x")])
+  for (const third of [stale, refused, repeated]) {
+    const node = start()
+    const failing = third(node)
+    const [a, b, d] = ["a", "b", "d"].map((key) =>
+      call(key, 0, [plusOne("x")], [readOf(node, "x")])
+    )
+    const { changes, result } = commit(node, a!, b!, failing, d!)
+    assert.include(result, { _tag: "Written", matched: 2 })
+    assert.deepStrictEqual(
+      [
+        countOf(node, "x"),
+        changes.map(({ op }) => op),
+        ["a", "b", "c", "d"].map((key) => outcomeOf(node, key))
+      ],
+      [2, [0, 1], ["a 0", "b 0", undefined, undefined]]
+    )
+  }
+})
+
+it("[FN18] the refusal of the first mutation is the result, and is not stored", () => {
+  const node = start()
+  const { result } = commit(node, call("a", 0, [plusOne("x"), add("y")]), call("b", 0, []))
+  assert.deepStrictEqual(
+    [result?._tag, countOf(node, "x"), node.state.keys.size],
+    ["BatchRefused", 0, 0]
+  )
+})
+
+it("[FN1] outcomes survive a snapshot, and expire with the other keys", () => {
+  const node = start()
+  commit(node, call("b", 0, []), call("a", 3, []))
+  const copy = restored(bytesOf(node.state))
+  assert.deepStrictEqual(
+    Array.from(Tree.entries(copy.keys)),
+    Array.from(Tree.entries(node.state.keys))
+  )
+  assert.deepStrictEqual(
+    [digest(copy), copy.keysFootprint],
+    [digest(node.state), node.state.keysFootprint]
+  )
+  node.run({ _tag: "ExpireSessions", sessionsBefore: 0, keysBefore: 0 })
+  const { keyOrder, keys, keysFootprint, keysSum } = node.state
+  assert.deepStrictEqual([keys.size, keyOrder.size, keysSum, keysFootprint], [0, 0, 0, 0])
+})
+
+it("[FN1] a commit in the way of language 2 is refused once language 3 is enabled", () => {
+  const node = new Node()
+  const [early, late] = ["0/early", "0/late"].map((key): Sender => ({
+    _tag: "Key",
+    owner,
+    key,
+    fingerprint: 1
+  }))
+  const first = node.run(create(), early)
+  node.run({ _tag: "SetLanguage", language: 3 })
+  assert.deepStrictEqual(node.run(create(), early), first)
+  assert.isTrue(isConflict(node.run(add("x"), late)))
+})
