@@ -125,6 +125,9 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   /**
    * Makes the stored definition equal to this one, atomically: sets `expires` and the limits, builds new and
    * changed indexes, and drops the others. If the documents violate the new definition, nothing is changed.
+   *
+   * On a large collection, this and `create` build in the background, log the progress, and wait for the end
+   * (see `IndexBuilds.ts`).
    */
   readonly alter: Effect.Effect<Written, WriteError | E>
 

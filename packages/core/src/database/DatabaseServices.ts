@@ -29,7 +29,7 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
 import { DescribeError, WriteError } from "./DatabaseError.ts"
 import { DatabaseServicesV2, makeHandlersV2, servicesByLanguage } from "./DatabaseServicesV2.ts"
-import { Description } from "./Documents.ts"
+import { BuildStatus, Description } from "./Documents.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { checkLanguage, requiredLanguage } from "./internal/language.ts"
 import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
@@ -260,6 +260,14 @@ export class DescribeCollection extends Service.make("distri/DescribeCollection"
   bytes: { decode: JsonApi.decodeCollectionName }
 }) {}
 
+/** The running and failed builds of indexes. Undefined before language 3. @category protocols */
+export class ListBuilds extends Service.make("distri/ListBuilds", {
+  ...readServiceOptions,
+  payload: Schema.Struct(consistencyFields),
+  success: Schema.UndefinedOr(Schema.Array(BuildStatus)),
+  error: DescribeError
+}) {}
+
 const writeServicesV1 = [
   CreateCollection,
   DeleteCollection,
@@ -283,6 +291,7 @@ export class DatabaseServices extends RpcGroup.make(
   CountDocuments,
   ExplainQuery,
   DescribeCollection,
+  ListBuilds,
   Watch
 ).merge(QueryServices, DatabaseServicesV2) {
   /** Serves this node's database. */
@@ -324,9 +333,11 @@ export class DatabaseServices extends RpcGroup.make(
           serveRead(({ timeout }) => documents.count(collection, filter, { ...options, timeout })),
         ExplainQuery: ({ query, ...options }) =>
           serveRead(({ timeout }) => documents.explain(query, { ...options, timeout })),
-        // `describe` is optional in `Documents`, but `hideSystemCollections` always defines it.
+        // These two are optional in `Documents`, but `hideSystemCollections` always defines them.
         "distri/DescribeCollection": ({ collection }) =>
           serveRead((options) => documents.describe!(collection, options)),
+        "distri/ListBuilds": (options) =>
+          serveRead(({ timeout }) => documents.builds!({ ...options, timeout })),
         Watch: (request) =>
           Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
       })

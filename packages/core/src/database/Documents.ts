@@ -10,6 +10,7 @@ import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
 import { IndexSchema, type UserOperation } from "@distri/store/command/Command"
+import { OperationRefusal } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import type { Explained, Query } from "@distri/store/query/Query"
 import type { LogIndex } from "@distri/store/value/LogIndex"
@@ -149,6 +150,22 @@ export const Description = Schema.Struct({
 /** @category models */
 export type Description = typeof Description.Type
 
+/** A change of a collection's definition that runs in the background (`IndexBuilds.ts`). @category models */
+export const BuildStatus = Schema.Struct({
+  collection: Schema.String,
+  /** The names of the new indexes. */
+  indexes: Schema.Array(Schema.String),
+  /** The new `expires`, or null if it is removed. Absent if it stays. */
+  expires: Schema.optionalKey(Schema.NullOr(Schema.String)),
+  /** `done` of the collection's `total` documents have been visited. */
+  done: Schema.Natural,
+  total: Schema.Natural,
+  /** Why the build has failed. It is listed until the next change of the definition. */
+  failure: Schema.optionalKey(OperationRefusal)
+})
+/** @category models */
+export type BuildStatus = typeof BuildStatus.Type
+
 /** For watches and live queries. @category models */
 export interface OutageOptions {
   /**
@@ -217,6 +234,11 @@ export interface Documents<E = never> extends Partial<Queries<E>> {
     collection: string,
     options?: Pick<ReadOptions, "timeout">
   ) => Effect.Effect<Description | undefined, DescribeError | E>
+
+  /** The running and failed builds, or `undefined` if the cloud has not enabled language 3, and so has none. */
+  readonly builds?: (
+    options?: ReadOptions
+  ) => Effect.Effect<ReadonlyArray<BuildStatus> | undefined, DescribeError | E>
 
   /** Streams a collection's changes in log order. Ends only by failing. */
   readonly watch: (spec: WatchSpec) => Stream.Stream<ChangeEvent, WatchError | E>

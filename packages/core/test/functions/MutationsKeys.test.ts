@@ -7,7 +7,8 @@ import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Outcomes from "../../src/functions/internal/outcomes.ts"
-import { CloudNode, MemoryTransport, Mutation, User } from "../../src/index.ts"
+import * as ScratchOutcomes from "../../src/functions/internal/scratchOutcomes.ts"
+import { CloudNode, MemoryTransport, Mutation, type Service, User } from "../../src/index.ts"
 import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
 import { address, Base } from "../cloud/cloud.ts"
 import { simulated } from "../simulated.ts"
@@ -64,16 +65,18 @@ simulated("[FN3] users of two kinds have separate keys, also with equal ids", ()
 )
 
 it("[FN1] keys and outcomes keep their stored format", () => {
-  assert.deepEqual(Outcomes.callIdOf(Plain, undefined, ["ada", "k"]), {
-    key: '["ada","k"]',
-    fingerprint: 197040121978776
-  })
-  assert.equal(
-    Outcomes.callIdOf(Plain, undefined, ["k".repeat(200)]).key,
-    "#OrFdWdOfg/Pa4S+L1B9EmBYeENfiY6Z6Q7lZ/4WuxcA="
-  )
+  const idOf = (service: Service.Any, idempotencyKey: string) =>
+    Outcomes.callIdOf(service, undefined, { idempotencyKey }, "ada")
+  const [key, fingerprint] = ['["k"]', 197040121978776]
+  assert.deepEqual(idOf(Plain, "k"), { key, fingerprint, place: { key, seq: 0, fingerprint } })
+  assert.equal(idOf(Plain, "k".repeat(200)).key, "#OrFdWdOfg/Pa4S+L1B9EmBYeENfiY6Z6Q7lZ/4WuxcA=")
+  assert.equal(idOf(Mine, "k").key, JSON.stringify([Me.key, "ada", "k"]))
+  const inSlot = { key: "s ", seq: 7, fingerprint: 4165669171345334 }
+  assert.deepEqual(idOf(Mine, "distri-slot/s/7").place, inSlot)
   const { outcome } = Outcomes.encode(Plain, Exit.succeed(7))
-  assert.deepEqual(Outcomes.addTo({ _tag: "Batch", operations: [] }, outcome).operations, [
+  const batch = { _tag: "Batch", operations: [] } as const
+  assert.equal(Outcomes.toMutation(idOf(Plain, "k"), batch, outcome).outcome, "success 7")
+  assert.deepEqual(ScratchOutcomes.addTo(batch, outcome).operations, [
     {
       _tag: "UpdateDocument",
       collection: "distri--outcomes",

@@ -102,6 +102,7 @@ const deferred = (client: Effect.Effect<FullClient>): FullClient => {
     count: effect(({ documents }) => documents.count),
     explain: effect(({ documents }) => documents.explain),
     describe: effect(({ documents }) => documents.describe!),
+    builds: effect(({ documents }) => documents.builds!),
     aggregate: effect(({ documents }) => documents.aggregate),
     distinct: effect(({ documents }) => documents.distinct),
     watch: stream(({ documents }) => documents.watch),

@@ -11,6 +11,7 @@ import {
   CountDocuments,
   DescribeCollection,
   ExplainQuery,
+  ListBuilds,
   ReadCollection
 } from "../../database/DatabaseServices.ts"
 import { Aggregate, Explain, Find } from "../../database/QueryServices.ts"
@@ -99,6 +100,10 @@ export const make = Effect.fnUntraced(function* (
     describe: (collection, { timeout } = {}) =>
       call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
         // Nodes of an earlier release do not offer this service.
+        Effect.catchTag("ServiceNotFound", () => Effect.undefined)
+      ),
+    builds: ({ timeout, ...readOptions } = {}) =>
+      call(ListBuilds, ReadBatcher.encodeConsistency(readOptions), callOptions(timeout)).pipe(
         Effect.catchTag("ServiceNotFound", () => Effect.undefined)
       ),
     explain: (given, { timeout, ...readOptions } = {}) => {

@@ -30,7 +30,7 @@ export const createCollections = Effect.fnUntraced(function* (
     duration: createTimeout,
     orElse: () =>
       Effect.logWarning(
-        "this node serves before its collections are created: check that a majority of the voters runs, and their disks"
+        "this node serves before its collections are whole: unless an index is being built, check that a majority of the voters runs, and their disks"
       )
   })
 })

@@ -102,7 +102,8 @@ const findIn = {
   get: optionsFinder("get", reading),
   count: optionsFinder("count", reading),
   distinct: optionsFinder("distinct", windowing),
-  describe: optionsFinder("describe", reading)
+  describe: optionsFinder("describe", reading),
+  builds: optionsFinder("builds", reading)
 }
 
 /** A typed collection passes on only a part of its query, so it checks the whole itself. */
@@ -192,6 +193,11 @@ export const checkedDocuments = <E>(
       Effect.suspend(() => {
         Options.throwIfIssue(findIn.describe(options))
         return describe!(collection, options)
+      }),
+    builds: (options) =>
+      Effect.suspend(() => {
+        Options.throwIfIssue(findIn.builds(options))
+        return documents.builds!(options)
       }),
     live: (given, options) =>
       Stream.unwrap(

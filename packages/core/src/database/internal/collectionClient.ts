@@ -9,6 +9,7 @@ import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Added, CollectionClient, DecodeOptions, OnUndecodable } from "../CollectionClient.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { ChangeEvent, Documents, Found, PageOptions } from "../Documents.ts"
+import * as IndexBuilds from "../IndexBuilds.ts"
 import { addAll } from "./addAll.ts"
 import { checked, findInTyped } from "./checkedDocuments.ts"
 import * as CollectionWrites from "./collectionWrites.ts"
@@ -54,7 +55,7 @@ export const make = <S extends DocumentSchema, E>(
     ...writes,
     create: create(documents, definition),
     alter: Effect.suspend(() =>
-      documents.execute({ _tag: "AlterCollection", ...storedDefinition(definition) })
+      IndexBuilds.run(documents, { _tag: "AlterCollection", ...storedDefinition(definition) })
     ),
     migrate: migrate(documents, codec),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),

@@ -4,6 +4,7 @@ import * as Predicate from "effect/Predicate"
 import { IndexExists, InvalidCommand } from "@distri/store/command/Refusal"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Description, Documents } from "../Documents.ts"
+import * as IndexBuilds from "../IndexBuilds.ts"
 import { pickDefined } from "./pickDefined.ts"
 
 const optionNames = ["expires", "documentsMax", "bytesMax"] as const
@@ -16,9 +17,10 @@ export const storedDefinition = (definition: Definition<DocumentSchema>) => {
 }
 
 export const create = Effect.fnUntraced(function* <E>(
-  { describe, execute }: Documents<E>,
+  documents: Documents<E>,
   definition: Definition<DocumentSchema>
 ) {
+  const { describe, execute } = documents
   const { collection, indexes } = definition
   const creation = execute({ _tag: "CreateCollection", ...storedDefinition(definition) })
   const alreadyExists = yield* failsWith("CollectionExists", creation)
@@ -26,7 +28,7 @@ export const create = Effect.fnUntraced(function* <E>(
 
   // Creates the missing indexes. Creating an identical index again succeeds, so `IndexExists` is a conflict.
   const conflictingIndexes = yield* Effect.filter(indexes, (index) =>
-    failsWith("IndexExists", execute({ _tag: "CreateIndex", collection, index }))
+    failsWith("IndexExists", IndexBuilds.run(documents, { _tag: "CreateIndex", collection, index }))
   )
   // Undefined if the nodes run an earlier release, which cannot describe a collection.
   const stored = describe && (yield* describe(collection))

@@ -7,15 +7,14 @@
  * therefore cannot expire a stored write result that a retry may still need.
  */
 import * as Clock from "effect/Clock"
-import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { dueMs } from "@distri/store/apply/expiry"
-import { language, type Operation } from "@distri/store/command/Command"
-import * as CommandCodec from "@distri/store/command/CommandCodec"
+import type { Operation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogTime } from "@distri/store/value/LogIndex"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
 
 /** A session expires after being idle for this long. */
@@ -35,14 +34,7 @@ const roundsMax = 50
 /** Forks the loop of checks into the scope. `sweep` is local cleanup, run before each check on every node. */
 export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
   const log = yield* ReplicatedLog
-  const random = yield* SecureRandom.SecureRandom
-
-  const propose = Effect.fnUntraced(function* (operation: Operation) {
-    const command = { language, sender: { _tag: "System" } as const, operation }
-    const index = yield* log.append(CommandCodec.encode(command), { id: yield* random.ulid })
-    yield* replica.awaitApplied(index)
-  })
-
+  const propose = yield* proposeAsLeader(replica)
   const history = makeLogTimeHistory(keyLifetimeMs)
 
   const check = Effect.gen(function* () {

@@ -48,9 +48,9 @@ export const make = Effect.fnUntraced(function* (replica: Replica, propose: Prop
     })
   }
 
-  const commit: FunctionHost["commit"] = ({ batch, grows, id, sender, timeoutMs }) =>
+  const commit: FunctionHost["commit"] = ({ grows, id, operation, sender, timeoutMs }) =>
     Effect.suspend(() => {
-      const data = CommandCodec.encode({ language: Language.of(batch), sender, operation: batch })
+      const data = CommandCodec.encode({ language: Language.of(operation), sender, operation })
       // An entry that does not decode would stop every replica.
       return Effect.flatMap(
         pacer.start(() => decode(data)),

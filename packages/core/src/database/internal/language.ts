@@ -18,10 +18,15 @@ import { parsePath, step } from "@distri/store/filter/Path"
 import { get } from "@distri/store/query/locate"
 import type { State } from "@distri/store/state/State"
 import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
+import type { FunctionHost } from "../FunctionHost.ts"
 import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
 import { type Proposal, type Propose, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
+
+export interface Gate extends Propose {
+  readonly enable: FunctionHost["enableLanguage"]
+}
 
 /**
  * Wraps `propose` to enable a language before a write that uses it. If outdated nodes prevent that, the
@@ -30,7 +35,7 @@ import { retryTransient } from "./retryPolicy.ts"
 export const withLanguageGate = Effect.fnUntraced(function* (
   propose: Propose,
   replica: Replica
-): Effect.fn.Return<Propose, never, ReplicatedLog> {
+): Effect.fn.Return<Gate, never, ReplicatedLog> {
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
   const enabled = () => replica.current().language
@@ -84,6 +89,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   }
 
   return {
+    enable: (language) => tryEnableWithin([language], [], "5 seconds"),
     one: (operation, sender, id, timeout, caller) => {
       const used =
         enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })

@@ -3,6 +3,7 @@
  * node appends it to the log.
  */
 import { mayStoreResult } from "@distri/store/apply/deduplication"
+import { find as findMutation } from "@distri/store/apply/mutations"
 import type { Command, Operation } from "@distri/store/command/Command"
 import * as Footprint from "@distri/store/state/Footprint"
 import type { State } from "@distri/store/state/State"
@@ -35,7 +36,7 @@ export const usageOf = (state: State, { heap, maxBytes, maxDocuments }: Limits):
   return { bytes, documents, utilization }
 }
 
-/** A caller with a high write rate should use a session instead of idempotency keys. */
+/** Only keys that a caller chooses add up: generated ones belong to a session or a slot. */
 const idempotencyKeysMax = 1_000_000
 
 const sessionsMax = 100_000
@@ -74,13 +75,21 @@ const isOverloaded = (
     (areResultsFull || sessions.size >= sessionsMax || heap.isDeduplicationFull(state, false))
   )
     return true
-  if (sender._tag === "Key")
-    return idempotencyKeys.size >= idempotencyKeysMax || heap.isDeduplicationFull(state, grows)
+  if (sender._tag === "Key" || operation._tag === "CommitMutations")
+    return (
+      (idempotencyKeys.size >= idempotencyKeysMax || heap.isDeduplicationFull(state, grows)) &&
+      addsKey(state, operation)
+    )
   const fairShareBytes = maxResultBytes / Math.max(1, sessions.size)
   return (
     sender._tag === "Session" && areResultsFull && !mayStoreResult(state, sender, fairShareBytes)
   )
 }
+
+/** The next call of a slot replaces the result of the last. */
+const addsKey = (state: State, operation: Operation) =>
+  operation._tag !== "CommitMutations" ||
+  operation.mutations.some(({ key }) => findMutation(state, key) === undefined)
 
 /**
  * Whether `propose.ts` ignores the `limitError` of this operation. That holds for Distri's own collections
@@ -106,6 +115,8 @@ const touchesSystemCollection = (operation: Operation) => systemWriteError(opera
 const mayAddDocument = (state: State, operation: Operation): boolean => {
   if (operation._tag === "Batch")
     return operation.operations.some((each) => mayAddDocument(state, each))
+  if (operation._tag === "CommitMutations")
+    return operation.mutations.some(({ batch }) => mayAddDocument(state, batch))
   if (operation._tag === "UpdateDocuments") return operation.upsert === true
   if (operation._tag === "AddDocument") return true
   if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return false
@@ -173,7 +184,8 @@ export const makeHeapLimit = ({ collect, heapBytes, spare }: Memory = unlimited)
   }
 }
 
-const footprintOf = (state: State) => state.footprint + Footprint.ofResults(state)
+const footprintOf = (state: State) =>
+  state.footprint + Footprint.ofResults(state) + Footprint.ofBuilds(state)
 
 const infiniteSpare = { bytes: Infinity }
 const unlimited: Memory = { heapBytes: Infinity, spare: () => infiniteSpare, collect: () => {} }

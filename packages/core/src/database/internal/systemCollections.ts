@@ -27,6 +27,10 @@ export const hideSystemCollections = (database: Database["Service"]): Database["
         failIfSystem(name) ?? documents.count(name, filter, options),
       describe: (name, options) =>
         failIfSystem(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
+      builds: (options) =>
+        Effect.map(documents.builds?.(options) ?? Effect.undefined, (builds) =>
+          builds?.filter(({ collection }) => isListed(collection))
+        ),
       aggregate: (query, options) =>
         failIfSystem(query.collection) ?? documents.aggregate(query, options),
       distinct: (name, ...rest) => failIfSystem(name) ?? documents.distinct(name, ...rest),

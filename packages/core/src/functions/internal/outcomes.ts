@@ -1,31 +1,25 @@
 /**
  * Stores how a mutation ended under its idempotency key, so that every retry ends in the same way (FN1).
  *
- * The database keeps the result of a batch under the batch's key. So the last operation writes the outcome to
- * a scratch document with `returning`, which copies it into that result. That needs nothing beyond language 2.
- *
- * The database also keeps each refusal but a conflict, such as a duplicate that another write has added since
- * the handler ran. The next attempt then uses the next key of a chain, which every node follows in the same way.
- *
- * The collection, the document, the keys and their fingerprints are stored formats.
+ * From language 3 on, the commit carries the outcome (`store/apply/mutations.ts`). `scratchOutcomes.ts` stores it
+ * before that. The keys, their fingerprints and the text of an outcome are stored formats.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
-import { findStoredResult } from "@distri/store/apply/deduplication"
-import type { Batch, Sender } from "@distri/store/command/Command"
-import type { Written } from "@distri/store/command/Result"
+import * as Mutations from "@distri/store/apply/mutations"
+import type { Batch, Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
 import * as Base64 from "@distri/store/value/Base64"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
-import { systemPrefix } from "../../database/internal/systemCollections.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
-import { redirect } from "../../rpc/RequestContext.ts"
-import type * as Service from "../../rpc/Service.ts"
+import { redirect, type Request } from "../../rpc/RequestContext.ts"
+import * as Service from "../../rpc/Service.ts"
+import * as SlotKey from "../../rpc/SlotKey.ts"
 import * as Sha256 from "../../sha256.ts"
+import * as ScratchOutcomes from "./scratchOutcomes.ts"
 
 /** The result or the typed error as JSON. A defect may quote anything, so only the node's log has its cause. */
 export interface Outcome {
@@ -43,54 +37,38 @@ export interface Ending {
 export interface CallId {
   readonly key: string
   readonly fingerprint: number
+  /** Where language 3 stores its outcome: under `key`, or in the slot that a generated key names. */
+  readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
 }
 
-const collection = `${systemPrefix}outcomes`
-/** The namespace of the keys, which no caller can have. */
-const owner = "mutation"
-/** A success without a value needs no scratch write. */
-const nothing: Outcome = { kind: "success", json: "null" }
 /** Every node keeps each outcome for as long as its key. */
 const jsonMaxLength = 64 * 1024
-/** Of the 128 bytes of a key, the rest is for its number in the chain. */
+/** Of the 128 bytes of a key, the rest is for its number in the chain of `scratchOutcomes.ts`. */
 const keyMaxBytes = 120
 
-const scratch = { _tag: "UpdateDocument", collection, id: "last", upsert: true } as const
-
-export const hasScratch = ({ collections }: State): boolean =>
-  Tree.get(collections, collection) !== undefined
-
-export const createScratch: typeof Batch.Type = {
-  _tag: "Batch",
-  operations: [
-    { _tag: "CreateCollection", collection },
-    { ...scratch, replace: {} }
-  ]
-}
-
-export const isSame = (a: Outcome, b: Outcome): boolean => a.kind === b.kind && a.json === b.json
-
-export const addTo = (batch: typeof Batch.Type, outcome: Outcome): typeof Batch.Type => {
-  if (isSame(outcome, nothing)) return batch
-  const store = { ...scratch, replace: { ...outcome }, returning: "after" } as const
-  return { ...batch, operations: [...batch.operations, store] }
-}
-
-export const fromResult = ({ found }: Written): Outcome =>
-  (found?.[0]?.document as Outcome | undefined) ?? nothing
-
-/** `scopedKey` is the idempotency key, after the name and the id of the user if the key belongs to one (FN3). */
+/** `userId`: the id of the service's user, if it has one. */
 export const callIdOf = (
-  { _tag: name, payloadSchema }: Service.Any,
+  service: Service.Any,
   payload: unknown,
-  scopedKey: ReadonlyArray<string>
+  { idempotencyKey, sent }: Pick<Request, "sent"> & { readonly idempotencyKey: string },
+  userId: string | undefined
 ): CallId => {
-  const text = JSON.stringify(scopedKey)
-  const json = Result.merge(jsonText(payloadSchema).encode(payload))
-  return {
-    key: utf8Bytes(text) <= keyMaxBytes ? text : hashOf(text),
-    fingerprint: Fingerprint.of(`${name} ${json}`)
+  const { user } = Service.optionsOf(service)
+  const sentKey = sent?.key ?? idempotencyKey
+  // A user's key is not scoped by its caller too, because the retry may come through another gateway (FN3).
+  const text = JSON.stringify(user === undefined ? [idempotencyKey] : [user.key, userId, sentKey])
+  const key = utf8Bytes(text) <= keyMaxBytes ? text : hashOf(text)
+  const json = Result.merge(jsonText(service.payloadSchema).encode(payload))
+  const fingerprint = Fingerprint.of(`${service._tag} ${json}`)
+  const inSlot = SlotKey.parse(sentKey)
+  if (inSlot === undefined) return { key, fingerprint, place: { key, seq: 0, fingerprint } }
+  // One slot serves all users of its client, so the user is a part of the fingerprint instead of the key.
+  const place = {
+    key: `${inSlot.slot} ${user === undefined ? (sent?.owner ?? "") : ""}`,
+    seq: inSlot.seq,
+    fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
   }
+  return { key, fingerprint, place }
 }
 
 const hashOf = (text: string) => {
@@ -102,18 +80,28 @@ const hashOf = (text: string) => {
 export type Status =
   | { readonly _tag: "Ended"; readonly outcome: Outcome }
   | { readonly _tag: "KeyReused" }
-  /** As far as `state` knows. `sender` has the first unused key of the chain. */
-  | { readonly _tag: "Open"; readonly sender: Sender; readonly refusals: number }
+  /** As far as `state` knows. `refusals` counts those that `scratchOutcomes.ts` has stored. */
+  | { readonly _tag: "Open"; readonly refusals: number }
 
-export const statusOf = (state: State, { fingerprint, key }: CallId): Status => {
-  for (let refusals = 0; ; refusals += 1) {
-    const sender = { _tag: "Key", owner, key: `${refusals}/${key}`, fingerprint } as const
-    const stored = findStoredResult(state, sender)
-    if (stored === undefined) return { _tag: "Open", sender, refusals }
-    if (stored._tag === "Written") return { _tag: "Ended", outcome: fromResult(stored) }
-    if (stored._tag === "IdempotencyKeyReused") return { _tag: "KeyReused" }
-  }
+const open: Status = { _tag: "Open", refusals: 0 }
+
+export const statusOf = (state: State, id: CallId): Status => {
+  const { fingerprint, key, seq } = id.place
+  const stored = Mutations.find(state, key)
+  if (stored?.mutation === undefined || stored.mutation.seq < seq)
+    return ScratchOutcomes.exists(state) ? ScratchOutcomes.statusOf(state, id) : open
+  if (stored.mutation.seq > seq || stored.fingerprint !== fingerprint) return { _tag: "KeyReused" }
+  const { outcome } = stored.mutation
+  const kind = outcome.slice(0, outcome.indexOf(" ")) as Outcome["kind"]
+  return { _tag: "Ended", outcome: { kind, json: outcome.slice(kind.length + 1) } }
 }
+
+/** The commit in language 3. */
+export const toMutation = (
+  { place }: CallId,
+  batch: typeof Batch.Type,
+  { json, kind }: Outcome
+): Mutation => ({ ...place, batch, outcome: `${kind} ${json}` })
 
 export const ofDefect = (exit: Exit.Exit<unknown, unknown>): Ending => ({
   outcome: { kind: "defect", json: "null" },

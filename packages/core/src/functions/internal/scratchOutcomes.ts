@@ -1,0 +1,64 @@
+/**
+ * Stores the outcome of a mutation while the cloud is below language 3.
+ *
+ * The database keeps the result of a batch under the batch's key. So the last operation writes the outcome to
+ * a scratch document with `returning`, which copies it into that result.
+ *
+ * The database also keeps each refusal but a conflict, such as a duplicate that another write has added since
+ * the handler ran. The next attempt then uses the next key of a chain, which every node follows in the same way.
+ *
+ * The collection, the document, the keys and their fingerprints are stored formats.
+ */
+import { findStoredResult } from "@distri/store/apply/deduplication"
+import { owner } from "@distri/store/apply/mutations"
+import type { Batch, Sender } from "@distri/store/command/Command"
+import type { Written } from "@distri/store/command/Result"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { systemPrefix } from "../../database/internal/systemCollections.ts"
+import type { CallId, Outcome, Status } from "./outcomes.ts"
+
+const collection = `${systemPrefix}outcomes`
+/** A success without a value needs no scratch write. */
+const nothing: Outcome = { kind: "success", json: "null" }
+
+const scratch = { _tag: "UpdateDocument", collection, id: "last", upsert: true } as const
+
+export const exists = ({ collections }: State): boolean =>
+  Tree.get(collections, collection) !== undefined
+
+export const create: typeof Batch.Type = {
+  _tag: "Batch",
+  operations: [
+    { _tag: "CreateCollection", collection },
+    { ...scratch, replace: {} }
+  ]
+}
+
+export const isSame = (a: Outcome, b: Outcome): boolean => a.kind === b.kind && a.json === b.json
+
+export const addTo = (batch: typeof Batch.Type, outcome: Outcome): typeof Batch.Type => {
+  if (isSame(outcome, nothing)) return batch
+  const store = { ...scratch, replace: { ...outcome }, returning: "after" } as const
+  return { ...batch, operations: [...batch.operations, store] }
+}
+
+export const fromResult = ({ found }: Written): Outcome =>
+  (found?.[0]?.document as Outcome | undefined) ?? nothing
+
+/** The sender of an attempt that follows `refusals` stored refusals. */
+export const senderOf = ({ fingerprint, key }: CallId, refusals: number): Sender => ({
+  _tag: "Key",
+  owner,
+  key: `${refusals}/${key}`,
+  fingerprint
+})
+
+export const statusOf = (state: State, id: CallId): Status => {
+  for (let refusals = 0; ; refusals += 1) {
+    const stored = findStoredResult(state, senderOf(id, refusals))
+    if (stored === undefined) return { _tag: "Open", refusals }
+    if (stored._tag === "Written") return { _tag: "Ended", outcome: fromResult(stored) }
+    if (stored._tag === "IdempotencyKeyReused") return { _tag: "KeyReused" }
+  }
+}

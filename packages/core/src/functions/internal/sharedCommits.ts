@@ -1,0 +1,153 @@
+/**
+ * Lets mutations that conflict share a log entry (language 3).
+ *
+ * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`turns.ts`) take
+ * one turn together. They run one after the other, each on the draft that the last has left, and commit with one
+ * command. Every node validates their reads as usual, and stops at the first that fails (`store/apply/mutations.ts`).
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as FiberSet from "effect/FiberSet"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import { conflict, isConflict } from "@distri/store/apply/conflicts"
+import type { Draft } from "@distri/store/apply/Draft"
+import type { Mutation } from "@distri/store/command/Command"
+import { mutationsMax } from "@distri/store/command/Limits"
+import type { WriteError } from "../../database/DatabaseError.ts"
+import type { FunctionHost } from "../../database/FunctionHost.ts"
+import { reject } from "../../database/internal/propose.ts"
+import type { Attempt } from "./attempt.ts"
+import type { Ending } from "./outcomes.ts"
+import type { Turn } from "./turns.ts"
+
+/** A successful run of a handler, ready to commit. */
+export interface Prepared {
+  readonly attempt: Attempt
+  readonly ending: Ending
+  readonly mutation: Mutation
+}
+
+export interface Member {
+  /** The hot keys that it has read. */
+  readonly keys: ReadonlyArray<string>
+  /** Runs the handler on `draft`. Returns undefined unless it succeeds. */
+  readonly run: (draft: Draft) => Effect.Effect<Prepared | undefined>
+  readonly timeoutMs: () => number
+}
+
+export type Verdict =
+  /** The commit has succeeded, or has failed with `error`. */
+  | { readonly _tag: "Proposed"; readonly prepared: Prepared; readonly error?: WriteError }
+  /** It has not committed, because of another member. */
+  | { readonly _tag: "Again" }
+  /** It needs a turn of its own. */
+  | { readonly _tag: "Alone" }
+
+/** All members wait for a handler, so one that takes longer runs alone. */
+export const runMaxMs = 5
+/** After this long a group takes no more members, so that the event loop runs. */
+const groupMaxMs = 20
+
+interface Waiting extends Member {
+  readonly resume: (verdict: Effect.Effect<Verdict>) => void
+}
+type Group = ReadonlyArray<readonly [Waiting, Prepared]>
+
+interface Node {
+  readonly host: FunctionHost
+  readonly nowMs: () => number
+  readonly newId: () => string
+  readonly newTurn: () => Turn
+  readonly newDraft: () => Draft
+}
+
+/** Returns the function that joins the queue of a member's first key. */
+export const make = Effect.fnUntraced(function* (node: Node) {
+  // Not in the fiber of a member, whose caller may give up.
+  const fork = yield* FiberSet.makeRuntime()
+  const queues = new Map<string, Set<Waiting>>()
+
+  const serve = Effect.fnUntraced(function* (key: string, queue: Set<Waiting>) {
+    while (queue.size > 0) {
+      const turn = node.newTurn()
+      yield* turn.take(Array.from(queue).flatMap(({ keys }) => keys))
+      const group = yield* runGroup(node, queue)
+      if (group.length > 1) turn.keepHot([key])
+      const verdicts = group.length === 0 ? [] : yield* commit(node, group)
+      yield* turn.release
+      for (const [at, [{ resume }]] of group.entries()) resume(Effect.succeed(verdicts[at]!))
+    }
+    queues.delete(key)
+  })
+
+  return (member: Member): Effect.Effect<Verdict> =>
+    Effect.callback((resume) => {
+      const key = member.keys[0]!
+      const waiting = { ...member, resume }
+      const isServed = queues.has(key)
+      const queue = queues.get(key) ?? new Set()
+      queues.set(key, queue.add(waiting))
+      // The other calls of this tick join first.
+      if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(key, queue)))
+      return Effect.sync(() => queue.delete(waiting))
+    })
+})
+
+const again: Verdict = { _tag: "Again" }
+const alone: Verdict = { _tag: "Alone" }
+
+const runGroup = Effect.fnUntraced(function* ({ newDraft, nowMs }: Node, queue: Set<Waiting>) {
+  const group: Array<Group[number]> = []
+  const endMs = nowMs() + groupMaxMs
+  let draft = newDraft()
+  for (const waiting of queue) {
+    queue.delete(waiting)
+    const prepared = yield* runBriefly(waiting.run(draft))
+    if (prepared === undefined) waiting.resume(Effect.succeed(alone))
+    else {
+      group.push([waiting, prepared])
+      draft = prepared.attempt.draft
+    }
+    // The next member must not read a time that the log will replace with its own.
+    if (prepared?.attempt.writesTime || group.length === mutationsMax || nowMs() >= endMs) break
+  }
+  return group
+})
+
+/** Most handlers never pause, and then need no timer. */
+const runBriefly = (run: Effect.Effect<Prepared | undefined>) =>
+  Effect.flatMap(Effect.forkChild(run, { startImmediately: true }), (fiber) => {
+    const exit = fiber.pollUnsafe()
+    if (exit !== undefined) return Effect.succeed(valueOf(exit))
+    return Effect.map(Effect.timeoutOption(Fiber.await(fiber), runMaxMs), (late) =>
+      Option.isSome(late) ? valueOf(late.value) : void fiber.interruptUnsafe()
+    )
+  })
+
+const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
+
+const commit = ({ host, newId }: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>> => {
+  const committing = host.commit({
+    operation: { _tag: "CommitMutations", mutations: group.map(([, { mutation }]) => mutation) },
+    sender: { _tag: "System" },
+    id: newId(),
+    grows: group.some(([, { attempt }]) => attempt.grows),
+    timeoutMs: Math.max(...group.map(([{ timeoutMs }]) => timeoutMs()))
+  })
+  const upTo = (failedAt: number, error: () => WriteError) =>
+    group.map(([, prepared], at): Verdict => {
+      if (at < failedAt) return { _tag: "Proposed", prepared }
+      return at === failedAt ? { _tag: "Proposed", prepared, error: error() } : again
+    })
+  return Effect.match(committing, {
+    onSuccess: ({ matched }) => upTo(matched, () => Result.merge(reject(conflict))),
+    onFailure: (error) => {
+      if (isConflict(error) || error._tag === "BatchRefused") return upTo(0, () => error)
+      // Any other error, such as a command that is too large, may not hold for each member.
+      const isForAll = error._tag === "Ambiguous" || error._tag === "Unavailable"
+      return group.map(([, prepared]) => (isForAll ? { _tag: "Proposed", prepared, error } : alone))
+    }
+  })
+}
