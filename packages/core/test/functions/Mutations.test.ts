@@ -8,7 +8,17 @@ import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { Collection, db } from "../../src/index.ts"
-import { Denied, Items, items, many, once, RunToo, tagOf, test } from "./mutations.ts"
+import {
+  Denied,
+  inBothLanguages,
+  Items,
+  items,
+  many,
+  once,
+  RunToo,
+  tagOf,
+  test
+} from "./mutations.ts"
 
 const tea = { _id: "tea", count: 0 }
 const plusOne = { inc: { count: 1 } }
@@ -42,45 +52,54 @@ function* book() {
 }
 
 describe("idempotency keys", () => {
-  test("[FN1] every retry gets the first result, and writes nothing", function* ({ countOf, run }) {
-    const results = yield* many(5, run(draw, { idempotencyKey: "k" }))
-    results.push(yield* run(draw, { idempotencyKey: "k" }))
-    assert.deepEqual([new Set(results).size, yield* countOf("tea")], [1, 1])
-    assert.notEqual(yield* run(draw, { idempotencyKey: "k".repeat(250) }), results[0])
-  })
+  inBothLanguages(
+    "[FN1] every retry gets the first result, and writes nothing",
+    function* ({ countOf, run }) {
+      const results = yield* many(5, run(draw, { idempotencyKey: "k" }))
+      results.push(yield* run(draw, { idempotencyKey: "k" }))
+      assert.deepEqual([new Set(results).size, yield* countOf("tea")], [1, 1])
+      assert.notEqual(yield* run(draw, { idempotencyKey: "k".repeat(250) }), results[0])
+    }
+  )
 
-  test("[FN1] an error, a defect and nothing are outcomes too", function* ({ run, takeLog }) {
-    const ends = [new Denied(), Effect.die("a bug"), Effect.interrupt, Effect.void]
-    const outcomes = []
-    for (const [at, end] of ends.entries()) {
-      let runs = 0
-      const body = function* () {
-        if (++runs === 1) return yield* end
-        return "ran again"
+  inBothLanguages(
+    "[FN1] an error, a defect and nothing are outcomes too",
+    function* ({ run, takeLog }) {
+      const ends = [new Denied(), Effect.die("a bug"), Effect.interrupt, Effect.void]
+      const outcomes = []
+      for (const [at, end] of ends.entries()) {
+        let runs = 0
+        const body = function* () {
+          if (++runs === 1) return yield* end
+          return "ran again"
+        }
+        outcomes.push(yield* Effect.replicateEffect(run(body, { idempotencyKey: `${at}` }), 2))
       }
-      outcomes.push(yield* Effect.replicateEffect(run(body, { idempotencyKey: `${at}` }), 2))
+      assert.deepEqual(
+        outcomes,
+        ["Denied", "ServiceFailed", "ServiceFailed", null].map((outcome) => [outcome, outcome])
+      )
+      assert.include(takeLog(), "call it with a new key")
     }
-    assert.deepEqual(
-      outcomes,
-      ["Denied", "ServiceFailed", "ServiceFailed", null].map((outcome) => [outcome, outcome])
-    )
-    assert.include(takeLog(), "call it with a new key")
-  })
+  )
 
-  test("[FN1] a retry finds the outcome after a refused commit", function* ({ run, stored }) {
-    const rival = yield* once(stored.add(tea))
-    let runs = 0
-    function* claim() {
-      runs += 1
-      const hasWon = yield* Effect.isSuccess(items.add(tea))
-      yield* rival
-      return yield* items.add({ count: hasWon ? 1 : 2 })
+  inBothLanguages(
+    "[FN1] a retry finds the outcome after a refused commit",
+    function* ({ run, stored }) {
+      const rival = yield* once(stored.add(tea))
+      let runs = 0
+      function* claim() {
+        runs += 1
+        const hasWon = yield* Effect.isSuccess(items.add(tea))
+        yield* rival
+        return yield* items.add({ count: hasWon ? 1 : 2 })
+      }
+      const [first, second] = yield* Effect.replicateEffect(run(claim, { idempotencyKey: "k" }), 2)
+      assert.deepEqual([second, runs, yield* stored.count({ count: 2 })], [first, 2, 1])
     }
-    const [first, second] = yield* Effect.replicateEffect(run(claim, { idempotencyKey: "k" }), 2)
-    assert.deepEqual([second, runs, yield* stored.count({ count: 2 })], [first, 2, 1])
-  })
+  )
 
-  test("[FN3] a key is refused for another payload or service", function* (cloud) {
+  inBothLanguages("[FN3] a key is refused for another payload or service", function* (cloud) {
     const key = { idempotencyKey: "k" }
     yield* cloud.stored.add(tea)
     yield* cloud.run(increment, key)
@@ -91,15 +110,18 @@ describe("idempotency keys", () => {
 })
 
 describe("serializability", () => {
-  test("[FN2] 50 takers get 40 items, each a different one", function* ({ run, stored }) {
-    const conflicts = Effect.map(Metric.snapshot, (all) =>
-      all.filter(({ id }) => id === "distri.mutation.retries").map(({ attributes }) => attributes)
-    )
-    yield* stored.add({ ...tea, count: 40 })
-    const taken = yield* many(50, run(take))
-    assert.sameMembers(taken, [...range(40).map((at) => at + 1), ...Array(10).fill("Denied")])
-    assert.deepInclude(yield* conflicts, { "rpc.method": "Run", "distri.reason": "conflict" })
-  })
+  inBothLanguages(
+    "[FN2] 50 takers get 40 items, each a different one",
+    function* ({ run, stored }) {
+      const conflicts = Effect.map(Metric.snapshot, (all) =>
+        all.filter(({ id }) => id === "distri.mutation.retries").map(({ attributes }) => attributes)
+      )
+      yield* stored.add({ ...tea, count: 40 })
+      const taken = yield* many(50, run(take))
+      assert.sameMembers(taken, [...range(40).map((at) => at + 1), ...Array(10).fill("Denied")])
+      assert.deepInclude(yield* conflicts, { "rpc.method": "Run", "distri.reason": "conflict" })
+    }
+  )
 
   test("[FN2] a document that enters a range is a conflict", function* ({ run, stored }) {
     yield* many(10, run(book))
@@ -189,11 +211,14 @@ describe("writes by id", () => {
     assert.deepEqual([runs, yield* countOf("tea")], [40, 41])
   })
 
-  test("[FN4] a stream of increments does not starve a reader", function* ({ run, stored }) {
-    yield* stored.add({ ...tea, count: 5 })
-    yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
-    for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
-  })
+  inBothLanguages(
+    "[FN4] a stream of increments does not starve a reader",
+    function* ({ run, stored }) {
+      yield* stored.add({ ...tea, count: 5 })
+      yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
+      for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
+    }
+  )
 
   test("[FN4] a write fails at its line, changes nothing, and may be caught", function* (cloud) {
     yield* cloud.stored.add({ ...tea, code: "t" })

@@ -8,7 +8,7 @@ import * as Random from "effect/Random"
 import { redirect } from "../../src/rpc/RequestContext.ts"
 import { address } from "../cloud/cloud.ts"
 import { leaderOf } from "../cloud/network.ts"
-import { type Cloud, Denied, items, Run, test } from "./mutations.ts"
+import { type Cloud, Denied, inBothLanguages, items, Run, test } from "./mutations.ts"
 
 const three = { size: 3 }
 const increment = items.update("tea", { inc: { count: 1 } }, { upsert: true })
@@ -23,7 +23,7 @@ for (const [end, outcome] of [
   [new Denied(), "Denied"],
   [Effect.die("a bug"), "ServiceFailed"]
 ] as const)
-  test(
+  inBothLanguages(
     `[FN1] [FN2] after ${outcome}, an earlier attempt that commits late writes nothing`,
     function* ({ countOf, run }) {
       const [begun, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
@@ -61,7 +61,7 @@ test(
   three
 )
 
-test(
+inBothLanguages(
   "[FN1] [FN5] with the leader cut off, no handler or caller sees a fault, and each call counts once",
   function* (cloud) {
     const failures: Array<unknown> = []

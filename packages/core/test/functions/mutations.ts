@@ -1,5 +1,6 @@
 /** A cloud whose mutations run whatever a test gives them. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -57,12 +58,14 @@ const start = Effect.fnUntraced(function* (
   )
   const ports = [7401, 7402, 7403].slice(0, size)
   const network = yield* makeNetwork
-  const nodes = yield* network
-    .startAll(ports, options)
-    .pipe(
-      Effect.provideContext(yield* Layer.build(handlers)),
-      Effect.provideService(NodeServices, Services.add(Run, RunToo, Look) as never)
+  const withHandlers = Effect.provideContext(
+    Context.add(
+      yield* Layer.build(handlers),
+      NodeServices,
+      Services.add(Run, RunToo, Look) as never
     )
+  )
+  const nodes = yield* withHandlers(network.startAll(ports, options))
   const leader = yield* leaderOf(nodes)
   const client = yield* startClient(ports, size)
   const stored = client.collection(Items)
@@ -77,6 +80,8 @@ const start = Effect.fnUntraced(function* (
     nodes,
     payloadOf,
     spans,
+    /** Starts a node without the options of the test. */
+    start: (port: number) => withHandlers(network.start(port, ports)),
     stored,
     /** Runs `body` as a mutation. Returns its result, or the tag of its error. */
     run: (body: Body, callOptions?: CallOptions) =>
@@ -112,6 +117,12 @@ export const test = (
       Effect.provide(Base)
     ) as Effect.Effect<void>
   })
+
+/** Below language 3, outcomes are stored in another way, and no mutations share an entry. */
+export const inBothLanguages: typeof test = (name, body, options) => {
+  for (const language of [2, 3])
+    test(`${name}, in language ${language}`, body, { ...options, language })
+}
 
 export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
   effect.pipe(Effect.catch(({ _tag }) => Effect.succeed(_tag)))

@@ -1,0 +1,167 @@
+/** Indexes that a cloud builds in the background. */
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { checkBuildSize } from "@distri/store/state/Collections"
+import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
+import type { Documents } from "../../src/database/Documents.ts"
+import { refuse } from "../../src/database/internal/writes.ts"
+import { Collection, IndexBuilds } from "../../src/index.ts"
+import { simulated } from "../simulated.ts"
+import { Base, startClient } from "./cloud.ts"
+import { leaderOf, makeNetwork } from "./network.ts"
+
+const document = Schema.Struct({
+  _id: Schema.String,
+  n: Schema.Int,
+  text: Schema.optionalKey(Schema.String)
+})
+const index = { name: "n", keys: ["n"], unique: true } as const
+const Plain = Collection.make("notes", { document })
+const Indexed = Collection.make("notes", { document, indexes: [index] })
+const createIndex = { _tag: "CreateIndex", collection: "notes", index } as const
+
+const start = Effect.fnUntraced(function* (size: number, options: Partial<CloudNodeOptions>) {
+  const ports = [7601, 7602, 7603].slice(0, size)
+  const network = yield* makeNetwork
+  const nodes = yield* network.startAll(ports, options)
+  const client = yield* startClient(ports, size)
+  const { documents } = client
+  const notes = client.collection(Plain)
+  yield* notes.create
+  const builds = documents.builds!()
+  return {
+    builds,
+    documents,
+    indexed: client.collection(Indexed),
+    nodes,
+    notes,
+    fill: (length: number, more = {}) =>
+      notes.addAll(Array.from({ length }, (_, n) => ({ _id: `${n}`, n, ...more }))),
+    /** Enables language 3, by a change that needs no build. */
+    enable: documents.execute({ _tag: "AlterCollection", collection: "notes", background: true }),
+    indexNames: Effect.map(documents.describe!("notes"), (stored) =>
+      stored!.indexes.map(({ name }) => name)
+    )
+  }
+})
+
+const test = (
+  name: string,
+  body: (cloud: Effect.Success<ReturnType<typeof start>>) => Effect.fn.Return<void, unknown>,
+  { size = 1, ...options }: Partial<CloudNodeOptions> & { readonly size?: number } = {}
+) =>
+  simulated(name, () =>
+    Effect.flatMap(start(size, options), Effect.fnUntraced(body)).pipe(
+      Effect.scoped,
+      Effect.provide(Base)
+    )
+  )
+
+/** Refuses an index in one command, as for a large collection. */
+const asIfLarge = <E>(documents: Documents<E>): Documents<E> => ({
+  ...documents,
+  execute: (operation) =>
+    "background" in operation ? documents.execute(operation) : refuse(checkBuildSize(Infinity)!)
+})
+
+test("[IB6] [WR14] only an index that one command refuses enables language 3", function* (cloud) {
+  const { builds, documents, fill, indexed, indexNames, notes } = cloud
+  yield* Effect.all([fill(10), indexed.alter, notes.alter, indexed.create, notes.alter])
+  assert.isUndefined(yield* builds)
+  yield* IndexBuilds.run(asIfLarge(documents), createIndex)
+  assert.deepEqual([yield* builds, yield* indexNames], [[], ["n"]])
+})
+
+for (const change of [{ indexes: [index] }, { expires: "at" }])
+  test(`100,001 documents get ${JSON.stringify(change)} @long`, function* ({ documents, fill }) {
+    yield* fill(100_001)
+    const alter = { _tag: "AlterCollection", collection: "notes", ...change } as const
+    assert.equal((yield* Effect.flip(documents.execute(alter)))._tag, "LimitReached")
+    yield* IndexBuilds.run(documents, alter)
+    assert.deepInclude(yield* documents.describe!("notes"), change)
+  })
+
+test(
+  "[IB6] with `language: 2`, the error says what prevents the build",
+  function* ({ documents }) {
+    const error = yield* Effect.flip(IndexBuilds.run(asIfLarge(documents), createIndex))
+    assert.equal(error._tag, "LimitReached")
+    assert.match(error.message, /at most 100000 documents .* background.* `language: 2`/)
+  },
+  { language: 2 }
+)
+
+test(
+  "[IB2] a build goes on under a new leader, while writes do",
+  function* ({ builds, documents, enable, fill, indexed, nodes, notes }) {
+    yield* Effect.all([enable, fill(600)])
+    let added = 0
+    const add = Effect.suspend(() => notes.add({ n: -1 - added })).pipe(
+      Effect.tap(() => Effect.sync(() => added++))
+    )
+    const writing = yield* Effect.forkChild(
+      Effect.repeat(Effect.uninterruptible(add), Schedule.spaced(5))
+    )
+    const leader = yield* leaderOf(nodes)
+    const building = yield* Effect.forkChild(indexed.alter)
+    const [status] = (yield* Effect.repeat(builds, { until: (all) => (all?.[0]?.done ?? 0) > 0 }))!
+    yield* leader.crash
+    assert.isBelow(status!.done, 600)
+    yield* Effect.andThen(Fiber.join(building), Fiber.interrupt(writing))
+    const { index: used, matched } = yield* documents.explain({
+      collection: "notes",
+      filter: { n: { $gt: -1e9 } }
+    })
+    assert.deepEqual([used, matched, added > 0], ["n", 600 + added, true])
+  },
+  { size: 3 }
+)
+
+test("[IB3] a duplicate fails `alter`, and the build can be repeated without it", function* (cloud) {
+  const { builds, enable, fill, indexed, indexNames, notes } = cloud
+  yield* Effect.all([enable, fill(100), notes.add({ _id: "twin", n: 7 })])
+  assert.include(yield* Effect.flip(indexed.alter), { _tag: "DuplicateKey", index: "n", id: "7" })
+  assert.deepEqual([yield* indexNames, (yield* builds)![0]!.failure?._tag], [[], "DuplicateKey"])
+  yield* Effect.andThen(notes.delete("twin"), indexed.alter)
+  assert.deepEqual([yield* indexNames, yield* builds], [["n"], []])
+})
+
+const begin = { ...createIndex, background: true }
+const room = { databaseLimits: { maxBytes: 60_000 } }
+const wide = { name: "text", keys: ["text"] }
+
+test(
+  "[IB7] a build without room fails, after it has logged its progress, and refuses no write",
+  function* ({ documents, enable, fill, indexNames, notes }) {
+    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+    const logged: Array<string> = []
+    const building = yield* IndexBuilds.run(documents, { ...begin, index: wide }).pipe(
+      Effect.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])),
+      Effect.flip,
+      Effect.forkChild
+    )
+    yield* Effect.delay(notes.add({ n: 0 }), "2 seconds")
+    assert.include((yield* Fiber.join(building)).message, "no room for the new index")
+    assert.match(logged.join("\n"), /^building "notes": index "text", \d\d % of 100 documents$/)
+    assert.deepEqual(yield* indexNames, [])
+  },
+  room
+)
+
+test(
+  "[IB5] the caller of a cancelled build hears why",
+  function* ({ documents, enable, fill }) {
+    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+    const cancel = documents.execute({ _tag: "DeleteIndex", collection: "notes", index: "text" })
+    const onProgress = () => Effect.orDie(cancel)
+    const error = yield* Effect.flip(
+      IndexBuilds.run(documents, { ...begin, index: wide }, { onProgress })
+    )
+    assert.include(error.message, "was cancelled")
+  },
+  room
+)

@@ -1,0 +1,150 @@
+/** What language 3 adds to mutations: results that the client acknowledges, and shared log entries. */
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import * as Random from "effect/Random"
+import * as Schema from "effect/Schema"
+import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
+import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
+import { address } from "../cloud/cloud.ts"
+import { leaderOf } from "../cloud/network.ts"
+import { type Cloud, items, many, Run, test } from "./mutations.ts"
+
+const stateOf = ({ client }: Cloud) =>
+  Effect.map(Backup.read(client.stream(TakeBackup, {})), ({ state }) => state)
+
+const tea = { _id: "tea", count: 0 }
+const upTo = (length: number) => Array.from({ length }, (_, at) => at + 1)
+
+function* draw() {
+  yield* items.update("tea", { inc: { count: 1 } }, { upsert: true })
+  return yield* Random.next
+}
+
+function* next() {
+  const count = (yield* items.getOrFail("tea")).count + 1
+  yield* items.update("tea", { set: { count } })
+  return count
+}
+
+test("[FN17] a node keeps one outcome for each call in flight, and each one of a given key", function* (cloud) {
+  const before = (yield* stateOf(cloud)).keys.size
+  const first = yield* cloud.run(draw, { idempotencyKey: "k" })
+  yield* many(4, Effect.replicateEffect(cloud.run(draw), 50))
+  assert.equal((yield* stateOf(cloud)).keys.size - before, 1 + 4)
+  assert.deepEqual(
+    [yield* cloud.run(draw, { idempotencyKey: "k" }), yield* cloud.countOf("tea")],
+    [first, 201]
+  )
+})
+
+test("[FN17] an acknowledged call does not run again", function* ({ countOf, run }) {
+  function* keyOfCall() {
+    yield* draw()
+    return (yield* CurrentRequest).idempotencyKey
+  }
+  const idempotencyKey = String(yield* run(keyOfCall))
+  assert.equal(yield* run(keyOfCall, { idempotencyKey }), idempotencyKey)
+  yield* run(keyOfCall)
+  assert.deepEqual(
+    [yield* run(keyOfCall, { idempotencyKey }), yield* countOf("tea")],
+    ["InvalidPayload", 2]
+  )
+})
+
+test(
+  "[FN5] [FN17] the key of an error finds its outcome after any number of later calls",
+  function* (cloud) {
+    yield* cloud.run(draw)
+    yield* cloud.network.block(() => true)
+    const error = yield* Effect.flip(
+      cloud.client.call(Run, cloud.payloadOf(draw), { timeout: 300 })
+    )
+    const { idempotencyKey } = error as { readonly idempotencyKey: string }
+    yield* cloud.network.block(() => false)
+    const first = yield* cloud.run(draw, { idempotencyKey })
+    yield* Effect.replicateEffect(cloud.run(draw), 5)
+    yield* (yield* leaderOf(cloud.nodes)).crash
+    assert.isNumber(first)
+    assert.deepEqual(
+      [yield* cloud.run(draw, { idempotencyKey }), yield* cloud.countOf("tea")],
+      [first, 7]
+    )
+  },
+  { size: 3 }
+)
+
+test("[FN18] mutations on one document share entries, and each sees the one before", function* (cloud) {
+  const { version } = yield* cloud.stored.add(tea)
+  const counts = yield* many(50, Effect.replicateEffect(cloud.run(next), 10))
+  assert.sameMembers(counts.flat(), upTo(500))
+  // The first 50 conflict with each other, an entry each.
+  assert.isBelow((yield* stateOf(cloud)).index - version, 100)
+})
+
+test("[FN18] a plain write between them fails the rest of an entry, and nothing is lost", function* (cloud) {
+  yield* cloud.stored.add(tea)
+  const plain = Effect.replicateEffect(cloud.stored.update("tea", { inc: { count: 1000 } }), 30)
+  const writing = yield* Effect.forkChild(plain)
+  const counts = yield* many(20, Effect.replicateEffect(cloud.run(next), 10))
+  yield* Fiber.join(writing)
+  assert.sameMembers(
+    counts.flat().map((count) => Number(count) % 1000),
+    upTo(200)
+  )
+  assert.equal(yield* cloud.countOf("tea"), 30_200)
+})
+
+test("[FN18] a handler that hangs in a group delays the others by moments", function* (cloud) {
+  yield* cloud.stored.add(tea)
+  yield* many(5, cloud.run(next))
+  const isHanging = Latch.makeUnsafe()
+  let runs = 0
+  function* hanging() {
+    const count = yield* next()
+    if (++runs === 2) yield* Effect.andThen(isHanging.open, Effect.never)
+    return count
+  }
+  const late = yield* Effect.forkChild(cloud.run(hanging))
+  yield* isHanging.await
+  const counts = yield* many(5, cloud.run(next, { timeout: 100 }))
+  assert.sameMembers([...counts, yield* Fiber.join(late)], upTo(11).slice(5))
+})
+
+const Stamps = Collection.make("stamps", {
+  document: Schema.Struct({ _id: Schema.String, at: Schema.optionalKey(Schema.Date) })
+})
+
+test("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
+  const stamps = cloud.client.collection(Stamps)
+  yield* Effect.andThen(stamps.create, stamps.add({ _id: "s" }))
+  function* stamp() {
+    yield* db(Stamps).getOrFail("s")
+    yield* db(Stamps).update("s", { currentDate: { at: true } })
+    yield* items.add({ count: 0 })
+  }
+  yield* many(10, Effect.replicateEffect(Effect.delay(cloud.run(stamp), 1), 3))
+  const { found } = yield* cloud.stored.read()
+  assert.equal(new Set(found.map((each) => each.rev)).size, 30)
+})
+
+test(
+  "[WR14] [FN1] the first mutation enables language 3 once all nodes know it, and earlier outcomes stay",
+  function* (cloud) {
+    const [first] = cloud.nodes
+    const key = { idempotencyKey: "k", node: address(first!.port) }
+    const result = yield* cloud.run(draw, key)
+    assert.equal((yield* stateOf(cloud)).language, 2)
+    for (const { port, stop } of cloud.nodes) {
+      yield* stop
+      yield* cloud.start(port)
+      yield* Effect.sleep("3 seconds")
+    }
+    assert.equal((yield* stateOf(cloud)).language, 2)
+    yield* cloud.run(draw)
+    assert.equal((yield* stateOf(cloud)).language, 3)
+    assert.deepEqual([yield* cloud.run(draw, key), yield* cloud.countOf("tea")], [result, 2])
+  },
+  { size: 3, language: 2 }
+)
