@@ -54,7 +54,7 @@ export const run = Effect.fnUntraced(function* <E>(
       yield* awaitEnd(documents, operation, options.onProgress ?? (yield* logProgress))
     return { ...begun, matched: 0 }
   })
-  if ((yield* builds()) !== undefined) return yield* inBackground
+  if (operation.background === true || (yield* builds()) !== undefined) return yield* inBackground
   // What one command can do must not enable language 3, which prevents a rollback (WR14).
   return yield* Effect.catchIf(execute(operation), isTooLarge, (limit) =>
     Effect.mapError(inBackground, (error) =>

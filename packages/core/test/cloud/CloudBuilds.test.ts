@@ -154,8 +154,8 @@ test(
 
 test(
   "[IB5] the caller of a cancelled build hears why",
-  function* ({ documents, enable, fill }) {
-    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+  function* ({ documents, fill }) {
+    yield* fill(100, { text: "x".repeat(400) })
     const cancel = documents.execute({ _tag: "DeleteIndex", collection: "notes", index: "text" })
     const onProgress = () => Effect.orDie(cancel)
     const error = yield* Effect.flip(

@@ -103,7 +103,7 @@ test("[FN18] a handler that hangs in a group delays the others by moments", func
   let runs = 0
   function* hanging() {
     const count = yield* next()
-    if (++runs === 2) yield* Effect.andThen(isHanging.open, Effect.never)
+    if (++runs === 1) yield* Effect.andThen(isHanging.open, Effect.never)
     return count
   }
   const late = yield* Effect.forkChild(cloud.run(hanging))

@@ -26,13 +26,21 @@ interface FieldChange {
  */
 export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constraints => {
   if (update.rename !== undefined) return undefined
-  const changes = operatorNames.flatMap((operator): ReadonlyArray<FieldChange> => {
-    if (operator === "unset") return update.unset?.map((path) => ({ operator, path })) ?? []
-    if (operator === "setOnInsert" || update[operator] === undefined) return []
-    return Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
-  })
-  const constraints = combine(changes.map((change) => constraintsAt(schema, change, 0, false)))
-  return constraints !== undefined && constraints.length <= constraintsMax ? constraints : undefined
+  // Every typed update comes here, and `flat` and `flatMap` are slow.
+  const constraints: Array<Constraint> = []
+  for (const operator of operatorNames) {
+    if (operator === "setOnInsert" || update[operator] === undefined) continue
+    const changes: ReadonlyArray<FieldChange> =
+      operator === "unset"
+        ? update.unset!.map((path) => ({ operator, path }))
+        : Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
+    for (const change of changes) {
+      const ofChange = constraintsAt(schema, change, 0, false)
+      if (ofChange === undefined) return undefined
+      constraints.push(...ofChange)
+    }
+  }
+  return constraints.length <= constraintsMax ? constraints : undefined
 }
 
 /** Limits the size of the command, which carries the constraints. */

@@ -30,8 +30,9 @@ export interface Prepared {
 }
 
 export interface Member {
-  /** The hot keys that it has read. */
-  readonly keys: ReadonlyArray<string>
+  readonly service: object
+  /** The first hot key that it has read. */
+  readonly key: string
   /** Runs the handler on `draft`. Returns undefined unless it succeeds. */
   readonly run: (draft: Draft) => Effect.Effect<Prepared | undefined>
   readonly timeoutMs: () => number
@@ -45,8 +46,9 @@ export type Verdict =
   /** It needs a turn of its own. */
   | { readonly _tag: "Alone" }
 
-/** All members wait for a handler, so one that takes longer runs alone. */
-export const runMaxMs = 5
+/** All members wait for a handler, so one that pauses for longer runs alone, as does its service for `slowMs`. */
+const pauseMaxMs = 5
+const slowMs = 1000
 /** After this long a group takes no more members, so that the event loop runs. */
 const groupMaxMs = 20
 
@@ -63,28 +65,64 @@ interface Node {
   readonly newDraft: () => Draft
 }
 
-/** Returns the function that joins the queue of a member's first key. */
 export const make = Effect.fnUntraced(function* (node: Node) {
   // Not in the fiber of a member, whose caller may give up.
   const fork = yield* FiberSet.makeRuntime()
   const queues = new Map<string, Set<Waiting>>()
+  const slowUntilMs = new WeakMap<object, number>()
+  const admits = (service: object) => (slowUntilMs.get(service) ?? -Infinity) <= node.nowMs()
+
+  /** Most handlers never pause, and then need no timer. */
+  const runBriefly = ({ run, service }: Member, draft: Draft) =>
+    Effect.flatMap(Effect.forkChild(run(draft), { startImmediately: true }), (fiber) => {
+      const exit = fiber.pollUnsafe()
+      if (exit !== undefined) return Effect.succeed(valueOf(exit))
+      return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMaxMs), (late) => {
+        if (Option.isSome(late)) return valueOf(late.value)
+        slowUntilMs.set(service, node.nowMs() + slowMs)
+        return void fiber.interruptUnsafe()
+      })
+    })
+
+  const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>) {
+    const group: Array<Group[number]> = []
+    const endMs = node.nowMs() + groupMaxMs
+    let draft = node.newDraft()
+    for (const waiting of queue) {
+      queue.delete(waiting)
+      const prepared = admits(waiting.service) ? yield* runBriefly(waiting, draft) : undefined
+      if (prepared === undefined) waiting.resume(Effect.succeed(alone))
+      else {
+        group.push([waiting, prepared])
+        draft = prepared.attempt.draft
+      }
+      // The next member must not read a time that the log will replace with its own.
+      if (prepared?.attempt.writesTime || group.length === mutationsMax) break
+      if (node.nowMs() >= endMs) break
+    }
+    return group
+  })
 
   const serve = Effect.fnUntraced(function* (key: string, queue: Set<Waiting>) {
+    /** The members stopped at `key`. The other hot keys that they will read are probably those of the last group. */
+    let keys = [key]
     while (queue.size > 0) {
       const turn = node.newTurn()
-      yield* turn.take(Array.from(queue).flatMap(({ keys }) => keys))
-      const group = yield* runGroup(node, queue)
+      yield* turn.take(keys)
+      const group = yield* runGroup(queue)
       if (group.length > 1) turn.keepHot([key])
       const verdicts = group.length === 0 ? [] : yield* commit(node, group)
       yield* turn.release
+      const { hotReads } = node.newTurn()
+      keys = [key, ...group.flatMap(([, { attempt }]) => hotReads(attempt))]
       for (const [at, [{ resume }]] of group.entries()) resume(Effect.succeed(verdicts[at]!))
     }
     queues.delete(key)
   })
 
-  return (member: Member): Effect.Effect<Verdict> =>
+  const join = (member: Member): Effect.Effect<Verdict> =>
     Effect.callback((resume) => {
-      const key = member.keys[0]!
+      const { key } = member
       const waiting = { ...member, resume }
       const isServed = queues.has(key)
       const queue = queues.get(key) ?? new Set()
@@ -93,38 +131,11 @@ export const make = Effect.fnUntraced(function* (node: Node) {
       if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(key, queue)))
       return Effect.sync(() => queue.delete(waiting))
     })
+  return { admits, join }
 })
 
 const again: Verdict = { _tag: "Again" }
 const alone: Verdict = { _tag: "Alone" }
-
-const runGroup = Effect.fnUntraced(function* ({ newDraft, nowMs }: Node, queue: Set<Waiting>) {
-  const group: Array<Group[number]> = []
-  const endMs = nowMs() + groupMaxMs
-  let draft = newDraft()
-  for (const waiting of queue) {
-    queue.delete(waiting)
-    const prepared = yield* runBriefly(waiting.run(draft))
-    if (prepared === undefined) waiting.resume(Effect.succeed(alone))
-    else {
-      group.push([waiting, prepared])
-      draft = prepared.attempt.draft
-    }
-    // The next member must not read a time that the log will replace with its own.
-    if (prepared?.attempt.writesTime || group.length === mutationsMax || nowMs() >= endMs) break
-  }
-  return group
-})
-
-/** Most handlers never pause, and then need no timer. */
-const runBriefly = (run: Effect.Effect<Prepared | undefined>) =>
-  Effect.flatMap(Effect.forkChild(run, { startImmediately: true }), (fiber) => {
-    const exit = fiber.pollUnsafe()
-    if (exit !== undefined) return Effect.succeed(valueOf(exit))
-    return Effect.map(Effect.timeoutOption(Fiber.await(fiber), runMaxMs), (late) =>
-      Option.isSome(late) ? valueOf(late.value) : void fiber.interruptUnsafe()
-    )
-  })
 
 const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
 
