@@ -65,7 +65,8 @@ test("a find filters, sorts, skips and pages, and names the documents that do no
     .addAll([1, 2, 3, 4, 5].map((stars) => ({ _id: `n${stars}`, text: "", stars })))
   const query = `GET ${notes}?filter={"stars":{"$gt":1}}&sort=-stars,text&limit=2&skip=1`
   const first = (yield* send(`${query}&cursor=`)).json
-  const second = (yield* send(`${query}&cursor=${first.next}`)).json
+  const second = (yield* send(`${query}&cursor=${first.next}&total=true`)).json
+  assert.deepStrictEqual([first.total, second.total], [undefined, 4])
   assert.deepStrictEqual(
     [...first.documents, ...second.documents].map(({ _id }) => _id),
     ["n4", "n3", "n2"]

@@ -52,6 +52,23 @@ test("a text search is paged and followed through the WebSocket", function* () {
   assert.isEmpty((yield* Queue.take(results)).found)
 })
 
+test("[QA14] [QA15] a total and a list of 10,000 ids pass through the WebSocket", function* () {
+  const notes = (yield* (yield* start()).connect()).collection(Notes)
+  yield* notes.addAll(["0", "1", "x"].map((_id) => ({ _id, text: "" })))
+  const filter = { _id: { $in: Array.from({ length: 10_000 }, (_, n) => `${n}`) } }
+  const first = yield* notes.read({ filter }, { limit: 1, total: true })
+  const second = yield* notes.read({ filter }, { cursor: first.next, total: true })
+  assert.deepStrictEqual([first.total, second.total], [2, 2])
+  const byCount = { fields: { n: { $count: {} } }, sort: [["n", 1]] } as const
+  assert.deepStrictEqual((yield* notes.aggregate({ filter, ...byCount })).groups, [
+    { _id: null, n: 2 }
+  ])
+  const results = yield* Stream.toQueue(notes.live({ filter }), { capacity: 1 })
+  assert.lengthOf((yield* Queue.take(results)).found, 2)
+  yield* notes.delete("0")
+  assert.lengthOf((yield* Queue.take(results)).found, 1)
+})
+
 test("the ordinary Client writes, reads and watches a collection through the WebSocket", function* () {
   const notes = (yield* (yield* start()).connect()).collection(Notes)
   yield* notes.addAll(["a", "b", "c"].map((_id) => ({ _id, text: "" })))

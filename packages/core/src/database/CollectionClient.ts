@@ -173,10 +173,19 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   ) => Effect.Effect<Option.Option<Found<S["Type"]>>, ReadError | DocumentDecodeError | E>
 
   /** Reads one page. Pass `next` as `cursor` for the next page. `undecodable` lists skipped documents. */
-  readonly read: (
-    query?: QueryOf<S["Encoded"]>,
-    options?: PageOptions & DecodeOptions
-  ) => Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
+  readonly read: {
+    (
+      query: QueryOf<S["Encoded"]>,
+      options: PageOptions & DecodeOptions & { readonly total: true }
+    ): Effect.Effect<
+      DecodedPage<S["Type"]> & { readonly total: number },
+      ReadError | DocumentDecodeError | E
+    >
+    (
+      query?: QueryOf<S["Encoded"]>,
+      options?: PageOptions & DecodeOptions
+    ): Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
+  }
 
   /**
    * Streams all matches, reading pages on demand; `limit` is the page size. With `mode: "snapshot"` all

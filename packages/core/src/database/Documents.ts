@@ -84,6 +84,8 @@ export interface PageOptions extends ReadOptions {
    * version of the first page. One node keeps that version, for up to 60 s between two pages.
    */
   readonly mode?: "live" | "snapshot" | undefined
+  /** Whether the page brings its `total`, which costs as much as `count`. Default false. */
+  readonly total?: boolean | undefined
 }
 
 /** A document with its revision: the log index of its last change. @category models @since 0.1.0 */
@@ -97,6 +99,8 @@ export interface Page<D = Fields> {
   readonly found: ReadonlyArray<Found<D>>
   /** Where the next page begins; absent when there is none. */
   readonly next?: string
+  /** With the option `total`: how many documents match at `version`, on all pages, skipped or not. */
+  readonly total?: number
   /** The version of the database that was read. */
   readonly version: LogIndex
 }

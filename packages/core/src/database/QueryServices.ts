@@ -5,7 +5,9 @@
  * fields of the payload as JSON: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`. Each service's
  * `bytes` codec handles such calls. Typed calls use `packed`, a binary encoding that keeps dates and bytes.
  *
- * A node of an earlier release does not offer these services, so a client routes around that node (QA10).
+ * A node of an earlier release does not offer these services, so a client routes around that node (QA10). For
+ * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
+ * offer it.
  */
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -30,39 +32,57 @@ import {
 } from "./internal/readSchemas.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { packed } from "./Packed.ts"
-import { WatchText } from "./WatchService.ts"
+import type { WatchPoll } from "./WatchPoll.ts"
+import { Watch2, WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
 
-const FindRequest = Schema.Struct({ ...Query.fields, ...pageFields, skip })
+const FindRequest = Schema.Struct({
+  ...Query.fields,
+  ...pageFields,
+  skip,
+  total: Schema.optionalKey(Schema.Boolean)
+})
 
-/** Reads one page of a query. An untyped caller gets `{documents, next?, version}`. @category protocols */
-export class Find extends Service.make("distri/Find", {
+const findOptions = {
   ...readServiceOptions,
   payload: packed(FindRequest),
   success: packed(PageReply),
   bytes: { decode: JsonApi.decodeCollectionRequest(FindRequest), encode: JsonApi.encodePage }
-}) {}
+}
+
+/** Reads one page of a query. An untyped caller gets `{documents, next?, total?, version}`. @category protocols */
+export class Find extends Service.make("distri/Find", findOptions) {}
+/** @category protocols */
+export class Find2 extends Service.make("distri/Find2", findOptions) {}
 
 const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
 
-/** Reports the plan of a query and its cost. @category protocols */
-export class Explain extends Service.make("distri/Explain", {
+const explainOptions = {
   ...readServiceOptions,
   payload: packed(ExplainRequest),
   success: Explained,
   bytes: { decode: JsonApi.decodeCollectionRequest(ExplainRequest) }
-}) {}
+}
+
+/** Reports the plan of a query and its cost. @category protocols */
+export class Explain extends Service.make("distri/Explain", explainOptions) {}
+/** @category protocols */
+export class Explain2 extends Service.make("distri/Explain2", explainOptions) {}
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
-/** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
-export class Aggregate extends Service.make("distri/Aggregate", {
+const aggregateOptions = {
   ...readServiceOptions,
   payload: packed(AggregateRequest),
   success: packed(Schema.Struct({ groups: Schema.Array(FieldsSchema), version: LogIndex })),
   bytes: { decode: JsonApi.decodeCollectionRequest(AggregateRequest), encode: JsonApi.encodeReply }
-}) {}
+}
+
+/** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
+export class Aggregate extends Service.make("distri/Aggregate", aggregateOptions) {}
+/** @category protocols */
+export class Aggregate2 extends Service.make("distri/Aggregate2", aggregateOptions) {}
 
 const DistinctRequest = Schema.Struct({
   collection,
@@ -73,13 +93,17 @@ const DistinctRequest = Schema.Struct({
   ...consistencyFields
 })
 
-/** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
-export class Distinct extends Service.make("distri/Distinct", {
+const distinctOptions = {
   ...readServiceOptions,
   payload: packed(DistinctRequest),
   success: packed(Schema.Struct({ values: Schema.Array(Schema.Any) })),
   bytes: { decode: JsonApi.decodeCollectionRequest(DistinctRequest), encode: JsonApi.encodeReply }
-}) {}
+}
+
+/** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
+export class Distinct extends Service.make("distri/Distinct", distinctOptions) {}
+/** @category protocols */
+export class Distinct2 extends Service.make("distri/Distinct2", distinctOptions) {}
 
 const LiveRequest = Schema.Struct({
   ...Query.fields,
@@ -111,7 +135,6 @@ export class LiveQuery extends Service.make("distri/LiveQuery", {
   error: Schema.Union([ReadError, WatchError]),
   concurrency: 10_000,
   waits: true,
-  bodyBytesMax: 64 * 1024,
   bytes: { decode: JsonApi.decodeCollectionRequest(LiveRequest), encode: JsonApi.encodeReply }
 }) {}
 
@@ -122,30 +145,44 @@ export class QueryServices extends RpcGroup.make(
   Aggregate,
   Distinct,
   LiveQuery,
-  WatchText
+  WatchText,
+  Find2,
+  Explain2,
+  Aggregate2,
+  Distinct2,
+  Watch2
 ) {}
 
 /** Makes the handlers. A request is one flat object, so most pass it twice: as the query and as options. */
 export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]) =>
   Effect.map(Pacer.make, (pacer) => {
     const source = { read: documents.read, openChanges: localChanges(pollWatch), pacer }
-    return QueryServices.of({
-      "distri/Find": (request) =>
-        serveRead(({ timeout }) => documents.read(request, { ...request, timeout })),
-      "distri/Explain": (request) =>
-        serveRead(({ timeout }) => documents.explain(request, { ...request, timeout })),
-      // `WatchText`: the service `Watch`, under a name that only nodes with text search offer.
-      "distri/Watch": (request) =>
-        Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable),
-      "distri/Aggregate": (request) =>
-        serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout })),
-      "distri/Distinct": ({ collection, filter, path, ...options }) =>
-        Effect.map(
-          serveRead(({ timeout }) =>
-            documents.distinct(collection, path, filter, { ...options, timeout })
-          ),
-          (values) => ({ values })
+    const find = (request: typeof FindRequest.Type) =>
+      serveRead(({ timeout }) => documents.read(request, { ...request, timeout }))
+    const explain = (request: typeof ExplainRequest.Type) =>
+      serveRead(({ timeout }) => documents.explain(request, { ...request, timeout }))
+    const aggregate = (request: typeof AggregateRequest.Type) =>
+      serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout }))
+    const distinct = ({ collection, filter, path, ...options }: typeof DistinctRequest.Type) =>
+      Effect.map(
+        serveRead(({ timeout }) =>
+          documents.distinct(collection, path, filter, { ...options, timeout })
         ),
+        (values) => ({ values })
+      )
+    const watch = (request: WatchPoll) =>
+      Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
+    return QueryServices.of({
+      "distri/Find": find,
+      "distri/Find2": find,
+      "distri/Explain": explain,
+      "distri/Explain2": explain,
+      "distri/Aggregate": aggregate,
+      "distri/Aggregate2": aggregate,
+      "distri/Distinct": distinct,
+      "distri/Distinct2": distinct,
+      "distri/Watch": watch,
+      "distri/Watch2": watch,
       "distri/LiveQuery": ({ collection, filter, projection, sort, ...options }) => {
         const query = { collection, ...pickDefined({ filter, projection, sort }) }
         return serveRead(({ timeout }) => livePoll(source, query, { ...options, timeout }))

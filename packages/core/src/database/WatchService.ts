@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { searchesText } from "@distri/store/filter/Filter"
+import { needsLongLists, searchesText } from "@distri/store/filter/Filter"
 import * as Json from "@distri/store/value/Json"
 import { WatchError } from "./DatabaseError.ts"
 import { packed } from "./Packed.ts"
@@ -45,8 +45,8 @@ const options = {
   concurrency: 10_000,
   // A long poll mostly waits, so it does not count as load.
   waits: true,
-  // The largest part of a poll is its filter, which has at most 16 KiB.
-  bodyBytesMax: 64 * 1024,
+  // The largest part of a poll is its filter, which has at most 512 KiB.
+  bodyBytesMax: 1024 * 1024,
   bytes: { decode: decodeUntypedPoll, encode: encodeUntypedReply }
 } as const
 
@@ -70,6 +70,12 @@ export class Watch extends Service.make("Watch", options) {}
 /** `Watch` under a name that only nodes with text search offer (QA10). @category protocols */
 export class WatchText extends Service.make("distri/Watch", options) {}
 
+/** `Watch` under a name that only nodes with long `$in` lists offer (QA10). @category protocols */
+export class Watch2 extends Service.make("distri/Watch2", options) {}
+
+/** @category protocols */
+export const watchServices = [Watch, WatchText, Watch2] as const
+
 /** Picks the service for a poll, so that it reaches a node that supports its filter. @category getters */
 export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) =>
-  searchesText(filter) ? WatchText : Watch
+  needsLongLists(filter) ? Watch2 : searchesText(filter) ? WatchText : Watch

@@ -55,10 +55,17 @@ export interface DbPage<D> {
    * page's last document, unencrypted.
    */
   readonly next?: string
+  /** With `total: true`: how many documents match, on all pages. */
+  readonly total?: number
 }
 
 type Limited<S extends DocumentSchema> = QueryOf<S["Encoded"]> & {
   readonly limit?: number | undefined
+}
+
+type Paged<S extends DocumentSchema> = Limited<S> & {
+  readonly cursor?: string | undefined
+  readonly total?: boolean | undefined
 }
 
 /** A collection that does not exist is empty. @category models */
@@ -71,9 +78,12 @@ export interface DbReads<S extends DocumentSchema> {
    * The matches after `cursor`, which is the `next` of a page with the same sort. `limit`: default 100, at
    * most 1,000. Writes between two pages do not repeat or hide an unchanged document.
    */
-  readonly page: (
-    query?: Limited<S> & { readonly cursor?: string | undefined }
-  ) => Effect.Effect<DbPage<S["Type"]>, CursorInvalid, DbRead>
+  readonly page: {
+    (
+      query: Paged<S> & { readonly total: true }
+    ): Effect.Effect<DbPage<S["Type"]> & { readonly total: number }, CursorInvalid, DbRead>
+    (query?: Paged<S>): Effect.Effect<DbPage<S["Type"]>, CursorInvalid, DbRead>
+  }
   readonly count: (filter?: FilterOf<S["Encoded"]>) => Effect.Effect<number, never, DbRead>
   /** The groups, as a collection's `aggregate` computes them. In a mutation, of at most 10,000 documents. */
   readonly aggregate: <
@@ -95,10 +105,12 @@ type TableOf<Method extends "find" | "page"> = Options.FlatTable<
   Parameters<DbReads<DocumentSchema>[Method]>[0] & {}
 >
 const ofFind: TableOf<"find"> = { ...typedQuery, limit: true }
-const ofPage: TableOf<"page"> = { ...ofFind, cursor: true }
+const ofPage: TableOf<"page"> = { ...ofFind, cursor: true, total: Options.boolean }
 const checkFind = Options.checker<{}>("the query of find", ofFind, settings)
 const checkPage = Options.checker<{}>("the query of page", ofPage, settings)
 const checkAggregation = Options.checker<{}>("the query of aggregate", typedAggregation, settings)
+
+type PageRead = Read & { readonly total?: boolean }
 
 export const makeReads = (
   definition: Any,
@@ -124,8 +136,11 @@ export const makeReads = (
     throw new TypeError(`the limit of a read is a whole number from 0, and not ${read.limit}`)
   }
 
+  const count = (filter: unknown) =>
+    DbRead.use((read) => read.count(definition, { ...readOf({ filter }), count: true }))
+
   const page = Effect.fnUntraced(function* (query: object = {}) {
-    const read = readOf(query, checkPage)
+    const { total: withTotal, ...read }: PageRead = readOf(query, checkPage)
     const selection = Selection.parse(read)
     if (selection._tag !== "Selection")
       return yield* "path" in selection && selection.path === "cursor"
@@ -135,9 +150,14 @@ export const makeReads = (
     // One more shows whether another page follows.
     const found = yield* find({ ...read, limit: limit + 1 })
     const documents = yield* Effect.forEach(found.slice(0, limit), decode)
+    const total = withTotal === true && { total: yield* count(read.filter) }
     return found.length <= limit
-      ? { documents }
-      : { documents, next: Work.finish(Selection.cursorAfter(selection, found[limit - 1]!)) }
+      ? { documents, ...total }
+      : {
+          documents,
+          ...total,
+          next: Work.finish(Selection.cursorAfter(selection, found[limit - 1]!))
+        }
   })
 
   return {
@@ -152,9 +172,8 @@ export const makeReads = (
     find: withoutOptions((query: object = {}) =>
       Effect.flatMap(find(readOf(query, checkFind)), (found) => Effect.forEach(found, decode))
     ),
-    page: withoutOptions(page),
-    count: (filter) =>
-      DbRead.use((read) => read.count(definition, { ...readOf({ filter }), count: true })),
+    page: withoutOptions(page) as DbReads<DocumentSchema>["page"],
+    count,
     aggregate: withoutOptions((aggregation: object) => {
       checkAggregation(aggregation)
       return group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never

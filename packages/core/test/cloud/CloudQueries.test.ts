@@ -5,6 +5,7 @@ import * as Stream from "effect/Stream"
 import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
+import * as RemoteQueries from "../../src/client/internal/remoteQueries.ts"
 import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
@@ -113,6 +114,57 @@ simulated(
       ])
       const missing = yield* Effect.flip(client.send("OfALaterRelease", {}))
       assert.include(missing.message, "upgrade the nodes")
+    }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+simulated("[QA14] a page brings the total of its version, by type and by name", () =>
+  Effect.gen(function* () {
+    const { documents, send } = yield* oneNode
+    const query = { collection, filter: { n: { $gte: 2 } } }
+    const options = { total: true, limit: 1, mode: "snapshot" } as const
+    const first = yield* documents.read(query, options)
+    yield* documents.execute(put("d", { n: 4 }))
+    const pages = yield* Effect.all([
+      documents.read(query, { ...options, cursor: first.next }),
+      documents.read(query, { total: true }),
+      documents.read(query, { total: true, skip: 5 }),
+      send("Find", { filter: query.filter, total: true, limit: 1 })
+    ])
+    assert.deepStrictEqual(
+      [first, ...pages].map(({ total }) => total),
+      [2, 2, 3, 3, 3]
+    )
+    assert.notProperty(yield* documents.read(query), "total")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+simulated(
+  "[QA10] [QA15] a total, and each read with 10,000 ids, go to a node that knows them",
+  () =>
+    Effect.gen(function* () {
+      const client = yield* oneNode
+      const used = new Set<string>()
+      const call: RemoteDocuments.Call = (service, ...rest) => {
+        used.add(service._tag)
+        return client.call(service, ...rest)
+      }
+      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
+      const { aggregate, distinct } = yield* RemoteQueries.make(call, read, undefined as never)
+      const others = Array.from({ length: 9998 }, (_, n) => `${n}`.padStart(36, "0"))
+      const query = { collection, filter: { _id: { $in: ["a", "c", ...others] } } }
+      assert.strictEqual((yield* read({ collection }, { total: true })).total, 3)
+      assert.lengthOf((yield* read(query)).found, 2)
+      assert.strictEqual(yield* count(collection, query.filter), 2)
+      assert.strictEqual((yield* explain(query)).matched, 2)
+      assert.lengthOf((yield* aggregate({ ...query, groupBy: "n" })).groups, 2)
+      assert.deepStrictEqual(yield* distinct(collection, "n", query.filter), [1, 3])
+      yield* Stream.runHead(RemoteWatch.watch(call, read, { nodes: undefined as never })(query))
+      const names = ["Find", "Aggregate", "Explain", "Distinct", "Watch"]
+      assert.deepStrictEqual(
+        [...used],
+        names.map((name) => `distri/${name}2`)
+      )
+      assert.lengthOf((yield* client.send("LiveQuery", { filter: query.filter })).documents, 2)
     }).pipe(Effect.scoped, Effect.provide(Base))
 )
 

@@ -200,6 +200,13 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.instanceOf(yield* Effect.flip(otherSort), CursorInvalid)
   })
 
+  test("[QA14] gives a page its total", function* ({ fill, [kind]: call }) {
+    yield* fill(4)
+    const page = items.page({ filter: { count: { $gte: 1 } }, limit: 1, total: true })
+    const sizes = Effect.map(page, ({ documents, total }) => [documents.length, total])
+    assert.deepStrictEqual(yield* call(() => sizes), [1, 3])
+  })
+
   test("finds at most 10,000 documents", function* ({ defectOf, fill, [kind]: call }) {
     yield* fill(10_001)
     const length = (limit?: number) =>

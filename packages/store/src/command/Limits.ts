@@ -70,14 +70,20 @@ export const expireMax = 1000
 export const forgetMax = 10_000
 /** Results that a session may leave unacknowledged. @category configuration */
 export const unacknowledgedMax = 1024
-/** Size of a filter as JSON. @category configuration */
+/** Size of a filter as JSON. From language 3 on, without its `$in` and `$nin` lists. @category configuration */
 export const filterMaxBytes = 16 * 1024
 /** Levels of `$and`, `$or`, `$nor`, `$not` and `$elemMatch` in a filter. @category configuration */
 export const filterDepthMax = 20
 /** Tests on fields in a filter: each operator or plain value is one. @category configuration */
 export const filterClausesMax = 200
-/** Values of `$in`, `$nin` and `$all`. @category configuration */
+/** Values of `$all` and, before language 3, of `$in` and `$nin`. @category configuration */
 export const filterListMax = 1000
+/** Values of `$in` and `$nin`, in reads and from language 3 on. @category configuration */
+export const longListMax = 10_000
+/** Values in all `$in` and `$nin` lists of one filter. @category configuration */
+export const longListsMax = 20_000
+/** Size of a filter as JSON, with its lists. @category configuration */
+export const longFilterMaxBytes = 512 * 1024
 /**
  * Code units of the operand of `$contains`, after case and accents are removed (`text/fold.ts`). With a
  * longer one, a search can take quadratic time.

@@ -10,7 +10,14 @@
  * decide which documents a command modifies, so all nodes must match the same documents (ST9). The error
  * messages are stored in the results of commands, so they must not change either.
  */
-import { depthMax, filterClausesMax, filterDepthMax, filterMaxBytes } from "../command/Limits.ts"
+import {
+  depthMax,
+  filterClausesMax,
+  filterDepthMax,
+  filterListMax,
+  filterMaxBytes,
+  longListMax
+} from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isObject, sortedNames } from "../value/Compare.ts"
@@ -18,6 +25,7 @@ import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import type { Expression, Test } from "./Expression.ts"
+import { checkLongFilter, mayHaveList } from "./lists.ts"
 import * as Operand from "./Operand.ts"
 import { parsePath } from "./Path.ts"
 
@@ -34,6 +42,8 @@ export interface Filter {
   readonly node: Expression
   /** The canonical JSON of the filter, which does not depend on field order. */
   readonly text: string
+  /** Whether its `$in` and `$nin` lists exceed the limits of language 2. */
+  readonly hasLongLists: boolean
 }
 
 /**
@@ -48,12 +58,30 @@ export const parseIn = (language: number | undefined, filter: unknown): Filter |
   // This also validates every value in the filter.
   const canonical = Canonical.ofFilter(filter)
   if (canonical._tag === "Issue") return toFilterError(canonical)
-  if (canonical.bytes > filterMaxBytes)
-    return toFilterError(Issue.make(`a filter has at most ${filterMaxBytes} bytes`))
-  const node = readFilter(filter, 1, { clauses: 0, language })
+  const hasLongLists = canonical.bytes > filterMaxBytes
+  if (hasLongLists) {
+    const issue = allowsLongLists(language)
+      ? checkLongFilter(filter, canonical.bytes)
+      : Issue.make(`a filter has at most ${filterMaxBytes} bytes`)
+    if (issue !== undefined) return toFilterError(issue)
+  }
+  const context = { clauses: 0, language, hasLongLists }
+  const node = readFilter(filter, 1, context)
   return node._tag === "Issue"
     ? toFilterError(node)
-    : { _tag: "Filter", node, text: canonical.text }
+    : { _tag: "Filter", node, text: canonical.text, hasLongLists: context.hasLongLists }
+}
+
+const allowsLongLists = (language: number | undefined) => language === undefined || language >= 3
+
+/**
+ * Whether an unparsed filter is valid only with the longer `$in` and `$nin` lists of language 3.
+ *
+ * @category predicates
+ */
+export const needsLongLists = (filter: unknown): boolean => {
+  const parsed = mayHaveList(filter) ? parse(filter) : undefined
+  return parsed?._tag === "Filter" && parsed.hasLongLists
 }
 
 /**
@@ -80,6 +108,7 @@ interface Context {
   readonly language: number | undefined
   /** Counts clauses: one per field operator, and one per field that has a plain value. */
   clauses: number
+  hasLongLists: boolean
 }
 
 // Reads fields in sorted order, so that field order affects neither the tree nor the reported issue.
@@ -179,6 +208,14 @@ const readTest = (
       return readNot(operand, depth, context)
     case "$elemMatch":
       return readElemMatch(operand, depth, context)
+    case "$in":
+    case "$nin":
+      context.hasLongLists ||= Array.isArray(operand) && operand.length > filterListMax
+      return Operand.parseTest(
+        name,
+        operand,
+        allowsLongLists(context.language) ? longListMax : filterListMax
+      )
     default:
       return Operand.parseTest(name, operand)
   }

@@ -14,20 +14,25 @@ import type { Value } from "../value/Value.ts"
 import type { RangeValue, Test, TypeName } from "./Expression.ts"
 
 /**
- * Parses any field operator except `$not` and `$elemMatch`, which contain nested filters.
+ * Parses any field operator except `$not` and `$elemMatch`, which contain nested filters. `listMax` limits
+ * `$in` and `$nin`.
  *
  * @category constructors
  */
-export const parseTest = (name: string, operand: unknown): Test | Issue.Issue => {
+export const parseTest = (
+  name: string,
+  operand: unknown,
+  listMax = filterListMax
+): Test | Issue.Issue => {
   switch (name) {
     case "$eq":
       return checkValue(operand) ?? eqTest(operand)
     case "$ne":
       return checkValue(operand) ?? not(eqTest(operand))
     case "$in":
-      return checkList(operand) ?? inTest(operand)
+      return checkList(operand, listMax) ?? inTest(operand)
     case "$nin":
-      return checkList(operand) ?? not(inTest(operand))
+      return checkList(operand, listMax) ?? not(inTest(operand))
     case "$gt":
     case "$gte":
     case "$lt":
@@ -44,7 +49,7 @@ export const parseTest = (name: string, operand: unknown): Test | Issue.Issue =>
     case "$startsWith":
       return foldedTextTest("StartsWith", operand)
     case "$all":
-      return checkList(operand) ?? allTest(operand as ReadonlyArray<Value>)
+      return checkList(operand, filterListMax) ?? allTest(operand as ReadonlyArray<Value>)
     case "$size":
       if (!Number.isSafeInteger(operand) || (operand as number) < 0)
         return Issue.make("it takes a whole number from 0")
@@ -97,11 +102,11 @@ const allTest = (values: ReadonlyArray<Value>): Test | Issue.Issue =>
     ? Issue.make("the list is empty")
     : { _tag: "All", values: normalizeValue(values) as ReadonlyArray<Value> }
 
-const checkList = (operand: unknown): Issue.Issue | undefined => {
+const checkList = (operand: unknown, max: number): Issue.Issue | undefined => {
   if (!Array.isArray(operand)) return Issue.make("it takes a list")
-  if (operand.length > filterListMax)
-    return Issue.make(`a list has at most ${filterListMax} values`)
-  return checkValue(operand)
+  if (operand.length > max) return Issue.make(`a list has at most ${max} values`)
+  // Only an object can have a field name to refuse.
+  return operand.some((item) => typeof item === "object") ? checkValue(operand) : undefined
 }
 
 const isRangeValue = (operand: unknown): operand is RangeValue =>

@@ -25,6 +25,8 @@ export type Input = Pick<
 export interface Selection {
   readonly _tag: "Selection"
   readonly filter: Expression
+  /** The length of the filter as JSON. */
+  readonly filterLength: number
   readonly sort: Sort.Sort
   readonly limit: number
   /** If set, selects only documents whose date at this path is at or before the log's time. */
@@ -44,7 +46,15 @@ export const parse = (input: Input, language?: number): Selection | OperationRef
   const after = input.cursor === undefined ? undefined : decodeCursor(input.cursor, sort)
   if (input.cursor !== undefined && after === undefined) return invalidCursor
   const limit = input.limit ?? Infinity
-  return { _tag: "Selection", filter: filter.node, sort, limit, due, after }
+  return {
+    _tag: "Selection",
+    filter: filter.node,
+    filterLength: filter.text.length,
+    sort,
+    limit,
+    due,
+    after
+  }
 }
 
 const invalidCursor: OperationRefused = {

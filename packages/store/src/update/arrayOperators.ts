@@ -69,7 +69,8 @@ export const pull: Operator = (condition) => {
       )
     })
   // A filter tests documents, so `withoutMatches` wraps each element in one: `{ array: [element] }`.
-  const filter = Filter.parse({ array: { $elemMatch: condition } })
+  // Its lists have the limits of language 2 in every language.
+  const filter = Filter.parseIn(2, { array: { $elemMatch: condition } })
   if (filter._tag !== "Filter")
     return Issue.make(filter.issue, filter.path.slice("array.$elemMatch.".length))
   // The cost of compiling the filter is estimated from its length, at one tree entry for each character.

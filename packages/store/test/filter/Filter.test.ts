@@ -90,7 +90,8 @@ const bad: ReadonlyArray<readonly [what: string, filter: unknown, path: string]>
   ["$not of an object without operators", { a: { $not: {} } }, "a.$not"],
   ["$elemMatch of a value", { a: { $elemMatch: 1 } }, "a.$elemMatch"],
   ["$elemMatch of a list", { a: { $elemMatch: [] } }, "a.$elemMatch"],
-  ["1,001 values", { a: { $nin: Array(1001).fill(0) } }, "a.$nin"],
+  ["10,001 values", { a: { $nin: Array(10_001).fill(0) } }, "a.$nin"],
+  ["1,001 values of $all", { a: { $all: Array(1001).fill(0) } }, "a.$all"],
   ["201 clauses", { $or: Array.from({ length: 201 }, (_, at) => ({ a: at })) }, "$or[200].a"],
   [
     "201 clauses of fields",

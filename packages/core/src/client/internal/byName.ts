@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { StatsService } from "../../cloud/PublicServices.ts"
 import { LiveQuery } from "../../database/QueryServices.ts"
-import { Watch, WatchText } from "../../database/WatchService.ts"
+import { watchServices } from "../../database/WatchService.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { type StreamKind, streamKindOf } from "../../rpc/codec/Parts.ts"
@@ -36,7 +36,7 @@ type CallArguments = [
  * call has no service definition, so the client assumes that all other services count.
  */
 const exemptFromLimits: ReadonlySet<string> = new Set(
-  [Watch, WatchText, LiveQuery, StatsService].map(({ _tag }) => _tag)
+  [...watchServices, LiveQuery, StatsService].map(({ _tag }) => _tag)
 )
 
 export const make = (runCall: RunCall): Calls => {

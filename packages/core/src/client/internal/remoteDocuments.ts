@@ -14,7 +14,14 @@ import {
   ListBuilds,
   ReadCollection
 } from "../../database/DatabaseServices.ts"
-import { Aggregate, Explain, Find } from "../../database/QueryServices.ts"
+import {
+  Aggregate,
+  Aggregate2,
+  Explain,
+  Explain2,
+  Find,
+  Find2
+} from "../../database/QueryServices.ts"
 import { pickDefined } from "../../database/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -49,53 +56,26 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // Reads prefer the services that earlier releases offer too. Only `skip` and text search need the newer
-  // `Find`, `Aggregate` and `Explain` (QA10).
+  // Reads prefer the services that earlier releases offer too. `skip` and text search need the newer
+  // `Find`, `Aggregate` and `Explain`, and `total` and long lists their second names (QA10).
   const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
-    read: (
-      query,
-      { consistency, cursor, limit, maxLag, mode, skip = 0, timeout = defaultTimeout } = {}
-    ) => {
-      const skipRefusal = checkSkipAndLimit(skip)
-      if (skipRefusal !== undefined) return Effect.fail(new InvalidQuery(skipRefusal))
-      const pageOptions = {
-        ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
-        ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
-      }
-      const queryFields = { ...pickDefined(query), collection: query.collection }
-      const readPage = (options: CallOptions) =>
-        skip === 0 && !searchesText(query.filter)
-          ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
-          : call(Find, { ...queryFields, ...pageOptions, skip }, options)
-      const readFollowingCursor = Effect.suspend(() => {
-        const startMs = nowMs()
-        const readAt = (node: Address.Address) =>
-          readPage({ node, timeout: Math.max(0, millisOf(timeout) - (nowMs() - startMs)) })
-        return Effect.catchTag(readPage({ timeout }), "CursorElsewhere", ({ home }) =>
-          // `home` is the address of the node that holds the cursor's snapshot. It comes from the cursor,
-          // which is untrusted input, so dial only known nodes.
-          Effect.flatMap(isKnownAddress(home), (isKnown) =>
-            isKnown ? readAtHome(home, readAt) : Effect.fail(new CursorExpired())
-          )
-        )
-      })
-      return withValidFilter(query.filter, readFollowingCursor)
-    },
+    read: makeRead(call, isKnownAddress, nowMs),
     get: ReadBatcher.make(call, nowMs),
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const payload = { collection, ...consistency, ...pickDefined({ filter }) }
-      const count = searchesText(filter)
-        ? Effect.map(
-            call(
-              Aggregate,
-              { ...payload, fields: { count: { $count: {} } } },
-              callOptions(timeout)
-            ),
-            ({ groups }) => Number(groups[0]?.["count"] ?? 0)
-          )
-        : call(CountDocuments, payload, callOptions(timeout))
-      return withValidFilter(filter, count)
+      return withValidFilter(filter, (hasLongLists) =>
+        hasLongLists || searchesText(filter)
+          ? Effect.map(
+              call(
+                hasLongLists ? Aggregate2 : Aggregate,
+                { ...payload, fields: { count: { $count: {} } } },
+                callOptions(timeout)
+              ),
+              ({ groups }) => Number(groups[0]?.["count"] ?? 0)
+            )
+          : call(CountDocuments, payload, callOptions(timeout))
+      )
     },
     describe: (collection, { timeout } = {}) =>
       call(DescribeCollection, { collection }, callOptions(timeout)).pipe(
@@ -109,25 +89,83 @@ export const make = Effect.fnUntraced(function* (
     explain: (given, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const query = { ...pickDefined(given), collection: given.collection }
-      const explain = searchesText(query.filter)
-        ? call(Explain, { ...query, ...consistency }, callOptions(timeout))
-        : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
-      return withValidFilter(query.filter, explain)
+      return withValidFilter(query.filter, (hasLongLists) =>
+        hasLongLists || searchesText(query.filter)
+          ? call(
+              hasLongLists ? Explain2 : Explain,
+              { ...query, ...consistency },
+              callOptions(timeout)
+            )
+          : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
+      )
     }
   }
   return documents
 })
+
+const makeRead = (
+  call: Call,
+  isKnownAddress: (address: string) => Effect.Effect<boolean>,
+  nowMs: () => number
+): Documents<CallError>["read"] => {
+  const followingCursor = <A>(
+    timeout: NonNullable<ReadOptions["timeout"]>,
+    readPage: (options: CallOptions) => Effect.Effect<A, ReadError | CallError>
+  ) =>
+    Effect.suspend(() => {
+      const startMs = nowMs()
+      const readAt = (node: Address.Address) =>
+        readPage({ node, timeout: Math.max(0, millisOf(timeout) - (nowMs() - startMs)) })
+      return Effect.catchTag(readPage({ timeout }), "CursorElsewhere", ({ home }) =>
+        // `home` is the address of the node that holds the cursor's snapshot. It comes from the cursor,
+        // which is untrusted input, so dial only known nodes.
+        Effect.flatMap(isKnownAddress(home), (isKnown) =>
+          isKnown ? readAtHome(home, readAt) : Effect.fail(new CursorExpired())
+        )
+      )
+    })
+  return (
+    query,
+    {
+      consistency,
+      cursor,
+      limit,
+      maxLag,
+      mode,
+      skip = 0,
+      timeout = defaultTimeout,
+      total = false
+    } = {}
+  ) => {
+    const skipRefusal = checkSkipAndLimit(skip)
+    if (skipRefusal !== undefined) return Effect.fail(new InvalidQuery(skipRefusal))
+    const pageOptions = {
+      ...ReadBatcher.encodeConsistency({ consistency, maxLag }),
+      ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
+    }
+    const queryFields = { ...pickDefined(query), collection: query.collection }
+    return withValidFilter(query.filter, (hasLongLists) =>
+      followingCursor(timeout, (options) => {
+        if (total || hasLongLists)
+          return call(Find2, { ...queryFields, ...pageOptions, skip, total }, options)
+        return skip === 0 && !searchesText(query.filter)
+          ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
+          : call(Find, { ...queryFields, ...pageOptions, skip }, options)
+      })
+    )
+  }
+}
 
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
  */
 export const withValidFilter = <A, E>(
   filter: unknown,
-  read: Effect.Effect<A, E>
+  read: (hasLongLists: boolean) => Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
   const parsed = filter === undefined ? undefined : parseFilter(filter)
   return parsed === undefined || parsed._tag === "Filter"
-    ? read
+    ? read(parsed?.hasLongLists === true)
     : Effect.fail(new FilterError(parsed))
 }
 

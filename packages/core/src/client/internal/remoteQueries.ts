@@ -4,7 +4,7 @@ import type { Documents } from "../../database/Documents.ts"
 import * as LiveQuery from "../../database/internal/liveQuery.ts"
 import * as Pacer from "../../database/internal/pacer.ts"
 import type { Queries } from "../../database/Queries.ts"
-import { Aggregate, Distinct } from "../../database/QueryServices.ts"
+import { Aggregate, Aggregate2, Distinct, Distinct2 } from "../../database/QueryServices.ts"
 import { pickDefined } from "../../database/internal/pickDefined.ts"
 import type { CallError } from "../CallError.ts"
 import { encodeConsistency } from "./readBatcher.ts"
@@ -18,14 +18,15 @@ export const make = (
   Effect.map(Pacer.make, (pacer) => ({
     aggregate: ({ collection, ...rest }, options = {}) => {
       const payload = { collection, ...pickDefined(rest), ...encodeConsistency(options) }
-      return withValidFilter(payload.filter, call(Aggregate, payload, callOptions(options.timeout)))
+      return withValidFilter(payload.filter, (hasLongLists) =>
+        call(hasLongLists ? Aggregate2 : Aggregate, payload, callOptions(options.timeout))
+      )
     },
     distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
       const optional = pickDefined({ filter, limit, skip })
       const payload = { collection, path, ...optional, ...encodeConsistency(options) }
-      return withValidFilter(
-        payload.filter,
-        call(Distinct, payload, callOptions(options.timeout))
+      return withValidFilter(payload.filter, (hasLongLists) =>
+        call(hasLongLists ? Distinct2 : Distinct, payload, callOptions(options.timeout))
       ).pipe(Effect.map(({ values }) => values))
     },
     live: LiveQuery.make({ read, openChanges, pacer })

@@ -35,7 +35,8 @@ const paging: Options.Table<PageOptions & DecodeOptions> = {
   ...windowing,
   ...decoding,
   cursor: true,
-  mode: Options.oneOf("live", "snapshot")
+  mode: Options.oneOf("live", "snapshot"),
+  total: Options.boolean
 }
 
 const following: Options.Table<LiveOptions & DecodeOptions> = {
@@ -117,7 +118,7 @@ const findInSecondArgument = Options.issueFinder(
   {},
   {
     sibling: {
-      table: { ...typedAggregation, cursor: true },
+      table: { ...typedAggregation, cursor: true, total: true },
       position: "the query, the first argument"
     }
   }

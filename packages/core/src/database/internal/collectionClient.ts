@@ -36,7 +36,7 @@ export const make = <S extends DocumentSchema, E>(
     options?: PageOptions & DecodeOptions
   ) {
     const page = yield* checked(findInTyped.read, query, options, () =>
-      documents.read(untypedQuery(collection, query), options)
+      readPage(documents, untypedQuery(collection, query), options)
     )
     const found: Array<Found<S["Type"]>> = []
     const undecodable: Array<DocumentDecodeError> = []
@@ -69,10 +69,10 @@ export const make = <S extends DocumentSchema, E>(
       Effect.flatMap(documents.get(collection, id, options), (found) =>
         Option.isNone(found) ? Effect.succeedNone : codec.decodeSome(found.value)
       ),
-    read,
+    read: read as Client["read"],
     stream: (query, options) =>
       Stream.paginate(options?.cursor, (cursor) =>
-        Effect.map(read(query, { ...options, cursor }), ({ found, next }) => [
+        Effect.map(read(query, { ...options, cursor, total: false }), ({ found, next }) => [
           found,
           next === undefined ? Option.none() : Option.some<string | undefined>(next)
         ])
@@ -90,6 +90,15 @@ export const make = <S extends DocumentSchema, E>(
           Stream.filter(Predicate.isNotUndefined)
         )
   }
+}
+
+/** A `Documents` that was written for an earlier release ignores `total`. */
+const readPage = <E>(documents: Documents<E>, query: Query, options?: PageOptions) => {
+  const read = documents.read(query, options)
+  if (options?.total !== true) return read
+  return Effect.tap(read, ({ total }) =>
+    total === undefined ? TypedQueries.failUnsupported("total") : Effect.void
+  )
 }
 
 const loggedIdsMax = 10

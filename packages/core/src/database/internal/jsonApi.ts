@@ -188,9 +188,14 @@ export const decodeRead = (data: Uint8Array, params: ReadonlyArray<string>) =>
     }
   })
 
-/** Encodes `{documents, next?, version}`. This reply has no revisions. */
-export const encodePage = ({ found, next, version }: Page) =>
-  encodeJson({ documents: found.map(({ document }) => Json.toJson(document)), next, version })
+/** Encodes `{documents, next?, total?, version}`. This reply has no revisions. */
+export const encodePage = ({ found, next, total, version }: Page) =>
+  encodeJson({
+    documents: found.map(({ document }) => Json.toJson(document)),
+    next,
+    total,
+    version
+  })
 
 /** Decodes a request whose only parameter is the collection. The data has its other fields, or is empty. */
 export const decodeCollectionRequest = <A>(schema: Schema.Codec<A, unknown>) => {

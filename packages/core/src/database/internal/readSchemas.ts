@@ -1,7 +1,7 @@
 /**
  * The service options and schemas that the read services share. The schemas are a wire format: earlier
- * releases reject a changed one. `ReadOptions`, `PageOptions` and `Page` in `Documents.ts` explain the
- * schemas' fields.
+ * releases reject a changed one, or drop a new field inside `packed`. `ReadOptions`, `PageOptions` and `Page`
+ * in `Documents.ts` explain the schemas' fields.
  */
 import * as Schema from "effect/Schema"
 import { pageMax } from "@distri/store/command/Limits"
@@ -36,6 +36,7 @@ export const pageFields = {
 export const PageReply = Schema.Struct({
   found: Schema.Array(Found),
   next: Schema.optionalKey(Schema.String),
+  total: Schema.optionalKey(Schema.Natural),
   version: LogIndex,
   /** With the mode `snapshot`: the id of the log that `version` belongs to. */
   log: Schema.optionalKey(Schema.String)

@@ -13,7 +13,6 @@ import { get } from "@distri/store/query/locate"
 import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
 import type { State } from "@distri/store/state/State"
-import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
@@ -74,6 +73,12 @@ export const make = Effect.fnUntraced(function* (
     return state ?? (yield* new CursorExpired())
   })
 
+  const countIn = (state: State, query: Query) =>
+    Effect.map(
+      runReader(() => Count.count(state, query)),
+      ({ count }) => count
+    )
+
   const read = Effect.fnUntraced(function* (
     query: Query,
     options: PageOptions = {}
@@ -87,12 +92,16 @@ export const make = Effect.fnUntraced(function* (
     const resume = cursor === undefined ? {} : { resume: cursor.resume }
     const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
     const { found, next } = page
+    const isOnlyPage = next === undefined && cursor === undefined && !skip
+    const total = options.total === true && {
+      total: isOnlyPage ? found.length : yield* countIn(state, query)
+    }
     // A watch continues from a snapshot's version, and must detect that the log was replaced since.
     const log = mode === "snapshot" ? logId() : undefined
     const versionAndLog = { version: state.index, ...(log !== undefined && { log }) }
     if (next === undefined) {
       if (cursor?.pin !== undefined) cursors.close(cursor.pin.id)
-      return { found, ...versionAndLog }
+      return { found, ...total, ...versionAndLog }
     }
     let pin = cursor?.pin
     if (pin === undefined && mode === "snapshot") {
@@ -101,7 +110,7 @@ export const make = Effect.fnUntraced(function* (
         return yield* new Overloaded({ retryAfterMs: 1000, reason: "memory" })
     }
     const nextCursor = { resume: next, ...(pin !== undefined && { pin }) }
-    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...versionAndLog }
+    return { found, next: SnapshotCursors.encode(cluster, nextCursor), ...total, ...versionAndLog }
   })
 
   return {
@@ -109,15 +118,10 @@ export const make = Effect.fnUntraced(function* (
     pacer,
     read,
     ...makeLookups(consistency),
-    count: Effect.fnUntraced(function* (
-      collection: string,
-      filter?: Fields,
-      options: ReadOptions = {}
-    ) {
-      const query = { collection, ...(filter !== undefined && { filter }) }
-      const state = yield* stateFor(options)
-      return (yield* runReader(() => Count.count(state, query))).count
-    }),
+    count: (collection, filter, options = {}) =>
+      Effect.flatMap(stateFor(options), (state) =>
+        countIn(state, { collection, ...(filter !== undefined && { filter }) })
+      ),
     explain: Effect.fnUntraced(function* (query: Query, options: ReadOptions = {}) {
       const state = yield* stateFor(options)
       return (yield* runReader(() => Count.explain(state, query))).explained

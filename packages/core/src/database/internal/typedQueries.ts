@@ -67,7 +67,7 @@ const makeLiveDecoder = <D>(
   })
 }
 
-const failUnsupported = (method: string) =>
+export const failUnsupported = (method: string) =>
   Effect.fail(
     new InvalidQuery({
       path: "",

@@ -74,6 +74,7 @@ const findParameters = {
   }),
   skip: Schema.Natural.annotate({ description: "Documents to skip before the first page." }),
   cursor: stringParameter("The `next` of the previous page."),
+  total: Schema.Boolean.annotate({ description: "With `true`, the page has its `total`." }),
   ...readParameters
 }
 const decodeFind = queryDecoder(findParameters)
@@ -91,13 +92,13 @@ const find = ({ collection, json, name, rules, schema }: Resource): ApiRoute => 
       sort: sort && json.decodeSort(sort)
     }
     yield* rules.checkRead(query)
-    const { found, next, undecodable, version } = yield* collection.read(query as never, {
+    const { found, next, total, undecodable, version } = yield* collection.read(query as never, {
       ...readOptions,
       ...(yield* callOptions(exchange))
     })
     const documents = yield* Effect.forEach(found, ({ document }) => json.encode(document))
     yield* exchange.sendJson(
-      toJson({ documents, next, version, undecodable: undecodable?.map(({ id }) => id) })
+      toJson({ documents, next, total, version, undecodable: undecodable?.map(({ id }) => id) })
     )
   }),
   operation: {
@@ -115,6 +116,9 @@ const pageOf = (document: Schema.Top) =>
     documents: Schema.Array(document),
     next: Schema.optionalKey(
       stringParameter("The `cursor` of the next page. Absent on the last page.")
+    ),
+    total: Schema.optionalKey(
+      Schema.Natural.annotate({ description: "With `total=true`: the matches on all pages." })
     ),
     version: LogIndex,
     undecodable: Schema.optionalKey(

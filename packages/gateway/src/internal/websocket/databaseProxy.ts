@@ -19,8 +19,8 @@ import {
   Reserve,
   servicesByLanguage
 } from "@distri/core/database/DatabaseServicesV2"
-import { Aggregate } from "@distri/core/database/QueryServices"
-import { Watch, WatchText } from "@distri/core/database/WatchService"
+import { Aggregate, Aggregate2 } from "@distri/core/database/QueryServices"
+import { watchServices } from "@distri/core/database/WatchService"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
 import * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -85,7 +85,9 @@ const readForwarder = (
     if (reason !== undefined) return yield* new NotAuthorized({ service: service._tag, reason })
     const rules = rulesOf(query.collection)
     // The sort of an aggregation names the fields of its groups.
-    yield* rules.checkRead(service._tag === Aggregate._tag ? { ...query, sort: [] } : query)
+    yield* rules.checkRead(
+      service === Aggregate || service === Aggregate2 ? { ...query, sort: [] } : query
+    )
     // `documents.read` finds the node that holds the snapshot of a cursor.
     const reply = yield* payload?.cursor === undefined
       ? client.call(service, payload, options)
@@ -95,14 +97,14 @@ const readForwarder = (
         })
     const visible = yield* VisibleReplies.ofRead(reply, query, rules)
     // A watch sends its next poll to the `node` of the reply.
-    return service._tag === Watch._tag || service._tag === WatchText._tag
+    return watchServices.some((watch) => watch === service)
       ? { ...(visible as object), node: gatewayAddress }
       : visible
   })
 })
 
 const queryMembers = Struct.keys(Query.fields)
-const pageOptions = ["cursor", "limit", "skip", "mode", "consistency", "maxLag"]
+const pageOptions = ["cursor", "limit", "skip", "mode", "total", "consistency", "maxLag"]
 
 const transactionForwarders = (
   { call }: Client["Service"],
