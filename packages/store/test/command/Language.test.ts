@@ -50,7 +50,8 @@ describe("the table", () => {
   it.each<[string, Row, string]>([
     ["the envelope", { fields: envelope }, "5c335e8951ed012d"],
     ["language 1", rows[0]!, "143229b502d3071e"],
-    ["language 2", rows[1]!, "0093ef4681aa8e63"]
+    ["language 2", rows[1]!, "0093ef4681aa8e63"],
+    ["language 3", rows[2]!, "ce1be263e8de504d"]
   ])("[WR13] has %s as it was released", (_, { fields, keywords }, hash) => {
     const text = [...linesOf(fields), ...linesOf(keywords)].toSorted().join("\n")
     assert.strictEqual(createHash("sha256").update(text).digest("hex").slice(0, 16), hash)
