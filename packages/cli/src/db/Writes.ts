@@ -1,8 +1,7 @@
-/** `distri db add`, `update`, `delete`, `drop` and `index`. */
+/** `distri db add`, `update`, `delete` and `drop`. */
 import { Client, LogIndex } from "@distri/core"
 import {
   operatorNames,
-  type SingleOperation,
   UpdateDocument,
   UpdateDocuments,
   type UserOperation
@@ -16,15 +15,8 @@ import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { withClient } from "../Connection.ts"
-import {
-  argument,
-  booleanFlag,
-  countFlag,
-  optionalArgument,
-  splitList,
-  textFlag
-} from "../Flags.ts"
-import { describe, formatNumber, note, notFound, plural, report, reportAll } from "../Output.ts"
+import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../Flags.ts"
+import { describe, formatNumber, note, notFound, plural, report } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
@@ -273,56 +265,6 @@ export const drop = Command.make(
   describe(
     "Deletes a collection with its documents and indexes",
     "distri db drop orders-old --yes"
-  ),
-  withClient
-)
-
-export const index = Command.make(
-  "index",
-  {
-    collection,
-    fields: optionalArgument("FIELDS", "Creates an index on these fields, separated by commas"),
-    name: textFlag("name", "NAME", "The name of the new index. Default: made from its fields"),
-    unique: booleanFlag("unique", "The new index rejects two documents with the same values"),
-    indexToDrop: textFlag("drop", "NAME", "Deletes this index")
-  },
-  Effect.fnUntraced(function* ({ collection, fields, indexToDrop, name, unique }) {
-    const lacksFields = fields === undefined && (unique || name !== undefined)
-    const isMongoSyntax = fields !== undefined && /[{:]/.test(fields) // such as {city:1}
-    if (lacksFields || isMongoSyntax)
-      return yield* failCommand(
-        `name the fields of the new index, as in: distri db index ${collection} city,age`
-      )
-    const operations: Array<SingleOperation> = []
-    if (indexToDrop !== undefined)
-      operations.push({ _tag: "DeleteIndex", collection, index: indexToDrop })
-    if (fields !== undefined) {
-      const defaultName = `by_${fields.replaceAll(/\W+/g, "_")}`.slice(0, 64)
-      operations.push({
-        _tag: "CreateIndex",
-        collection,
-        index: { name: name ?? defaultName, keys: splitList(fields), unique }
-      })
-    }
-    if (operations.length > 0)
-      yield* Effect.catchTag(execute({ _tag: "Batch", operations }), "BatchRefused", ({ reason }) =>
-        Effect.fail(reason)
-      )
-    const description = yield* (yield* Client).documents.describe?.(collection) ?? Effect.undefined
-    if (description === undefined)
-      return yield* note("the nodes run a release that cannot list indexes")
-    yield* reportAll([{ name: "_id", keys: ["_id"], unique: true }, ...description.indexes], {
-      INDEX: (one) => one.name,
-      FIELDS: (one) => one.keys.join(", "),
-      UNIQUE: (one) => (one.unique ? "yes" : "no")
-    })
-  }, suggestCollection)
-).pipe(
-  describe(
-    "Lists, creates and deletes indexes. Other writes wait while an index is built",
-    "distri db index users",
-    "distri db index users email --unique",
-    "distri db index users --drop by_email"
   ),
   withClient
 )

@@ -1,0 +1,80 @@
+import { Database } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import { Writable } from "node:stream"
+import { distri } from "../src/Distri.ts"
+import * as Program from "../src/Program.ts"
+import { startNode } from "./inProcess.ts"
+
+it.live("[CM16] builds, replaces and lists indexes that are too large for one write", () =>
+  Effect.gen(function* () {
+    const { context, error, json, succeed, text } = yield* startNode()
+    const { documents } = Context.get(context, Database)
+    const items = Array.from({ length: 100 }, (_, n) => ({ _id: `\u001b${n}`, n, kind: 1 }))
+    yield* succeed("db import items", { stdin: JSON.stringify(items) })
+    yield* succeed("db index items kind")
+    yield* succeed("db index items n --drop by_kind")
+    assert.isUndefined(yield* documents.builds!(), "a small collection needs no later language")
+    assert.include(yield* error("db index items --cancel"), "items has no build to cancel")
+
+    yield* enableBuilds(documents)
+    const replaced = yield* succeed("db index items n --unique --drop by_n", { isTTY: true })
+    assert.match(replaced.stdout, /by_n +n +yes/)
+    assert.include(yield* error("db index items kind --drop typo"), `no index "typo"`)
+
+    const duplicate = /the document "\\u001b\d+" of "items" has this key/
+    assert.match(yield* error("db index items kind --unique"), duplicate)
+    assert.match(yield* text("db index"), /items +by_kind +failed: the document "\\u001b/)
+    assert.deepInclude((yield* json("db index"))[0].failure, { _tag: "DuplicateKey" })
+    assert.match((yield* succeed("db index items")).stderr, duplicate)
+    assert.match(yield* text("db index items --cancel"), /by_n +n +yes$/)
+    assert.strictEqual(yield* text("db index"), "")
+  })
+)
+
+it.live("[CM17] leaves a build running when it is interrupted, and cancels it on request", () =>
+  Effect.gen(function* () {
+    // A build waits while the database is nearly full.
+    const node = yield* startNode({ databaseLimits: { maxBytes: 100_000 } })
+    const { address, context, succeed, text } = node
+    const { documents } = Context.get(context, Database)
+    yield* succeed("db add items -", { stdin: JSON.stringify({ text: "x".repeat(99_000) }) })
+    yield* enableBuilds(documents)
+
+    let written = ""
+    const stderr = new Writable({
+      write: (piece, _, done) => {
+        written += piece
+        if (String(piece).includes("building")) setImmediate(() => waiting.interruptUnsafe())
+        done()
+      }
+    })
+    const streams = { ...process, stderr: Object.assign(stderr, { isTTY: true }) }
+    const waiting = yield* Program.main(distri, [
+      "db",
+      "index",
+      "items",
+      "n",
+      "--address",
+      address
+    ]).pipe(Effect.provide(Layer.succeed(Program.StandardStreams, streams)), Effect.forkScoped)
+    yield* Fiber.await(waiting)
+    assert.include(written, "building: 0 of 1 document (0 %)")
+    assert.include(written, `the build goes on; "distri db index items" shows it`)
+    assert.match(yield* text("db index"), /items +by_n +0 of 1 document /)
+    const cancelled = yield* succeed("db index items --cancel")
+    assert.strictEqual(cancelled.stderr, "cancelled the build of by_n")
+    assert.notInclude(cancelled.stdout, "by_n")
+    assert.isEmpty(yield* documents.builds!())
+  })
+)
+
+/** From now on, the cloud builds every index in the background. */
+const enableBuilds = ({ execute }: Database["Service"]["documents"]) =>
+  Effect.andThen(
+    execute({ _tag: "CreateCollection", collection: "other" }),
+    execute({ _tag: "AlterCollection", collection: "other", background: true })
+  )
