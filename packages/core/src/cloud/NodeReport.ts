@@ -16,6 +16,7 @@ import { ReplicatedLog } from "../log/ReplicatedLog.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity as CallerIdentity } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/DatabaseServices.ts"
+import { IndexStats } from "../database/IndexStats.ts"
 import { DetailedStats, DashboardStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
@@ -62,7 +63,7 @@ const readers = Effect.flatMap(StatsSource, Deferred.await)
 const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
 
 /**
- * The handlers of Stats, DetailedStats and DashboardStats.
+ * The handlers of Stats, DetailedStats, DashboardStats and IndexStats.
  *
  * @category layers
  * @since 0.1.0
@@ -75,6 +76,23 @@ export const layerStats = Layer.mergeAll(
       errors: server.errorCounts(),
       maySeeWork: server.mayCall(SummarizeWork._tag, caller)
     }))
+  ),
+  IndexStats.toLayer(
+    Effect.fnUntraced(function* () {
+      const { mayCall } = (yield* readers).server
+      if (!maySeeCollections(mayCall, yield* currentCaller)) return { slowQueries: [], builds: [] }
+      const { documents, slowQueries } = yield* Database
+      const builds = yield* Effect.orDie(
+        documents.builds?.({ consistency: "local" }) ?? Effect.undefined
+      )
+      return {
+        slowQueries: slowQueries?.list() ?? [],
+        builds: (builds ?? []).map(({ failure, ...status }) => ({
+          ...status,
+          ...(failure !== undefined && { failure: failure.message })
+        }))
+      }
+    })
   )
 )
 

@@ -12,6 +12,8 @@
 import type { Command } from "../command/Command.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
+import type { Tally } from "../advice/Tally.ts"
+import type { DeleteDocuments, UpdateDocuments } from "../command/Command.ts"
 import { invariant } from "../invariant.ts"
 import * as Footprint from "../state/Footprint.ts"
 import type { Collection, State } from "../state/State.ts"
@@ -35,6 +37,14 @@ export interface Draft {
   updatedBytes: number
   /** The size of the documents and cursors put into the result so far. */
   returnedBytes: number
+  /** For the node to report. Not part of the state. */
+  largeSearches: ReadonlyArray<LargeSearch> | undefined
+}
+
+/** A write by filter that has examined many documents to select `selected` of them. @category models */
+export interface LargeSearch extends Tally {
+  readonly operation: typeof UpdateDocuments.Type | typeof DeleteDocuments.Type
+  readonly selected: number
 }
 
 /** The result of one operation. @category models */
@@ -60,7 +70,8 @@ export const make = (
     language: command?.language,
     nowMs: time,
     updatedBytes: 0,
-    returnedBytes: 0
+    returnedBytes: 0,
+    largeSearches: undefined
   }
 }
 

@@ -46,6 +46,8 @@ export interface Effects {
   readonly changes: ReadonlyArray<Change | Dropped>
   /** With `ApplyFailed`: the thrown value, for the node to log. Not part of the state. */
   readonly defect?: unknown
+  /** Its writes by filter that may be slow, for the node to report. Not part of the state. */
+  readonly largeSearches?: ReadonlyArray<Draft.LargeSearch>
 }
 
 /** @category models @since 0.1.0 */
@@ -120,9 +122,10 @@ const applyAll = (
   applyOne: (state: State, entry: Entry) => Work.Work<Applied>
 ): Work.Work<AppliedBatch> => {
   const soFar = { state: before, applied: [] as Array<Effects> }
-  const collect = ({ changes, defect, result, state }: Applied) => {
+  const collect = ({ changes, defect, largeSearches, result, state }: Applied) => {
     soFar.state = state
     if (result === undefined) soFar.applied.push({ changes })
+    else if (largeSearches !== undefined) soFar.applied.push({ result, changes, largeSearches })
     else
       soFar.applied.push(defect === undefined ? { result, changes } : { result, changes, defect })
     return soFar
@@ -144,7 +147,11 @@ const applyEntry = (before: State, entry: Entry, edit: Tree.Edit): Work.Work<App
   return Work.andThen(applyCommand(draft, command), (result): Work.Work<Applied> => {
     if (result._tag !== "Written") return recordRefusal(before, entry, sender, result, edit)
     storeResult(draft, sender, result)
-    const applied = { state: draft.state, result, changes: draft.changes }
+    const { changes, largeSearches, state } = draft
+    const applied =
+      largeSearches === undefined
+        ? { state, result, changes }
+        : { state, result, changes, largeSearches }
     return draft.state.builds.length === 0
       ? applied
       : Work.andThen(builds.follow(draft), () => applied)

@@ -1,4 +1,5 @@
 /** Applies the operations that update or delete the documents that match a filter. */
+import * as Tally from "../advice/Tally.ts"
 import { type DeleteDocuments, operatorNames, type UpdateDocuments } from "../command/Command.ts"
 import { documentMaxBytes, selectionMaxBytes } from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
@@ -109,12 +110,20 @@ const withDocumentId = (id: string, refused: OperationRefused): OperationRefused
     : refused
 
 /** Finds the matches of `op`, and sets a savepoint. A result with a `_tag` is a refusal. */
-function* select(draft: Draft.Draft, op: Selection.Input & { collection: string }) {
+function* select(draft: Draft.Draft, op: Draft.LargeSearch["operation"]) {
   const collection = Draft.getCollection(draft, op.collection)
   if (collection === undefined) return Draft.collectionNotFound(op.collection)
   const selection = Selection.parse(op, draft.language)
   if (selection._tag !== "Selection") return selection
-  const matches = yield* Work.wait(Selection.select(selection, collection, draft.state.time))
+  const search = Tally.measure(
+    () => Selection.select(selection, collection, draft.state.time),
+    (found, tally) => {
+      if ("_tag" in found) return
+      const large = { ...tally, operation: op, selected: found.length }
+      draft.largeSearches = [...(draft.largeSearches ?? []), large]
+    }
+  )
+  const matches = yield* Work.wait(search)
   if ("_tag" in matches) return matches
   // Keeps the earlier state intact: the command may be refused after some of the documents were written.
   Draft.savepoint(draft)

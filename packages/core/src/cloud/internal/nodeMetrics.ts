@@ -104,8 +104,17 @@ const registerLog = Effect.fnUntraced(function* (
   gauge("distri.database.version", "The index of the last applied entry.", appliedIndex)
 })
 
-const registerDatabase = ({ gauge }: Instruments.Instruments, { usage }: Database["Service"]) => {
-  // Only a custom `Database` lacks `usage`.
+const registerDatabase = (
+  { counter, gauge }: Instruments.Instruments,
+  { slowQueries, usage }: Database["Service"]
+) => {
+  // Only a custom `Database` lacks them.
+  if (slowQueries !== undefined)
+    counter(
+      "distri.database.slow_queries",
+      "Reads and writes by filter that examined far more documents than they returned.",
+      slowQueries.total
+    )
   if (usage === undefined) return
   gauge("distri.database.documents", "Documents in all collections.", () => usage().documents)
   gauge("distri.database.size", "Documents and index entries.", () => usage().bytes, { unit: "By" })

@@ -22,6 +22,7 @@ import type { Found, PageOptions, ReadOptions, Documents } from "../Documents.ts
 import * as Pacer from "./pacer.ts"
 import * as ReadConsistency from "./readConsistency.ts"
 import type { Replica } from "./replica.ts"
+import type { Observe } from "./slowQueries.ts"
 import * as SnapshotCursors from "./snapshotCursors.ts"
 import type { SnapshotPage } from "./watchStart.ts"
 
@@ -46,6 +47,7 @@ export interface Reads
   ) => Effect.Effect<ReadonlyArray<Found | null>, ReadError>
   /** Divides the reads of this node into time slices, so that they do not block the event loop. */
   readonly pacer: Pacer.Pacer
+  readonly observe: Observe
   /** Closes expired snapshot cursors. */
   readonly sweep: Effect.Effect<void>
 }
@@ -57,7 +59,8 @@ export interface Reads
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
   cursors: SnapshotCursors.SnapshotCursors,
-  ownAddress: string
+  ownAddress: string,
+  observe: Observe
 ): Effect.fn.Return<Reads, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
   const { cluster } = (yield* ReplicatedLog).info
   const random = yield* SecureRandom.SecureRandom
@@ -116,6 +119,7 @@ export const make = Effect.fnUntraced(function* (
   return {
     ...consistency,
     pacer,
+    observe,
     read,
     ...makeLookups(consistency),
     count: (collection, filter, options = {}) =>

@@ -9,7 +9,7 @@ import { conflict } from "@distri/store/apply/conflicts"
 import { preview } from "@distri/store/apply/preview"
 import * as Pacer from "../pacer.ts"
 import { reject } from "../propose.ts"
-import type { ReadConsistency } from "../readConsistency.ts"
+import type { Reads } from "../reads.ts"
 import * as SnapshotCursors from "../snapshotCursors.ts"
 import { keysOf, type TransactionHost } from "./protocol.ts"
 import * as Reservations from "./reservations.ts"
@@ -25,7 +25,7 @@ export const makeSnapshots = (staleBytesMax: number) =>
 
 /** `home` is this node's address. Each reply includes it, to name the node that keeps the snapshot. */
 export const make = Effect.fnUntraced(function* (
-  { stateFor }: ReadConsistency,
+  { observe, stateFor }: Pick<Reads, "observe" | "stateFor">,
   snapshots: SnapshotCursors.SnapshotCursors,
   home: string
 ): Effect.fn.Return<TransactionHost, never, Scope.Scope> {
@@ -46,7 +46,12 @@ export const make = Effect.fnUntraced(function* (
       // A preview without a read is the last of its attempt, so it needs no snapshot afterwards.
       if (read !== undefined) snapshots.open(id, state, nowMs)
       const currentDateMs = Math.max(state.time, Math.floor(nowMs))
-      const outcome = yield* pacer.run(() => preview(state, currentDateMs, write, read))
+      const run = () => preview(state, currentDateMs, write, read)
+      const outcome = yield* pacer.run(() =>
+        read === undefined
+          ? run()
+          : observe(read.count === true ? "count" : "find", state, read, run)
+      )
       if (outcome._tag !== "Preview") return yield* Effect.fromResult(reject(outcome))
       return { ...outcome, snapshot: { home, id } }
     })
