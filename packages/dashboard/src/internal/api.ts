@@ -1,5 +1,6 @@
 /** The JSON that the server sends and the page renders. */
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
+import type { BuildSummary, SlowQuery } from "@distri/core/database/IndexStats"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
 import type { SupervisorStatus } from "../Supervisor.ts"
 
@@ -70,6 +71,11 @@ export interface CollectionRow extends CollectionInfo {
   readonly changedAtMs: number | undefined
 }
 
+/** The slow queries of one shape, on all of `nodes` together. */
+export interface SlowQueryRow extends SlowQuery {
+  readonly nodes: ReadonlyArray<string>
+}
+
 /** The cloud's workflows, queues and cron jobs. */
 export interface Work {
   /** The latest summary, which is from `atMs`. Undefined if every request for one has failed. */
@@ -109,6 +115,9 @@ export interface Overview {
   readonly nodes: ReadonlyArray<NodeRow>
   readonly services: ReadonlyArray<ServiceRow>
   readonly collections: ReadonlyArray<CollectionRow>
+  /** Running and failed, as the most up-to-date node has them. */
+  readonly builds: ReadonlyArray<BuildSummary>
+  readonly slowQueries: ReadonlyArray<SlowQueryRow>
   /** Undefined if the cloud has no runners, or the dashboard may not see their work. */
   readonly work: Work | undefined
   /** Newest first. */

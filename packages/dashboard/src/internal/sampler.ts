@@ -2,6 +2,7 @@
 import type { Client } from "@distri/core/client/Client"
 import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
+import { IndexStats } from "@distri/core/database/IndexStats"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
 import * as Clock from "effect/Clock"
@@ -83,13 +84,15 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       kinds: fetchKinds(call, info),
       extras: offers(DashboardStats._tag)
         ? call(DashboardStats, undefined, options)
-        : Effect.undefined
+        : Effect.undefined,
+      indexes: offers(IndexStats._tag) ? call(IndexStats, undefined, options) : Effect.undefined
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),
-      ({ detailed, extras, kinds }) => ({
+      ({ detailed, extras, indexes, kinds }) => ({
         ...detailed,
         ...extras,
+        ...indexes,
         kinds
       })
     )

@@ -6,6 +6,7 @@ import { time } from "./format.ts"
 import { frozen } from "./freeze.ts"
 import { keyFigures, showInTab, verdictBand } from "./header.ts"
 import { requestJson, sleep, token, Unauthorized } from "./http.ts"
+import { indexesBand } from "./indexes.ts"
 import { nodesSection } from "./nodes.ts"
 import { servicesSection } from "./services.ts"
 import { eventsSection, faultsSection } from "./sidebar.ts"
@@ -94,6 +95,7 @@ const cloudView = (live: Status, shown: Status) =>
       { class: "sections" },
       nodesSection(shown),
       workflowsSection(shown),
+      indexesBand(shown),
       servicesSection(shown),
       collectionsSection(shown),
       h(

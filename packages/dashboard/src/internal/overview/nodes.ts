@@ -2,12 +2,13 @@
 import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
+import type { IndexStats } from "@distri/core/database/IndexStats"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { duration } from "../../page/format.ts"
 import { append } from "../../page/series.ts"
 import type { Level, Metric, NodeRow } from "../api.ts"
 
-type Extras = typeof DashboardStats.successSchema.Type
+type Extras = typeof DashboardStats.successSchema.Type & typeof IndexStats.successSchema.Type
 export type ErrorCount = Extras["errors"][number]
 
 /** A node of an earlier release replies with `stats` only. */

@@ -3,7 +3,8 @@ import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
 import { historyLength, max } from "../../page/series.ts"
 import type { CloudEvent, Overview, Verdict, Work } from "../api.ts"
 import { nodeEvents } from "./events.ts"
-import { isSilent, type Sample, track, type TrackedNode } from "./nodes.ts"
+import { isSilent, type Reply, type Sample, track, type TrackedNode } from "./nodes.ts"
+import { slowQueryRows } from "./slowQueries.ts"
 import { collectionRows, serviceRows } from "./tables.ts"
 import { type Facts, verdictOf } from "./verdict.ts"
 
@@ -31,11 +32,12 @@ export interface State {
 const eventsMax = 60
 const digestsMax = 500
 const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
+const byVersion = (a: Reply, b: Reply) => b.stats.version - a.stats.version
 
 export const step = (previous: State | undefined, { atMs, error, samples, work }: Poll): State => {
   const previousOverview = previous?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
-  const [mostUpToDate] = replies.map(({ stats }) => stats).toSorted((a, b) => b.version - a.version)
+  const mostUpToDate = replies.toSorted(byVersion)[0]?.stats
   const nodes = samples
     .map((sample) =>
       track(previous?.nodes.get(sample.info.node), sample, atMs, mostUpToDate?.version ?? 0)
@@ -79,6 +81,8 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
     nodes: nodes.map(({ row }) => row),
     services: serviceRows(previousOverview, nodes),
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
+    builds: replies.toSorted(byVersion).find(({ builds }) => builds)?.builds ?? [],
+    slowQueries: slowQueryRows(nodes),
     work,
     events: previous ? eventsOf(previous, facts, verdict) : []
   }
