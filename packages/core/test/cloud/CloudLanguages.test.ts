@@ -1,4 +1,4 @@
-/** Runs with the language 3 of `language3.ts`. */
+/** Clouds whose nodes support different languages. */
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,7 +17,7 @@ const together = { concurrency: "unbounded" } as const
 
 const update = { _tag: "UpdateDocument", collection: "c", id: "1" } as const
 const in2 = { ...update, mul: { n: 2 } }
-const filter = { tags: { $size: 0 } }
+const filter = { n: { $in: Array.from({ length: 1001 }, (_, at) => at) } }
 const in3 = { ...update, inc: { n: 1 }, if: filter }
 
 /** Starts a node of language 3 that joins the cloud, and returns its database. */
@@ -35,7 +35,7 @@ const startCloud = Effect.fnUntraced(function* (languages: ReadonlyArray<number>
   const client = yield* startClient(ports)
   const { execute } = client.documents
   yield* execute({ _tag: "CreateCollection", collection: "c" })
-  yield* execute({ _tag: "AddDocument", collection: "c", document: { _id: "1", n: 1, tags: [] } })
+  yield* execute({ _tag: "AddDocument", collection: "c", document: { _id: "1", n: 1 } })
   const database = yield* join(7604)
   const writesIn3: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
     execute(in3),
@@ -80,7 +80,7 @@ for (const languages of [
       const older = ports.filter((_, at) => languages[at] === 2).map(String)
       for (const write of writesIn3) {
         const outcome = yield* outcomeOf(write)
-        assert.include(outcome, '"$size" needs language 3')
+        assert.include(outcome, '"a long $in or $nin" needs language 3')
         assert.sameMembers<string>(nodesIn(outcome), older)
       }
       assert.strictEqual(yield* enabled, 1)
@@ -116,8 +116,9 @@ inCloud("[WR15] older services do not carry language 3", [3, 3, 3], function* ({
 })
 
 it("[WR10] a command that understates its language does not decode", () => {
-  const data = CommandCodec.encode({ language: 2, sender: { _tag: "System" }, operation: in3 })
-  const issue = "language 2 has no $size"
+  const operation = { _tag: "AlterCollection", collection: "c", background: true } as const
+  const data = CommandCodec.encode({ language: 2, sender: { _tag: "System" }, operation })
+  const issue = "language 2 has no background"
   assert.deepStrictEqual(CommandCodec.decode(data), { _tag: "Unsupported", issue })
 })
 

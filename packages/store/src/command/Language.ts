@@ -10,8 +10,10 @@
  *
  * **Gotchas**
  *
- * The table knows only names. A new meaning, limit or type of value for an existing name needs a new name.
+ * The table knows only names. A new meaning, limit or type of value for an existing name needs a new name, or
+ * a test of its own in `newFeatureOf`.
  */
+import { needsLongLists } from "../filter/Filter.ts"
 import { isObject } from "../value/Compare.ts"
 import type { Operation } from "./Command.ts"
 import { type KeywordKind, rows } from "./languageTable.ts"
@@ -34,7 +36,23 @@ export const of = (operation: Operation): number => {
 
 /** Names a feature of the operation that came after `language`, such as `push`. @category getters */
 export const newFeatureOf = (operation: Operation, language = 1): string | undefined =>
+  newNameOf(operation, language) ??
+  (language < 3 && hasLongLists(operation) ? "a long $in or $nin" : undefined)
+
+/** Like `newFeatureOf`, without limits: a command that exceeds those of its language is refused. */
+export const newNameOf = (operation: Operation, language: number): string | undefined =>
   findInOperation(operation, language, "features")
+
+/** Takes an operation or a read, which may be malformed. */
+const hasLongLists = (part: unknown): boolean => {
+  if (!isObject(part)) return false
+  const { filter = part["if"], operations, reads } = part
+  return (
+    (filter !== undefined && needsLongLists(filter)) ||
+    (Array.isArray(operations) && operations.some(hasLongLists)) ||
+    (Array.isArray(reads) && reads.some(hasLongLists))
+  )
+}
 
 /** Names a tag or field of the operation that `language` cannot decode, if any. @category getters */
 export const newFieldOf = (operation: Operation, language = 1): string | undefined =>

@@ -98,7 +98,7 @@ const language2: Row = {
   }
 }
 
-/** It also raises the limits of `$in` and `$nin`, which have no name: see `Language.of`. */
+/** It also raises the limits of `$in` and `$nin`, which have no name: see `Language.newFeatureOf`. */
 const language3: Row = {
   fields: {
     CreateIndex: words("background"),

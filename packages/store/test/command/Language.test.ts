@@ -4,12 +4,15 @@ import { createHash } from "node:crypto"
 import * as fs from "node:fs"
 import * as path from "node:path"
 import { Command, Operation, Sender } from "../../src/command/Command.ts"
+import * as CommandCodec from "../../src/command/CommandCodec.ts"
 import * as Language from "../../src/command/Language.ts"
 import { envelope, type Row, rows } from "../../src/command/languageTable.ts"
 import * as Filter from "../../src/filter/Filter.ts"
+import * as State from "../../src/state/State.ts"
 import * as TextIndex from "../../src/text/TextIndex.ts"
 import { addToSet, push } from "../../src/update/arrayOperators.ts"
 import { typeNames } from "../../src/value/Compare.ts"
+import { add, batch, create, Node, type Op, system } from "../model/node.ts"
 
 describe("the table", () => {
   it("[WR13] lists exactly the operations, fields and literals of the schemas", () => {
@@ -81,6 +84,27 @@ describe("the language of an operation", () => {
       assert.strictEqual(Language.newFeatureOf(operation), feature)
       assert.strictEqual(Language.of(operation), feature === undefined ? 1 : 2)
       assert.isUndefined(Language.newFeatureOf(operation, 2))
+    }
+  })
+
+  it("[WR13] is 3 for a long list, which a command of language 2 still cannot use", () => {
+    const filter = { n: { $in: Array.from({ length: 1001 }, (_, at) => at) } }
+    const read = { collection: "a", filter, position: 0, hash: 0, count: true }
+    const conditional = { ...update, set: { n: 1 }, if: filter }
+    const operations = [
+      { ...remove, filter },
+      { _tag: "Batch", operations: [conditional] },
+      { _tag: "Batch", operations: [], reads: [{ ...read, filter: { ...filter, m: 1 } }] }
+    ] as ReadonlyArray<Op>
+    for (const operation of operations) {
+      const results = [2, 3].map((language) => {
+        const node = new Node({ ...State.empty, language: 3 })
+        node.run(batch(create(), add("1", { n: 1 })))
+        const entry = node.entry(operation, system, language)
+        assert.strictEqual(CommandCodec.decode(CommandCodec.encode(entry.command!))._tag, "Known")
+        return node.apply(entry).result?._tag === "Written"
+      })
+      assert.deepStrictEqual([Language.of(operation as Operation), results], [3, [false, true]])
     }
   })
 
