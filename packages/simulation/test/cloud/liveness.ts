@@ -31,6 +31,8 @@ interface Progress {
   /** The nodes that it reached without a fault at the last check, and when it last lost one. */
   reached: ReadonlyArray<string>
   lostMs: number
+  /** When each running node was found to have started. */
+  upMs: ReadonlyMap<string, number>
 }
 
 export const withLiveness = <Input, Output, Extra>(
@@ -41,7 +43,7 @@ export const withLiveness = <Input, Output, Extra>(
     ...options,
     client: (client) =>
       Effect.suspend(() => {
-        const own: Progress = { writeMs: 0, watchMs: 0, reached: [], lostMs: 0 }
+        const own: Progress = { writeMs: 0, watchMs: 0, reached: [], lostMs: 0, upMs: new Map() }
         progress.set(client.name, own)
         const probing = Effect.provide(
           probe(client.name, own),
@@ -85,12 +87,13 @@ const findStall = (
     const reached = running.filter((node) => world.healthyForMs([client, node]) > 0)
     if (own.reached.some((node) => !reached.includes(node))) own.lostMs = world.nowMs
     own.reached = reached
+    own.upMs = new Map(running.map((node) => [node, own.upMs.get(node) ?? world.nowMs]))
     const { lostMs, watchMs, writeMs } = own
     const limitMs =
       world.nowMs - lostMs > progressWithinMs ? progressWithinMs : amidFailuresWithinMs
     const isLate = (atMs: number) => world.nowMs - atMs > limitMs
     if (!isLate(writeMs) && !isLate(watchMs)) continue
-    const majority = healthyMajority(world, client, limitMs)
+    const majority = healthyMajority(world, client, limitMs, own.upMs)
     if (majority === undefined) continue
     const what = isLate(writeMs)
       ? `no write of ${client} succeeded`
@@ -101,13 +104,22 @@ const findStall = (
 }
 
 /** A majority of the voters that, together with `client`, was free of faults for `forMs`. */
-const healthyMajority = (world: Sim.World<unknown, unknown>, client: string, forMs: number) => {
+const healthyMajority = (
+  world: Sim.World<unknown, unknown>,
+  client: string,
+  forMs: number,
+  upMs: Progress["upMs"]
+) => {
   const isHealthy = (nodes: ReadonlyArray<string>) => world.healthyForMs([client, ...nodes]) > forMs
   // A node that has lost its state is no voter, although the others may still list its name.
   const voters = Array.from(world.running())
     .filter(([name]) => isHealthy([name]))
     .map(([, services]) => Effect.runSync(Context.get(services, CloudNode).stats))
     .filter(({ role }) => role === "leader" || role === "voter")
+    // Without a disk, a node has had no vote while it was starting.
+    .filter(
+      ({ durability, node }) => durability !== "memory" || world.nowMs - upMs.get(node)! > forMs
+    )
   const groups = voters.reduce<ReadonlyArray<typeof voters>>(
     (found, voter) => [...found, ...found.map((group) => [...group, voter])],
     [[]]
