@@ -1,6 +1,6 @@
 /**
- * Upgrades a cloud of the previous release to this checkout and rolls it back, under load: once in memory,
- * and once with data folders. Runs `pnpm check-upgrade` for each.
+ * Upgrades a cloud of the previous release to this checkout and rolls it back, under load: once in memory
+ * with `language: 2`, and once with data folders. Runs `pnpm check-upgrade` for each.
  *
  *   node scripts/release/checkUpgrade.ts
  *
@@ -41,7 +41,7 @@ const checkUpgrade = (...args: ReadonlyArray<string>) => {
 
 const tarball = stored("2026-12-26/packages/distri-0.0.0.tgz")
 const previous = existsSync(tarball) ? tarball : buildPrevious()
-checkUpgrade(previous)
+checkUpgrade(previous, "--pinned")
 checkUpgrade(previous, "--data")
 
 const first = stored("2026-12/packages")

@@ -15,13 +15,14 @@ export interface Options {
   readonly timeout: number
   readonly releases: ReadonlyArray<Release.Release>
   readonly tally: Tally
-  readonly usesLanguage2?: boolean
+  /** The language whose writes the new client tries. */
+  readonly tries?: number | undefined
 }
 
 type Message = Called | { readonly _tag: "Ready" | "Done" }
 
 const start = Effect.fnUntraced(function* (
-  { addresses, folder, tally, timeout, usesLanguage2 }: Options,
+  { addresses, folder, releases, tally, timeout, tries }: Options,
   { programs, side }: Release.Release
 ) {
   const answers = yield* Queue.unbounded<void>()
@@ -32,7 +33,8 @@ const start = Effect.fnUntraced(function* (
       side,
       "--timeout",
       String(timeout),
-      ...(usesLanguage2 === true && side === "new" ? ["--language2"] : []),
+      ...(releases.every(({ hasLanguage2 }) => hasLanguage2) ? ["--second-release"] : []),
+      ...(tries !== undefined && side === "new" ? ["--tries", String(tries)] : []),
       ...addresses.flatMap((address) => ["--node", address])
     ],
     logFile: path.join(folder, `${side}-client.log`),

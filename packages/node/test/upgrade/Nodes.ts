@@ -17,6 +17,8 @@ export interface Options {
   /** For logs, and for the data of the nodes if `hasData`. */
   readonly folder: string
   readonly hasData: boolean
+  /** New nodes get the option `language: 2`. */
+  readonly isPinned: boolean
   readonly tally: Tally
   readonly say: (line: string) => void
 }
@@ -28,10 +30,12 @@ interface Life {
   isEnding: boolean
   /** The node's latest Stats. */
   stats: Stats | undefined
+  /** The language that the cloud has enabled. Only a new node tells. */
+  language?: number | undefined
 }
 
 type Message =
-  | { readonly _tag: "Stats"; readonly stats: Stats }
+  | { readonly _tag: "Stats"; readonly stats: Stats; readonly language?: number }
   | { readonly _tag: "Booked"; readonly ticket: string }
 
 /** The cloud cannot go on with the upgrade. */
@@ -47,12 +51,13 @@ const statsEvery = "400 millis"
 const patience = "15 seconds"
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { addresses, folder, hasData, say, tally } = options
+  const { addresses, folder, hasData, isPinned, say, tally } = options
   const whole = yield* Effect.scope
   const lives = new Map<string, Life>()
   const names = addresses.map((_, at) => `n${at + 1}`)
   const logOf = (name: string) => path.join(folder, `${name}.log`)
   const booked = new Set<string>()
+  let languageMax = 2
   /** The state of the database at each version that a node reported. */
   const digests = new Map<number, { readonly digest: string; readonly reporter: string }>()
 
@@ -80,6 +85,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     const to = life()
     if (to !== undefined) {
       to.stats = heard.stats
+      to.language = heard.language
       if (heard.stats.release !== to.release.version)
         tally.failed(
           reporter,
@@ -87,6 +93,12 @@ export const make = Effect.fnUntraced(function* (options: Options) {
           `reports ${heard.stats.release}, not ${to.release.version}`
         )
     }
+    if ((heard.language ?? 1) > languageMax)
+      tally.failed(
+        reporter,
+        "database",
+        `has enabled language ${heard.language}, so it cannot roll back`
+      )
     compare(reporter, heard.stats)
   }
 
@@ -103,7 +115,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
           "--listen",
           address,
           ...addresses.flatMap((seed) => (seed === address ? [] : ["--seed", seed])),
-          ...(hasData ? ["--data", path.join(folder, name)] : [])
+          ...(hasData ? ["--data", path.join(folder, name)] : []),
+          ...(isPinned && release.side === "new" ? ["--language", "2"] : [])
         ],
         logFile: logOf(name),
         environment: Release.environment(folder),
@@ -185,6 +198,18 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     stop,
     /** The version of Distri that each node reports. */
     versions: () => names.map((name) => lives.get(name)?.stats?.release).join(", "),
+    /** The highest language that a node reports as enabled. Only new nodes do. */
+    language: () => Math.max(...names.map((name) => lives.get(name)?.language ?? 0)),
+    /** Runs `enable`, after which all nodes must reach `language`. Until then, it is a failure if one does. */
+    reach: (language: number, enable: Effect.Effect<void>) =>
+      Effect.sync(() => (languageMax = language)).pipe(
+        Effect.andThen(enable),
+        Effect.andThen(
+          until(`all nodes have language ${language}`, () =>
+            names.every((name) => lives.get(name)?.language === language)
+          )
+        )
+      ),
     whole: until("all nodes are ready, and as many vote as should", isWhole),
     /** Waits until all nodes have the same documents. Writes must be paused. */
     same: Effect.delay(

@@ -32,8 +32,10 @@ export interface Options {
   readonly hasData: boolean
   /** Ends once all nodes run this checkout. */
   readonly onlyUp: boolean
-  /** The new client also writes in language 2, which the earlier release lacks. Needs `onlyUp`. */
-  readonly usesLanguage2?: boolean
+  /** The new client also tries writes of this language, which the earlier release lacks. Needs `onlyUp`. */
+  readonly tries?: 2 | 3 | undefined
+  /** The new nodes have the option `language: 2`. */
+  readonly isPinned: boolean
   /** Fails unless there is an earlier release, and its version differs from that of this checkout. */
   readonly needsDistinctVersions: boolean
   /** Goes on after a failure. */
@@ -140,23 +142,38 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
   yield* tryNewWrites(0)
   done(`for ${seconds} s`, calling.before)
 
-  // They are called while any node is new. A mutation enables language 2, which every node must have.
-  const hasFunctions = earlier?.hasLanguage2 === true
+  // Only new nodes serve mutations, and every node must have language 2 for them. Once all nodes are new, a
+  // mutation enables language 3, unless they are pinned.
+  let callsFunctions = false
+  const callFunctions = (calls: boolean) =>
+    Effect.suspend(() => {
+      if (calls === callsFunctions) return Effect.void
+      callsFunctions = calls
+      return clients.order(calls ? "StartFunctions" : "StopFunctions")
+    })
+  const mayCallFunctions = (newNodes: number) =>
+    earlier?.hasLanguage2 === true && newNodes > 0 && (newNodes < stage.nodes || stage.isPinned)
   const replace = Effect.fnUntraced(function* (name: string, release: Release.Release) {
     const { before, beganMs } = begin(
       earlier === undefined ? `restart ${name}` : `${name} becomes ${release.side}`
     )
-    if (hasFunctions && release === earlier && name === nodes.names.at(-1))
-      yield* clients.order("StopFunctions")
+    const replaced = nodes.names.indexOf(name) + 1
+    const newNodes = release === later ? replaced : stage.nodes - replaced
+    if (!mayCallFunctions(newNodes)) yield* callFunctions(false)
     yield* nodes.stop(name)
     const stopped = since(beganMs)
     yield* nodes.start(name, release)
     yield* nodes.whole
     const whole = since(beganMs)
-    if (hasFunctions && release === later && name === nodes.names[0])
-      yield* clients.order("StartFunctions")
+    yield* callFunctions(mayCallFunctions(newNodes))
     yield* load
-    yield* tryNewWrites(nodes.names.indexOf(name) + 1)
+    if (stage.tries === 3 && replaced === stage.nodes) {
+      say(
+        `all nodes are new, and have language ${nodes.language()}; the next mutation must enable 3`
+      )
+      yield* Effect.andThen(nodes.reach(3, callFunctions(true)), load)
+    }
+    yield* tryNewWrites(replaced)
     done(
       `it stopped after ${stopped}, the cloud is whole after ${whole}, the nodes run ${nodes.versions()}`,
       before
@@ -168,7 +185,8 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
     yield* nodes.same
     yield* clients.order("Check")
     yield* clients.order("Resume")
-    done("what is stored was compared with what was acknowledged", before)
+    const language = side === "new" ? `; the cloud has language ${nodes.language()}` : ""
+    done(`what is stored was compared with what was acknowledged${language}`, before)
   })
 
   const releases = earlier === undefined || onlyUp ? [later] : [later, earlier]

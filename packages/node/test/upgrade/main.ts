@@ -20,20 +20,23 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
   --only-up    ends once all nodes run this checkout
   --language2  also tries the operators that DIR lacks: they must name the older nodes, and work once none is
                left. Implies --only-up
+  --language3  also tries an index on a large collection: it must name the older nodes. Once none is left, a
+               mutation must enable language 3, and the index must be built. Implies --only-up
+  --pinned     the new nodes have the option "language: 2", and mutations go on while all nodes are new
   --distinct   refuses to run unless DIR and this checkout have different versions
   --go-on      goes on after a failure; default: the run ends 3 s later
   --keep       keeps the temporary folder, with the logs and the data of the nodes
   --help
 
 The nodes of the earlier release start on free ports of 127.0.0.1. A client of each release makes calls of
-every kind all the time, and of a mutation and a live query while a node is new. One node after the other is
-stopped by SIGTERM and started again, at the same address and with the same data, by this checkout ("new"),
-and then in the same way by the earlier release ("old").
+every kind all the time, and of a mutation and a live query while old and new nodes run side by side. One node
+after the other is stopped by SIGTERM and started again, at the same address and with the same data, by this
+checkout ("new"), and then in the same way by the earlier release ("old").
 
 Judged: every call gets the right answer; no acknowledged write is lost, and none takes effect twice; a watch
-sees each write; all nodes have the same state, and each reports the version of its release. A call that names
-one node may be refused while that node is being replaced. The status is 0 when all of it held, 1 when not, and
-2 when the options are wrong. Everything is ended on Ctrl-C.
+sees each write; all nodes have the same state, and each reports the version of its release; the cloud stays in
+language 2 at most. A call that names one node may be refused while that node is being replaced. The status is 0
+when all of it held, 1 when not, and 2 when the options are wrong. Everything is ended on Ctrl-C.
 `
 
 const { positionals, values } = parsed({
@@ -46,6 +49,8 @@ const { positionals, values } = parsed({
     timeout: { type: "string", default: "60" },
     "only-up": { type: "boolean", default: false },
     language2: { type: "boolean", default: false },
+    language3: { type: "boolean", default: false },
+    pinned: { type: "boolean", default: false },
     distinct: { type: "boolean", default: false },
     "go-on": { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
@@ -59,6 +64,14 @@ if (values.help) {
 }
 const [packages, ...more] = positionals
 if (more.length > 0) complain(`one release is enough, not ${positionals.join(" and ")}`)
+if (
+  values.language3 &&
+  (packages === undefined || values.language2 || values.pinned || values.rounds !== "1")
+)
+  complain(
+    "--language3 needs an earlier release, and goes with none of --language2, --pinned and --rounds"
+  )
+const tries = values.language3 ? 3 : values.language2 ? 2 : undefined
 
 let status = 1
 const program = Upgrade.run({
@@ -68,8 +81,9 @@ const program = Upgrade.run({
   seconds: wholeOf("seconds", values.seconds, 1),
   timeout: wholeOf("timeout", values.timeout, 1),
   hasData: values.data,
-  onlyUp: values["only-up"] || values.language2,
-  usesLanguage2: values.language2,
+  onlyUp: values["only-up"] || tries !== undefined,
+  tries,
+  isPinned: values.pinned,
   needsDistinctVersions: values.distinct,
   goesOn: values["go-on"],
   keeps: values.keep,

@@ -11,7 +11,9 @@ import { Effect, Fiber, Latch, Layer, Queue, Schedule, type Scope } from "effect
 import { parseArgs } from "node:util"
 import * as Functions from "./functions.ts"
 import * as Language2 from "./language2.ts"
+import * as Language3 from "./language3.ts"
 import * as Load from "./load.ts"
+import * as SecondRelease from "./secondRelease.ts"
 import { cluster } from "./services.ts"
 import * as Watcher from "./watcher.ts"
 
@@ -19,7 +21,7 @@ import * as Watcher from "./watcher.ts"
  * - `Pause`: makes no call until `Resume`, and answers once the last one has ended.
  * - `Check`: while all clients pause, compares what is stored with what was acknowledged.
  * - `StartFunctions`, `StopFunctions`: begins or ends the calls that only new nodes serve.
- * - `older`: with `--language2`, tries writes that these nodes lack.
+ * - `older`: with `--tries`, tries writes that these nodes lack.
  */
 export type Order =
   | "Pause"
@@ -42,7 +44,9 @@ const { values } = parseArgs({
   options: {
     name: { type: "string", default: "" },
     node: { type: "string", multiple: true, default: [] },
-    language2: { type: "boolean", default: false },
+    "second-release": { type: "boolean", default: false },
+    /** The language whose writes it tries. */
+    tries: { type: "string" },
     timeout: { type: "string", default: "30" }
   }
 })
@@ -74,7 +78,13 @@ const program = Effect.gen(function* () {
     timeoutMs
   )
 
-  const language2 = values.language2 ? yield* Language2.make(timeoutMs) : undefined
+  const language = values.tries === "2" ? Language2 : Language3
+  const tried = values.tries === undefined ? undefined : yield* language.make(timeoutMs)
+  const kinds = [
+    ...load.kinds,
+    ...(values["second-release"] ? yield* SecondRelease.make(name, timeoutMs) : []),
+    ...(tried?.kinds ?? [])
+  ]
 
   const gate = yield* Latch.make(true)
   let underWay = 0
@@ -86,7 +96,7 @@ const program = Effect.gen(function* () {
         Effect.sync(() => underWay--)
       )
     })
-  yield* Effect.forEach([...load.kinds, ...(language2?.kinds ?? [])], ({ call, everyMs, kind }) => {
+  yield* Effect.forEach(kinds, ({ call, everyMs, kind }) => {
     let number = 0
     const next = countedAtGate(kind, () => call(number++))
     return Effect.forkScoped(Effect.repeat(next, Schedule.spaced(everyMs)))
@@ -125,9 +135,9 @@ const program = Effect.gen(function* () {
         callsFunctions = false
         return Fiber.await(functions!)
       default:
-        return language2 === undefined
+        return tried === undefined
           ? Effect.void
-          : counted("check: new operators", language2.tryNewWrites(order.older))
+          : counted("check: new writes", tried.tryNewWrites(order.older))
     }
   }
   yield* Queue.take(orders).pipe(

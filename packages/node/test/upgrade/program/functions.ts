@@ -25,7 +25,7 @@ export const makeServed = () => {
   return { services: [Next, Current], handlers: Layer.merge(next, Current.toLayer(current)) }
 }
 
-/** Returns a call that counts one further, and checks that the query and its live result agree. */
+/** Each run returns a call that counts one further, and checks that the query and its live result agree. */
 export const makeCall = (name: string, timeout: number) => {
   const id = `mutations of ${name}`
   let expected = 0

@@ -15,6 +15,17 @@ class Stocks extends Collection.make("stocks", {
   })
 }) {}
 
+/** The write must name exactly the `older` nodes, or succeed if there are none. */
+export const namesOlderNodes = Effect.fnUntraced(function* (
+  write: Effect.Effect<unknown, Error>,
+  older: ReadonlyArray<string>
+) {
+  const answer = yield* Effect.match(write, { onSuccess: () => "", onFailure: String })
+  const named = answer.match(/\S+(?= runs an earlier release)/g) ?? [answer]
+  if (String(named.toSorted()) !== String(older.toSorted()))
+    yield* wrong(`the older nodes are [${older}], and the answer was: ${answer || "written"}`)
+})
+
 export const make = Effect.fnUntraced(function* (timeout: number) {
   const { collection, transaction } = yield* Client
   const stocks = collection(Stocks)
@@ -37,14 +48,7 @@ export const make = Effect.fnUntraced(function* (timeout: number) {
     transaction((tx) => tx.collection(Stocks).update("s", { set: { tags: [] } }), { timeout })
   ]
 
-  /** Each write must name exactly the `older` nodes, or succeed if there are none. */
-  const tryNewWrites = Effect.fnUntraced(function* (older: ReadonlyArray<string>) {
-    for (const write of writes) {
-      const answer = yield* Effect.match(write, { onSuccess: () => "", onFailure: String })
-      const named = answer.match(/\S+(?= runs an earlier release)/g) ?? [answer]
-      if (String(named.toSorted()) !== String(older.toSorted()))
-        yield* wrong(`the older nodes are [${older}], and the answer was: ${answer || "written"}`)
-    }
-  })
+  const tryNewWrites = (older: ReadonlyArray<string>) =>
+    Effect.forEach(writes, (write) => namesOlderNodes(write, older))
   return { kinds: [increment("bounded"), increment("even")], tryNewWrites }
 })

@@ -1,7 +1,7 @@
 /**
  * One node of the upgrade check, a process of its own.
  *
- * Once ready, the node sends its parent its Stats five times a second, and the ticket of each `Book` that
+ * Once ready, the node sends its parent its Stats and the cloud's language five times a second, and the ticket of each `Book` that
  * ran. It stops on SIGTERM, or when its parent exits.
  */
 import { CloudNode, Collection, CurrentRequest, Database, handBack } from "@distri/core"
@@ -28,7 +28,8 @@ const { values } = parseArgs({
   options: {
     listen: { type: "string", default: "127.0.0.1:0" },
     seed: { type: "string", multiple: true, default: [] },
-    data: { type: "string" }
+    data: { type: "string" },
+    language: { type: "string" }
   }
 })
 
@@ -79,6 +80,7 @@ const Node = CloudNode.layer(Services.add(...functions.services), {
   seeds: values.seed,
   cluster,
   data: values.data,
+  ...(values.language !== undefined && { language: Number(values.language) }),
   collections: [Marks, Counters, Notes]
 }).pipe(Layer.provide([Handlers, functions.handlers]), Layer.provide(DistriNode.layer))
 
@@ -88,7 +90,11 @@ const starterGone = Effect.callback<void>((resume) => {
 
 Effect.gen(function* () {
   const { halted, stats } = yield* CloudNode
-  const tell = Effect.map(stats, (stats) => process.send?.({ _tag: "Stats", stats }))
+  // An earlier release has no `host`.
+  const { host } = yield* Database
+  const tell = Effect.map(stats, (stats) =>
+    process.send?.({ _tag: "Stats", stats, language: host?.current().language })
+  )
   yield* Effect.forkChild(Effect.repeat(tell, Schedule.spaced("200 millis")))
   yield* Effect.raceFirst(halted, starterGone)
 }).pipe(Effect.provide(Node), DistriNode.runMain)
