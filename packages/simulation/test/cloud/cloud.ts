@@ -5,6 +5,7 @@ import type { Disk } from "@distri/core/log/storage/Disk"
 import type { RaftConfig } from "@distri/raft/RaftConfig"
 import { type InjectedBugs, CurrentInjectedBugs } from "@distri/core/log/raft/InjectedBugs"
 import { Database } from "@distri/core/database/Database"
+import type * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -109,13 +110,18 @@ class Services extends RpcGroup.make() {}
 /** Small segments save memory on the simulated disk, and make a run use several segments. */
 const segmentBytes = 256 * 1024
 
-const node =
-  (hasDisk: boolean, injectedBugs: CloudBugs) =>
-  ({ address, name, others }: Sim.Node) =>
-    CloudNode.layer(Services, {
+/** A node of the run that serves `services`. */
+export const nodeOf =
+  <Rpcs extends Service.Any>(
+    { hasDisk = false, injectedBugs = {} }: CloudRun,
+    services: RpcGroup.RpcGroup<Rpcs>
+  ) =>
+  ({ address, name, others }: Sim.Node, language?: number) =>
+    CloudNode.layer(services, {
       name,
       listen: address,
       seeds: others,
+      language,
       log: { raft: { injectedBugs }, ...(hasDisk && { segmentBytes }) },
       ...(hasDisk && { data: "cloud" })
     }).pipe(Layer.provide(Layer.succeed(CurrentInjectedBugs, injectedBugs)))
@@ -174,12 +180,12 @@ const losesDisks = (faults: CloudRun["faults"]): boolean =>
 
 export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> => {
   const profile = drawProfile(run.seed)
-  const { seconds, hasDisk = false, injectedBugs = {}, clients = profile.clients, ...rest } = run
+  const { seconds, hasDisk = false, injectedBugs: _, clients = profile.clients, ...rest } = run
   return {
     ...rest,
     clients,
     duration: seconds * 1_000,
-    node: node(hasDisk, injectedBugs),
+    node: nodeOf(run, Services),
     ...(hasDisk ? { hardware: Sim.disks } : { canLose: canLoseInMemory }),
     ...(hasDisk && losesDisks(run.faults) && { canLose }),
     client: program(profile),

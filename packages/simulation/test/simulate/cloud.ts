@@ -10,6 +10,7 @@ import { shrinkRun } from "../../src/program/shrinkRun.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { bankOptions } from "../cloud/bank.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
+import { withFaultsInBuilds, withLanguage3 } from "../cloud/language3.ts"
 import { withLastingFault } from "../cloud/lastingFault.ts"
 import { withLiveness } from "../cloud/liveness.ts"
 import { peerOptions } from "../peer/search.ts"
@@ -48,9 +49,9 @@ const twiceEvery = 20
 
 const optionsOf = (run: CloudRun): Sim.Options<any, any, Disk> => {
   if (run.hasPeers === true) return peerOptions(run)
-  return run.hasTransactions === true
-    ? bankOptions(run)
-    : withLastingFault(withLiveness(cloudOptions(run)))
+  if (run.hasTransactions === true) return bankOptions(run)
+  const workload = withLanguage3(cloudOptions(run), run)
+  return withFaultsInBuilds(withLastingFault(withLiveness(workload)), run)
 }
 
 const runOne = async (run: CloudRun): Promise<Done> => {
