@@ -164,6 +164,18 @@ it("[IB1] documents that are appended do not lengthen a build", () => {
   )
 })
 
+it("[IB4] a build that removes `expires` first removes all that has expired, in steps", () => {
+  const expiring = users(9).map((_, at) => add(`${at}`, { at: date(10) }))
+  const node = new Node3(create({ expires: "at" }), ...expiring, add("z"), alter({}), step(9))
+  node.time = 10
+  node.run(step(2))
+  assert.strictEqual(node.build?._tag, "Running")
+  assert.deepStrictEqual(
+    [node.finish(), node.ids(), node.indexNames],
+    [undefined, { a: ["z"] }, []]
+  )
+})
+
 describe("a violation", () => {
   const long = "x".repeat(5000)
   it.each<[string, Op, Op, object]>([
