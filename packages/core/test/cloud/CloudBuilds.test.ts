@@ -37,6 +37,7 @@ const start = Effect.fnUntraced(function* (size: number, options: Partial<CloudN
     builds,
     documents,
     indexed: client.collection(Indexed),
+    network,
     nodes,
     notes,
     fill: (length: number, more = {}) =>
@@ -162,6 +163,23 @@ test(
       IndexBuilds.run(documents, { ...begin, index: wide }, { onProgress })
     )
     assert.include(error.message, "was cancelled")
+  },
+  room
+)
+
+test(
+  "a build does not delay the other collections that a node declares",
+  function* ({ documents, enable, fill, network }) {
+    yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])
+    const Wide = Collection.make("notes", { document, indexes: [{ name: "text", keys: ["text"] }] })
+    const collections = [Wide, Collection.make("other", { document })]
+    yield* Effect.forkChild(network.start(7604, [7601], { collections }))
+    // Without room, the build stands still for 5 s.
+    yield* Effect.repeat(documents.builds!(), {
+      until: (all) => all!.length > 0,
+      schedule: Schedule.spaced(50)
+    })
+    assert.equal(yield* Effect.delay(documents.count("other"), "1 second"), 0)
   },
   room
 )

@@ -57,6 +57,7 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
           Effect.logError("a collection that this node declares is invalid", defect)
         )
       ),
-    { discard: true }
+    // The build of an index must not delay the collections after it.
+    { concurrency: "unbounded", discard: true }
   ).pipe(Effect.forkScoped)
 })
