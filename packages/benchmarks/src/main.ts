@@ -32,6 +32,7 @@ const usage = (benchmarkList: string) =>
   --warm-up N     seconds that one contender may take to warm up for one load (20)
   --clients N     clients of the benchmark idle (2500)
   --window N      seconds over which idle and idle-cloud count the processor time (20)
+  --documents N   the largest collection of the benchmarks lists (1000000)
   --profile DIR   writes CPU profiles of Distri's client and server to DIR
   --json          every median, minimum, maximum and ratio as JSON
   --help
@@ -69,6 +70,7 @@ const parseFlags = () => {
         "warm-up": { type: "string", default: "20" },
         clients: { type: "string", default: "2500" },
         window: { type: "string", default: "20" },
+        documents: { type: "string", default: "1000000" },
         json: { type: "boolean", default: false },
         profile: { type: "string" },
         help: { type: "boolean", default: false }
@@ -83,7 +85,7 @@ const parseFlags = () => {
 const flags = parseFlags()
 
 const integerFlag = (
-  name: "rounds" | "ms" | "warm-up" | "clients" | "window",
+  name: "rounds" | "ms" | "warm-up" | "clients" | "window" | "documents",
   minimum = 1
 ): number => {
   const number = Number(flags[name])
@@ -117,7 +119,7 @@ const benchmarks = [
   ...database,
   ...query,
   ...functions,
-  ...lists,
+  ...lists({ documents: integerFlag("documents", 1000) }),
   ...raft,
   ...contention,
   cluster,

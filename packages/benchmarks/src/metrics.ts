@@ -9,6 +9,13 @@ export const perSecond = (name = "per second"): Metric => ({ name, better: "more
 export const p50: Metric = { name: "p50 us", better: "less", compute: ({ p50Us }) => p50Us }
 export const p99: Metric = { name: "p99 us", better: "less", compute: ({ p99Us }) => p99Us }
 
+/** A metric that a run reports under `key` in `Run.extraMetrics`. */
+export const extraMetric = (key: string, name: string, better?: "more" | "less"): Metric => ({
+  name,
+  ...(better && { better }),
+  compute: ({ extraMetrics }) => extraMetrics![key]!
+})
+
 /** CPU time per operation, summed over the client, the server, and their child processes. */
 export const cpu: Metric = {
   name: "CPU us",

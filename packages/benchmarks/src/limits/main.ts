@@ -5,31 +5,20 @@
  */
 import { StatsService } from "@distri/core/cloud/PublicServices"
 import * as Effect from "effect/Effect"
-import { once } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
-import { fileURLToPath } from "node:url"
 import { freePort } from "../freePorts.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
-import type { LongestStep } from "./node.ts"
+import { nodeProgram, takeLongestStep } from "./longestStep.ts"
 import type { Scenario } from "./operations.ts"
 import { scenarios } from "./scenarios.ts"
 
 const stepMaxMs = 200
 const operationTimeoutMs = 900_000
-const nodeProgram = fileURLToPath(new URL("node.ts", import.meta.url))
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const printRow = (label: string, ...cells: ReadonlyArray<string>) =>
   print(label.padEnd(66) + cells.map((cell) => cell.padStart(10)).join(""))
-
-/** Asks the node for its longest step since the previous call. */
-const takeLongestStep = async ({ process: child }: Cloud.Node): Promise<LongestStep> => {
-  // Garbage collection entries reach the node's observer with a delay.
-  await sleep(100)
-  child.send("longest")
-  return (await once(child, "message"))[0]
-}
 
 /** Runs the scenario's operations, restarts the node, and adds a second. Returns the longest step in ms. */
 const runScenario = async (scenario: Scenario): Promise<number> => {
@@ -64,7 +53,7 @@ const runScenario = async (scenario: Scenario): Promise<number> => {
   }
   let longestStepMs = 0
   // Discard the steps of the startup.
-  await takeLongestStep(nodes[0]!)
+  await takeLongestStep(nodes)
   for (const [label, operation] of Object.entries(operations)) {
     const startMs = performance.now()
     const timeout = sleep(operationTimeoutMs, "timeout", { ref: false })
@@ -72,9 +61,7 @@ const runScenario = async (scenario: Scenario): Promise<number> => {
     if (outcome === "timeout")
       throw new Error(`"${label}" took over ${operationTimeoutMs / 1000} s`)
     const elapsedMs = performance.now() - startMs
-    const steps = await Promise.all(nodes.map(takeLongestStep))
-    const stepMs = Math.max(...steps.map((step) => step.ms))
-    const withGcMs = Math.max(...steps.map((step) => step.withGcMs))
+    const { ms: stepMs, withGcMs } = await takeLongestStep(nodes)
     printRow(`  ${label}`, ...[stepMs, withGcMs, elapsedMs].map((ms) => ms.toFixed(0)))
     longestStepMs = Math.max(longestStepMs, stepMs)
   }

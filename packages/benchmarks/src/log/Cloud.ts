@@ -47,13 +47,15 @@ export const start = async (
 /** Resolves when the node reports over IPC that it is ready. To restart a node, pass it as `options`. */
 export const startNode = async (
   options: Omit<Node, "process">,
-  program = defaultProgram
+  program = defaultProgram,
+  nodeJsFlags: ReadonlyArray<string> = []
 ): Promise<Node> => {
   const { address, data, seeds } = options
   const args = ["--listen", address, ...seeds.flatMap((seed) => ["--seeds", seed])]
   if (data !== undefined) args.push("--data", data)
   // The nodes inherit the Node.js flags of this process, such as `--cpu-prof`.
-  const child = await Programs.start(process.execPath, [...process.execArgv, program, ...args], {
+  const flags = [...process.execArgv, ...nodeJsFlags]
+  const child = await Programs.start(process.execPath, [...flags, program, ...args], {
     name: address,
     stdio: ["ignore", "pipe", "inherit", "ipc"]
   })

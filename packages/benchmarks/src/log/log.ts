@@ -3,7 +3,7 @@
  * Redis, PostgreSQL and a minimal Node.js program.
  */
 import { type Benchmark, type Metric, contenderUrl } from "../Benchmark.ts"
-import { cpu, cpuByNode, p50, p99, perSecond } from "../metrics.ts"
+import { cpu, cpuByNode, extraMetric, p50, p99, perSecond } from "../metrics.ts"
 import type { Storage } from "../programs.ts"
 
 const operationMetrics = [perSecond(), p50, p99, cpu]
@@ -15,12 +15,6 @@ const outageMs: Metric = {
   better: "less",
   compute: ({ seconds }) => seconds * 1000
 }
-/** A metric that a run reports under `key` in `Run.extraMetrics`. */
-const extraMetric = (key: string, name: string, better: "more" | "less"): Metric => ({
-  name,
-  better,
-  compute: ({ extraMetrics }) => extraMetrics![key]!
-})
 
 /** The URL of a contender's module, relative to this folder, with `options` as its query string. */
 const moduleUrl = (file: string, options: Readonly<Record<string, string>>) =>

@@ -1,5 +1,5 @@
 /** Runs this process as a node, with the flags that `node.ts` describes. */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
+import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
@@ -28,10 +28,11 @@ const serveUntilStopped = Effect.gen(function* () {
 
 export const runNode = <Rpcs extends Rpc.Any>(
   group: RpcGroup.RpcGroup<Rpcs>,
-  handlers: Layer.Layer<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>>
+  handlers: Layer.Layer<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>>,
+  moreOptions: Pick<CloudNodeOptions, "databaseLimits"> = {}
 ) => {
   const node = Layer.provide(
-    CloudNode.layer(group, options),
+    CloudNode.layer(group, { ...options, ...moreOptions }),
     Layer.merge(handlers, DistriNode.layer)
   )
   DistriNode.runMain(Effect.provide(serveUntilStopped, node as Layer.Layer<CloudNode, unknown>))
