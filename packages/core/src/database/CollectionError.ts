@@ -33,7 +33,8 @@ export class DocumentDecodeError extends Schema.TaggedError<DocumentDecodeError>
 
 /**
  * `addAll` failed part-way. Exactly the first `added` documents are stored. If `reason` is `Ambiguous`
- * (outcome unknown), the next batch of up to 100 documents may be stored too.
+ * (outcome unknown), the next batch of up to 100 documents may be stored too. After `bulkLoad` with
+ * `replace`, so may any later document that has an id.
  *
  * `position`: the zero-based index of the rejected document, if a document caused the failure.
  *
