@@ -244,7 +244,7 @@ export class IdempotencyKeyReused extends Schema.TaggedError<IdempotencyKeyReuse
   { key: Schema.String }
 ) {
   override get message() {
-    return `"${this.key}" was used for another command: a retry must be identical, including default values; use a new key for each command`
+    return `"${this.key}" was used for another command, so this one wrote nothing. A retry must be identical, also in times, random values and defaults: compute them once for all attempts, or write in a mutation, whose retry gets the first result. Any other command needs a new key`
   }
 }
 
