@@ -7,6 +7,7 @@ import * as Changing from "./guide/Changing.ts"
 import * as Growing from "./guide/Growing.ts"
 import * as Nodes from "./guide/Nodes.ts"
 import * as Once from "./guide/Once.ts"
+import * as Punctuation from "./guide/Punctuation.ts"
 import * as Querying from "./guide/Querying.ts"
 import * as Reading from "./guide/Reading.ts"
 import * as Watching from "./guide/Watching.ts"
@@ -35,6 +36,7 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["Page", Reading.paging],
   ["Page numbers", Querying.skipping],
   ["Search text", Querying.searching],
+  ["Apostrophes", Punctuation.searching],
   ["Aggregate", Querying.aggregating],
   ["Distinct values", Querying.distinct],
   ["Live query", Querying.live],
