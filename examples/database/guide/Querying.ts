@@ -8,9 +8,9 @@ export const skipping = Effect.gen(function* () {
   const users = (yield* Client).collection(Users)
   const filter = { tags: "even" }
   const [page, limit] = [7, 20]
-  const { found } = yield* users.read({ filter }, { skip: (page - 1) * limit, limit })
-  const pages = Math.ceil((yield* users.count(filter)) / limit)
-  assert.deepEqual([pages, found.length], [7, 5])
+  const skip = (page - 1) * limit
+  const { found, total } = yield* users.read({ filter }, { skip, limit, total: true })
+  assert.deepEqual([Math.ceil(total / limit), found.length], [7, 5])
 })
 
 class Dishes extends Collection.make("dishes", {

@@ -28,11 +28,6 @@ export interface Matcher {
   readonly walks: number
   /** Returns the same result as `matches`, but can pause between clauses. */
   readonly inSteps: (stored: SizedDocument) => Work.Work<boolean>
-  /**
-   * The paths that the filter tests, if all its clauses are `$eq` or `$in`, each on a different path. An
-   * index lookup may then replace the filter. Undefined otherwise.
-   */
-  readonly equalityPaths?: ReadonlyArray<string> | undefined
 }
 
 /** @category constructors */
@@ -42,7 +37,6 @@ export const make = (node: Expression): Matcher => {
   return {
     matches: compile(node),
     walks: walksOf(node),
-    equalityPaths: equalityPathsOf(node),
     inSteps: ({ bytes, document }) =>
       Work.andThen((select ??= compileSelect(node))([document], bytes), isNonEmpty)
   }
@@ -64,16 +58,6 @@ export const test = (matcher: Matcher, stored: SizedDocument): Work.Work<boolean
   if (cost > stepCost) return matcher.inSteps(stored)
   spend(entryCost + cost)
   return matcher.matches(stored.document)
-}
-
-const equalityPathsOf = (node: Expression): ReadonlyArray<string> | undefined => {
-  const paths: Array<string> = []
-  for (const clause of node._tag === "And" ? node.nodes : [node]) {
-    if (clause._tag !== "Field" || paths.includes(clause.path.text)) return undefined
-    if (clause.test._tag !== "Eq" && clause.test._tag !== "In") return undefined
-    paths.push(clause.path.text)
-  }
-  return paths
 }
 
 /**

@@ -22,8 +22,9 @@ export const byOperator: ReadonlyMap<string, () => Accumulator> = new Map(
   })
 )
 
-class Count implements Accumulator {
-  private count = 0
+/** @category models */
+export class Count implements Accumulator {
+  count = 0
 
   add(): void {
     this.count += 1

@@ -42,6 +42,9 @@ export interface Grouping {
   readonly _tag: "Grouping"
   /** The ids of the groups that a document belongs to: one for `parse`, any number for `parseDistinct`. */
   readonly idsOf: (document: Fields) => ReadonlyArray<Value>
+  /** Where `idsOf` looks: the `groupBy` of an aggregation, or the path of the distinct values. */
+  readonly by: Aggregation["groupBy"]
+  readonly isDistinct: boolean
   readonly fields: ReadonlyArray<ComputedField>
   readonly sort: Sort.Sort
 }
@@ -52,6 +55,7 @@ export interface ComputedField {
   /** Reads the value that a document adds to the accumulator. */
   readonly input: Getter
   readonly makeAccumulator: () => Accumulator
+  readonly isCount: boolean
 }
 
 type Getter = (document: Fields) => Value | undefined
@@ -86,7 +90,7 @@ export const parse = ({
       `a group has only the fields ${groupFields.join(", ")}`
     )
   const idsOf = (document: Fields) => [idOf(document) ?? null]
-  return { _tag: "Grouping", idsOf, fields: computed, sort: order }
+  return { _tag: "Grouping", idsOf, by: groupBy, isDistinct: false, fields: computed, sort: order }
 }
 
 /**
@@ -104,7 +108,7 @@ export const parseDistinct = (pathText: string): Grouping | QueryRefused => {
       else if (value !== undefined) ids.push(value)
     return ids
   }
-  return { _tag: "Grouping", idsOf, fields: [], sort: Sort.byId }
+  return { _tag: "Grouping", idsOf, by: pathText, isDistinct: true, fields: [], sort: Sort.byId }
 }
 
 const parseGroupBy = (groupBy: Aggregation["groupBy"]): Getter | QueryRefused => {
@@ -138,7 +142,7 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
       `expected { $count: {} }, or one of $sum, $avg, $min and $max with a path, as in { $sum: "total" }`
     )
   const input = isCount ? () => null : parseGetter(operand, `fields.${name}.${operator}`)
-  return typeof input === "function" ? { name, input, makeAccumulator } : input
+  return typeof input === "function" ? { name, input, makeAccumulator, isCount } : input
 }
 
 const parseGetter = (pathText: unknown, errorPath: string): Getter | QueryRefused => {

@@ -10,7 +10,9 @@
  * A text search becomes an interval on the virtual paths `<path>.$folded` (the text without case and accents)
  * and `<path>.$suffixes` (its suffixes), which `text/TextIndex.ts` defines.
  */
+import { conjuncts } from "../filter/conjuncts.ts"
 import type { Expression, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
+import * as KeyText from "../state/KeyText.ts"
 import { suffixAt } from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
@@ -30,24 +32,32 @@ export interface PathConditions {
    * values of the one with the fewest.
    */
   readonly points: ReadonlyArray<Value> | undefined
-  /** The intervals. A match satisfies all of them. */
+  /** The `points` as parts of index keys. */
+  readonly pointKeys: ReadonlyArray<string>
+  /** How many of the filter's conditions hold for every document that has one of the `points`. */
+  readonly decided: number
+  /** The intervals, one for each condition. A match satisfies all of them. */
   readonly bounds: ReadonlyArray<Interval>
 }
 
 /** Keyed by dotted path. @category models */
-export type Clauses = ReadonlyMap<string, PathConditions>
+export interface Clauses extends ReadonlyMap<string, PathConditions> {
+  /** How many conditions the filter has, whether an index can serve them or not. */
+  readonly conditions: number
+}
 
-/** @category constructors */
-export const none: Clauses = new Map()
+/** The clauses of the empty filter. @category constructors */
+export const none: Clauses = Object.assign(new Map(), { conditions: 0 })
 
 /** @category constructors */
 export const of = (filter: Expression): Clauses => {
-  const clauses = new Map<string, PathConditions>()
+  const all = conjuncts(filter)
+  const clauses = Object.assign(new Map<string, PathConditions>(), { conditions: all.length })
   const add = (path: string, test: Test) => {
     const conditions = addTest(clauses.get(path) ?? noConditions, test)
     if (conditions !== undefined) clauses.set(path, conditions)
   }
-  for (const conjunct of filter._tag === "And" ? filter.nodes : [filter]) {
+  for (const conjunct of all) {
     if (conjunct._tag !== "Field") continue
     const { path, test } = conjunct
     const isTextSearch = test._tag === "StartsWith" || test._tag === "Contains"
@@ -83,35 +93,53 @@ export const show = (value: Value): string => {
   return canonical._tag === "Canonical" ? canonical.text : "?"
 }
 
-const noConditions: PathConditions = { points: undefined, bounds: [] }
+const noConditions: PathConditions = { points: undefined, pointKeys: [], decided: 0, bounds: [] }
 
 /** Returns undefined if an index cannot serve `test`. */
 const addTest = (conditions: PathConditions, test: Test): PathConditions | undefined => {
-  const { bounds, points } = conditions
+  const { bounds } = conditions
   switch (test._tag) {
     case "Eq":
-      return { bounds, points: shorterList(points, [test.value]) }
+      return addPoints(conditions, [test.value], true)
     case "In":
-      return { bounds, points: shorterList(points, sortDistinct(test.values)) }
+      return addPoints(conditions, test.values, true)
     case "All":
       // A match contains all of the values, so looking up one of them is enough.
-      return { bounds, points: shorterList(points, test.values.slice(0, 1)) }
+      return addPoints(conditions, test.values.slice(0, 1), test.values.length === 1)
     case "Range":
-      return { points, bounds: [...bounds, range(test.op, test.value)] }
+      return { ...conditions, bounds: [...bounds, range(test.op, test.value)] }
     case "Prefix":
       // A prefix goes first because it is bounded at both ends, and an index over arrays uses only the first
       // bound (see `plan.ts`).
-      return { points, bounds: [{ test, order: prefixOrder(test.prefix) }, ...bounds] }
+      return { ...conditions, bounds: [{ test, order: prefixOrder(test.prefix) }, ...bounds] }
     default:
       return undefined
   }
 }
 
-const shorterList = (a: ReadonlyArray<Value> | undefined, b: ReadonlyArray<Value>) =>
-  a === undefined || b.length < a.length ? b : a
+/** Keeps the shorter list. It decides the other list's conditions too if it is a part of that list. */
+const addPoints = (
+  known: PathConditions,
+  values: ReadonlyArray<Value>,
+  decides: boolean
+): PathConditions => {
+  const added = { ...sortDistinct(values), decided: Number(decides), bounds: known.bounds }
+  if (known.points === undefined) return added
+  const [shorter, longer] =
+    added.points.length < known.points.length ? [added, known] : [known, added]
+  const longerKeys = new Set(longer.pointKeys)
+  return shorter.pointKeys.every((key) => longerKeys.has(key))
+    ? { ...shorter, decided: shorter.decided + longer.decided }
+    : shorter
+}
 
-const sortDistinct = (values: ReadonlyArray<Value>): ReadonlyArray<Value> =>
-  values.toSorted(compare).filter((value, at, all) => at === 0 || compare(all[at - 1], value) !== 0)
+const sortDistinct = (values: ReadonlyArray<Value>) => {
+  if (values.length === 1) return { points: values, pointKeys: [KeyText.of(values[0]!)] }
+  const byKey = new Map<string, Value>()
+  for (const value of values) byKey.set(KeyText.of(value), value)
+  const pointKeys = [...byKey.keys()].toSorted()
+  return { points: pointKeys.map((key) => byKey.get(key)!), pointKeys }
+}
 
 // Values of another type are outside the range, on the side where that type sorts.
 const orderOf = (op: RangeOperator, operand: RangeValue): Interval["order"] => {

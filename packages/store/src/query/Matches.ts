@@ -16,7 +16,7 @@ export interface Options {
   readonly matcher: Matcher
   /** Documents that have expired by this log time are skipped. Undefined if the collection has no expiry. */
   readonly time: LogTime | undefined
-  /** Whether the candidates can contain a document more than once, as those of a multikey index can. */
+  /** Whether a document can recur among the candidates after others. An immediate repeat is always dropped. */
   readonly multi: boolean
 }
 
@@ -60,7 +60,10 @@ export class Matches {
       if (this.tryAccept(pending.stored, pending.filterResult.resume())) return true
     }
     while (this.candidatesLeft > 0 && !shouldYield()) {
-      if (this.position === this.batch.length && !this.nextBatch()) return false
+      if (this.position === this.batch.length) {
+        if (!this.nextBatch()) return false
+        continue
+      }
       const stored = this.batch[this.position++]!
       this.candidatesLeft -= 1
       this.scanned += 1
@@ -85,7 +88,7 @@ export class Matches {
     if (typeof filterResult !== "boolean") this.pending = { stored, filterResult }
     if (filterResult !== true) return false
     if (this.time !== undefined && stored.expiresMs <= this.time) return false
-    if (!this.markSeen(stored)) return false
+    if (stored === this.value || !this.markSeen(stored)) return false
     this.value = stored
     return true
   }

@@ -12,13 +12,15 @@ import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
 import type { State } from "../state/State.ts"
 import * as Work from "../Work.ts"
+import type { AccessPath } from "./AccessPath.ts"
 import { checkSkipAndLimit } from "./invalidQuery.ts"
 import { PageBuilder } from "./PageBuilder.ts"
 import type { Matches } from "./Matches.ts"
-import { plan, type AccessPath } from "./plan.ts"
+import { plan, type AccessPlan } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
-import type { Page, Query, DecodedCursor } from "./Query.ts"
+import type { Page, Position, Query, DecodedCursor } from "./Query.ts"
 import { locate, openMatches, type Located } from "./locate.ts"
+import { isWorthSeeking, mayNeedFallback, seek, withFallbackIfDue } from "./sizes.ts"
 import { TopK } from "./TopK.ts"
 
 /** The result is not ready. Call `next` again. @category models */
@@ -63,7 +65,13 @@ export const open = (
   const refused = checkSkipAndLimit(skip, limit)
   if (refused !== undefined) return refused
   if (resume !== undefined && !belongsToQuery(resume, located)) return { _tag: "CursorInvalid" }
-  return new PageReader(located, Math.min(limit, Limits.pageMax), resume ? 0 : skip, resume)
+  const { prepared, search } = located
+  const planned = plan(search.collection, search.clauses, prepared.sort)
+  const start = { ...planned, after: resume?.position, skip: resume ? 0 : skip }
+  const readFrom = (from: Start) => new PageReader(located, Math.min(limit, Limits.pageMax), from)
+  return mayNeedFallback(search, planned) || isWorthSeeking(search, planned.access, start.skip)
+    ? readAfter(() => refine(located, start), readFrom)
+    : readFrom(start)
 }
 
 export const more: More = { _tag: "More" }
@@ -78,11 +86,42 @@ const belongsToQuery = (
 
 type Progress = More | PageRead | ReadRefused
 
+/** How a page is read, and where it begins: `skip` matches past the position `after`. */
+interface Start extends AccessPlan {
+  readonly after: Position | undefined
+  readonly skip: number
+}
+
+/** Saves what the sizes of the ranges can save: a sort that would be abandoned, and the steps of `skip`. */
+const refine = Work.fn(function* ({ prepared, search }: Located, start: Start): Work.Steps<Start> {
+  const planned = yield* withFallbackIfDue(search, start)
+  return isWorthSeeking(search, planned.access, start.skip)
+    ? { ...planned, ...(yield* seek(search, planned.access, prepared.sort, start.skip)) }
+    : { ...start, ...planned }
+})
+
+/** A reader that first computes its start, which may pause. */
+const readAfter = (
+  findStart: () => Work.Work<Start>,
+  readFrom: (start: Start) => Reader<PageRead>
+): Reader<PageRead> => {
+  let resume = findStart
+  let reader: Reader<PageRead> | undefined
+  const next = (budget: number) => {
+    if (reader !== undefined) return reader.next(budget)
+    const start = resume()
+    if (!Work.isPaused(start)) return (reader = readFrom(start)).next(budget)
+    resume = start.resume
+    return more
+  }
+  return { _tag: "Reader", next }
+}
+
 class PageReader implements Reader<PageRead> {
   readonly _tag = "Reader"
 
   private readonly located: Located
-  private readonly resume: DecodedCursor | undefined
+  private readonly after: Position | undefined
   private readonly builder: PageBuilder
   /** An index in sort order, used if there are too many matches to sort in memory. */
   private fallback: AccessPath | undefined
@@ -93,12 +132,10 @@ class PageReader implements Reader<PageRead> {
   /** Set if the last `next` paused in the middle of a computation, which the following call resumes. */
   private paused: Work.Paused<Progress> | undefined
 
-  constructor(located: Located, limit: number, skip: number, resume: DecodedCursor | undefined) {
+  constructor(located: Located, limit: number, { access, after, fallback, skip }: Start) {
     const { prepared, search } = located
-    const { access, fallback } = plan(search.collection, search.clauses, prepared.sort)
-    const after = resume?.position
     this.located = located
-    this.resume = resume
+    this.after = after
     this.builder = new PageBuilder(located, limit, skip)
     this.fallback = fallback
     this.matches = openMatches(search, access, prepared.sort, access.ordered ? after : undefined)
@@ -137,9 +174,9 @@ class PageReader implements Reader<PageRead> {
   }
 
   private fallBack(): More | ReadRefused {
-    const { fallback, located, resume } = this
+    const { after, fallback, located } = this
     if (fallback === undefined) return { _tag: "SortTooLarge", max: Limits.sortMax }
-    this.matches = openMatches(located.search, fallback, located.prepared.sort, resume?.position)
+    this.matches = openMatches(located.search, fallback, located.prepared.sort, after)
     this.top = undefined
     return more
   }

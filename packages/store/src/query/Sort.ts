@@ -7,8 +7,8 @@
  * **Gotchas**
  *
  * If a path resolves to several values or to an array, an ascending sort uses the smallest value or
- * element, and a descending sort the largest. An index over arrays has an entry for each element, so it
- * cannot provide a sort order.
+ * element, and a descending sort the largest. An index has an entry for each element, so it cannot
+ * provide the order of such a path.
  */
 import { parsePath, values as valuesAt, type Path } from "../filter/Path.ts"
 import { singleValueAt, multiValued } from "../state/IndexKeys.ts"

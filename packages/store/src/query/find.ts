@@ -15,6 +15,7 @@ import { openMatches } from "./locate.ts"
 import type { Matches } from "./Matches.ts"
 import { plan } from "./plan.ts"
 import type { Position } from "./Query.ts"
+import { withFallbackIfDue } from "./sizes.ts"
 import * as Sort from "./Sort.ts"
 import { TopK } from "./TopK.ts"
 
@@ -34,7 +35,10 @@ export const find = Work.fn(function* (
 ): Work.Steps<ReadonlyArray<Stored>> {
   if (limit === 0) return []
   const search = { collection, clauses: Clauses.of(filter), matcher: Matcher.make(filter), time }
-  const { access, fallback } = plan(collection, search.clauses, sort)
+  const { access, fallback } = yield* withFallbackIfDue(
+    search,
+    plan(collection, search.clauses, sort)
+  )
   if (access.ordered) return yield* take(openMatches(search, access, sort, after), limit)
   const matches = openMatches(search, access, sort)
   const top = new TopK(sort, limit, after)

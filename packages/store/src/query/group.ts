@@ -1,6 +1,7 @@
 /**
  * Runs an aggregation (hash aggregation): one pass over the matching documents fills a table of groups,
- * which are then sorted. Memory grows with the groups, not with the documents, and has a limit.
+ * which are then sorted. Distinct values and counts come from an index instead, if one serves
+ * (`indexGroups.ts`). Memory grows with the groups, not with the documents, and has a limit.
  *
  * The generators count their cost with `Work.spend`, and yield so that the node can do other work in between.
  */
@@ -13,8 +14,9 @@ import { jsonBytes } from "../value/Canonical.ts"
 import { rank } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import type { Accumulator } from "./Accumulator.ts"
+import type { Accumulator, Count } from "./Accumulator.ts"
 import { groupPathsMax, type Grouping } from "./Aggregation.ts"
+import { groupByIndex } from "./indexGroups.ts"
 import { checkSkipAndLimit, invalidQuery } from "./invalidQuery.ts"
 import { locate, openMatches, type Search } from "./locate.ts"
 import * as OrderKey from "./OrderKey.ts"
@@ -53,14 +55,13 @@ export const group = Work.fn(function* (
     locate(state, { collection, ...(filter !== undefined && { filter }) })
   if (located._tag !== "Located") return located
   const { search } = located
-  const accessPlan = plan(search.collection, search.clauses, Sort.byId)
-  const table = yield* accumulate(search, accessPlan, grouping, memoryMaxBytes)
+  const rowsMax = skip + (limit ?? Infinity)
+  const table = yield* fillTable(search, grouping, rowsMax, memoryMaxBytes)
   if (!(table instanceof GroupTable)) return table
 
   // A top-k sort: the tree keeps only the first `rowsMax` rows.
   const { sort } = grouping
   const inPlaceEdit = Tree.makeEdit()
-  const rowsMax = skip + (limit ?? Infinity)
   let sorted = Tree.empty<OrderKey.OrderKey, Row>((a, b) => OrderKey.compare(sort, a, b))
   let { memoryBytes } = table
   for (const accumulated of table.groups) {
@@ -112,6 +113,23 @@ class GroupTable {
   }
 }
 
+function* fillTable(
+  search: Search,
+  grouping: Grouping,
+  rowsMax: number,
+  memoryMaxBytes: number
+): Work.Steps<GroupTable | MemoryExceeded | ReadRefused> {
+  const accessPlan = plan(search.collection, search.clauses)
+  const table = new GroupTable()
+  const isServed = yield* groupByIndex(search, accessPlan, grouping, rowsMax, (id, count) => {
+    for (const accumulator of table.getOrAdd(id, grouping.fields).accumulators)
+      (accumulator as Count).count += count
+    return table.memoryBytes <= memoryMaxBytes
+  })
+  if (!isServed) return yield* accumulate(search, accessPlan, grouping, memoryMaxBytes)
+  return table.memoryBytes > memoryMaxBytes ? memoryExceeded : table
+}
+
 /** Adds each match to its groups: one, or any number in a `distinct` query. Stops if a limit is exceeded. */
 function* accumulate(
   search: Search,
@@ -129,10 +147,14 @@ function* accumulate(
       if (matches.ended) return table
       yield
     }
-    // A scan of a multikey index remembers every document's id, to skip duplicates. To bound that memory,
-    // start again on `fallback`, a scan in id order. The primary index can always provide one.
-    if (matched > Limits.sortMax && access.index?.multi === true)
-      return yield* accumulate(search, { access: fallback!, fallback }, grouping, memoryMaxBytes)
+    // A scan that repeats documents remembers their ids. To bound that memory, start again on `fallback`.
+    if (matched > Limits.sortMax && fallback !== undefined)
+      return yield* accumulate(
+        search,
+        { access: fallback, fallback: undefined },
+        grouping,
+        memoryMaxBytes
+      )
     const { bytes, document } = matches.value
     // A group's id has at most `groupPathsMax` values from the document, so a small document needs no check.
     const mayBeTooLong = bytes * groupPathsMax > positionMaxBytes

@@ -4,10 +4,10 @@ import { always, type Matcher } from "../filter/Matcher.ts"
 import type { Collection, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogTime } from "../value/LogIndex.ts"
+import type { AccessPath } from "./AccessPath.ts"
 import * as Candidates from "./Candidates.ts"
 import * as Clauses from "./Clauses.ts"
 import { Matches } from "./Matches.ts"
-import type { AccessPath } from "./plan.ts"
 import { prepare, type Prepared } from "./Prepared.ts"
 import type { Position, Query } from "./Query.ts"
 import type { Sort } from "./Sort.ts"
@@ -53,19 +53,10 @@ export const openMatches = (
   after?: Position
 ): Matches =>
   new Matches(Candidates.open(search.collection, access, sort, after), {
-    matcher: isDecidedByIndex(search.matcher, access) ? always : search.matcher,
+    matcher: access.exact ? always : search.matcher,
     time: search.collection.options.expires === undefined ? undefined : search.time,
-    multi: access.index?.multi === true
+    multi: access.repeats === "anywhere"
   })
-
-/**
- * Whether all documents in the scanned key ranges match, so that the filter need not read them. They do if
- * the filter has only equality conditions, the index looks up all of them (`points`), and it is not multikey.
- */
-const isDecidedByIndex = ({ equalityPaths }: Matcher, { index, points }: AccessPath): boolean =>
-  index?.multi === false &&
-  equalityPaths?.length === points.length &&
-  points.every((_, at) => equalityPaths.includes(index.keys[at]!))
 
 /**
  * Gets a document by id. `stored` is undefined if the document is missing or has expired.

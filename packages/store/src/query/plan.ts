@@ -1,107 +1,93 @@
 /**
- * The query planner: chooses an `AccessPath` from the filter, the sort and the index definitions.
+ * The query planner: chooses an `AccessPath` from the filter, the sort and the indexes.
  *
  * A lookup by id is best. Next is the index with the most leading field paths that have points (equality
  * conditions). Ties go to an index with a range on the next path, then to one that provides the sort order,
- * then to the primary index (by id), then to the first by name. The last resort is a full scan in id order.
+ * then to one that repeats no document, then to the primary index (by id), then to the first by name. If the
+ * winner does not decide the whole filter, an index with far fewer entries in its ranges replaces it.
  *
  * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
- * and these all have the same direction. `_id` counts as the last path of both, because it breaks ties.
+ * and these all have the same direction. `_id` counts as the last path of both, because it breaks ties. Paths
+ * with several points can be ignored too, by merging their ranges.
  *
  * **Gotchas**
  *
- * In a multikey index (`multi`: it has indexed an array), different elements may satisfy different bounds:
- * `[0, 3]` is both over 1 and under 2. So only one bound is used. Such an index also yields duplicates, and
- * never provides a sort order.
+ * At a path where a document has an array, different elements may satisfy different bounds: `[0, 3]` is both
+ * over 1 and under 2. So only one bound is used. Such a path provides no sort order, and repeats documents
+ * unless it is fixed to one value. The other paths of the index are not affected.
  */
+import { longListMax, pageDefault } from "../command/Limits.ts"
+import { nullTag } from "../state/KeyText.ts"
+import * as Shapes from "../state/Shapes.ts"
 import type { Collection, Index } from "../state/State.ts"
-import type { Value } from "../value/Value.ts"
-import * as Clauses from "./Clauses.ts"
-import type { Plan } from "./Query.ts"
+import { countRange, isLookupById, rangeCount, type AccessPath } from "./AccessPath.ts"
+import type * as Clauses from "./Clauses.ts"
 import type { Sort } from "./Sort.ts"
-
-/** An index and the key ranges to scan in it. @category models */
-export interface AccessPath {
-  /** Undefined for the primary index, which is keyed by id. */
-  readonly index: Index | undefined
-  /**
-   * For each leading field path of the index (`index.keys`), the sorted values to look up. `[]` restricts
-   * nothing, whereas `[[]]` matches nothing.
-   */
-  readonly points: ReadonlyArray<ReadonlyArray<Value>>
-  /** The bounds on the first field path that has no points. */
-  readonly bounds: ReadonlyArray<Clauses.Interval>
-  /** Whether documents come in the order of the sort. */
-  readonly ordered: boolean
-  /** Whether the index is scanned backwards. Implies `ordered`. */
-  readonly reverse: boolean
-}
 
 /** @category models */
 export interface AccessPlan {
   readonly access: AccessPath
   /**
-   * An access path in sort order, used if too many documents match to sort them in memory. Undefined if
-   * `access` is ordered or is a lookup by id, or if no index provides the order.
+   * Used if too many documents match to keep them in memory. With a sort it is in sort order, and undefined if
+   * `access` is ordered or is a lookup by id, or if no index provides the order. Without a sort it repeats no
+   * document, and is undefined unless `access` repeats them `anywhere`.
    */
   readonly fallback: AccessPath | undefined
 }
 
-/** The most key ranges to scan in a secondary index. If a path's points would exceed it, they are unused. */
-const rangesMax = 100
-
-/** @category constructors */
-export const plan = ({ indexes }: Collection, clauses: Clauses.Clauses, sort: Sort): AccessPlan => {
+/** Without `sort`, the documents may come in any order. @category constructors */
+export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: Sort): AccessPlan => {
   // `clauses` holds the filter's conditions by path. An empty list of points, as from `$in: []`, matches
   // nothing.
   for (const { points } of clauses.values())
     if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
-  let access = primaryAccess(clauses, sort)
-  const isLookupById = access.points.length > 0
-  if (isLookupById) return { access, fallback: undefined }
-  let fallback = access.ordered ? access : undefined
-  for (const index of indexes) {
-    const candidate = secondaryAccess(index, clauses, sort)
-    if (isBetter(candidate, access)) access = candidate
-    if (candidate.ordered && (fallback === undefined || isBetter(candidate, fallback)))
-      fallback = candidate
-  }
-  return { access, fallback: access.ordered ? undefined : fallback }
+  const primary = primaryAccess(clauses, sort)
+  if (isLookupById(primary)) return { access: primary, fallback: undefined }
+  const candidates = [primary]
+  for (const index of collection.indexes) candidates.push(secondaryAccess(index, clauses, sort))
+  const best = bestOf(candidates)!
+  const access = best.exact ? best : narrowest(collection, best, candidates)
+  if (sort === undefined)
+    return { access, fallback: access.repeats === "anywhere" ? primary : undefined }
+  const fallback = access.ordered ? undefined : bestOf(candidates.filter(({ ordered }) => ordered))
+  return { access, fallback }
 }
 
-/** The number of key ranges to scan: one per combination of points. @category getters */
-export const rangeCount = ({ points }: AccessPath): number =>
-  points.reduce((product, values) => product * values.length, 1)
+/** Whether the access path leaves out a part of its index. @category predicates */
+export const restricts = ({ bounds, points }: AccessPath): boolean =>
+  points.length + bounds.length > 0
 
-/** The leading key values of range number `at`, counted in index order. @category getters */
-export const rangePrefix = ({ points }: AccessPath, at: number): ReadonlyArray<Value> => {
-  const values: Array<Value> = []
-  let rest = at
-  for (let position = points.length - 1; position >= 0; position -= 1) {
-    const choices = points[position]!
-    values.unshift(choices[rest % choices.length]!)
-    rest = Math.floor(rest / choices.length)
+/** How `index` serves the filter and the sort. @category constructors */
+export const secondaryAccess = (
+  index: Index,
+  clauses: Clauses.Clauses,
+  sort?: Sort
+): AccessPath => {
+  const points = pointsOf(index, clauses)
+  const nextPath = index.keys[points.length]
+  const allBounds = nextPath === undefined ? noBounds : (clauses.get(nextPath)?.bounds ?? noBounds)
+  const isBoundsOnArray = hasArrays(index, points.length)
+  let decided = isBoundsOnArray ? 0 : allBounds.length
+  let repeats: AccessPath["repeats"] = "never"
+  for (const [at, path] of index.keys.entries()) {
+    const keys = points[at]
+    const isArray = hasArrays(index, at)
+    if (isArray && keys?.length !== 1) repeats = keys === undefined ? "anywhere" : "adjacent"
+    // A path through an array without objects reaches no value. It is indexed as null, but does not equal it.
+    const mayMislead = isArray && keys?.[0] === nullTag && path.includes(".")
+    if (keys !== undefined && !mayMislead) decided += clauses.get(path)!.decided
   }
-  return values
-}
-
-/** Formats an access path as the `Plan` that `explain` reports. @category getters */
-export const describe = (access: AccessPath): Plan => {
-  const { bounds, index, ordered: sorted, points } = access
-  if (points.some((values) => values.length === 0)) return { _tag: "Nothing", bounds: [], sorted }
-  const paths = index === undefined ? ["_id"] : index.keys
-  if (index === undefined && points.length + bounds.length === 0)
-    return { _tag: "Scan", bounds: [], sorted }
-  const boundTexts = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))
-  const rangeTexts = Array.from({ length: rangeCount(access) }, (_, at) => {
-    const pointTexts = rangePrefix(access, at).map(
-      (value, position) => `${paths[position]} = ${Clauses.show(value)}`
-    )
-    return [...pointTexts, ...boundTexts].join(", ") || "all"
-  })
-  return index === undefined
-    ? { _tag: "Primary", index: "_id", bounds: rangeTexts, sorted }
-    : { _tag: "Index", index: index.name, bounds: rangeTexts, sorted }
+  const order = sort && orderOf(index, points, sort)
+  return {
+    index,
+    points,
+    bounds: isBoundsOnArray ? allBounds.slice(0, 1) : allBounds,
+    ordered: order !== undefined,
+    reverse: order !== undefined && sort?.idSign === -1,
+    merged: order === "merged" || repeats === "adjacent",
+    exact: decided === clauses.conditions,
+    repeats
+  }
 }
 
 const emptyAccess: AccessPath = {
@@ -109,67 +95,118 @@ const emptyAccess: AccessPath = {
   points: [[]],
   bounds: [],
   ordered: true,
-  reverse: false
+  reverse: false,
+  merged: false,
+  exact: true,
+  repeats: "never"
 }
 
 const noBounds: ReadonlyArray<Clauses.Interval> = []
 
-/** `keys` are the sort's paths before `_id`, and `idSign` is the direction of `_id`. */
-const primaryAccess = (clauses: Clauses.Clauses, { idSign, keys }: Sort): AccessPath => {
+const primaryAccess = (clauses: Clauses.Clauses, sort: Sort | undefined): AccessPath => {
   const clause = clauses.get("_id")
   // Ids are strings, so no other value can match.
   const ids = clause?.points?.filter((value) => typeof value === "string")
-  const ordered = keys.length === 0
+  const bounds = ids === undefined ? (clause?.bounds ?? noBounds) : noBounds
+  // `keys` are the sort's paths before `_id`, and `idSign` is the direction of `_id`.
+  const ordered = sort?.keys.length === 0
   return {
     index: undefined,
     points: ids === undefined ? [] : [ids],
-    bounds: ids === undefined ? (clause?.bounds ?? noBounds) : noBounds,
+    bounds,
     ordered,
-    reverse: ordered && idSign === -1
+    reverse: ordered && sort?.idSign === -1,
+    merged: false,
+    exact: (clause?.decided ?? 0) + bounds.length === clauses.conditions,
+    repeats: "never"
   }
 }
 
-const secondaryAccess = (index: Index, clauses: Clauses.Clauses, sort: Sort): AccessPath => {
-  const points: Array<ReadonlyArray<Value>> = []
-  let combinations = 1
+const hasArrays = ({ shapes }: Index, at: number) => Shapes.has(shapes, at, Shapes.several)
+
+/** Every combination of points is a range with a prefix of its own, so both are limited. */
+const rangesMax = longListMax
+const prefixesLengthMax = 4 * 1024 * 1024
+
+/** The points of the leading paths. If those of a path would exceed a limit, they are unused. */
+const pointsOf = (index: Index, clauses: Clauses.Clauses): AccessPath["points"] => {
+  const points: Array<ReadonlyArray<string>> = []
+  let ranges = 1
+  let prefixesLength = 0
   for (const path of index.keys) {
-    const values = clauses.get(path)?.points
-    if (values === undefined || combinations * values.length > rangesMax) break
-    combinations *= values.length
-    points.push(values)
+    const conditions = clauses.get(path)
+    if (conditions?.points === undefined) break
+    const keys = conditions.pointKeys
+    const length = keys.reduce((sum, key) => sum + key.length, 0)
+    prefixesLength = prefixesLength * keys.length + length * ranges
+    ranges *= keys.length
+    if (ranges > rangesMax || prefixesLength > prefixesLengthMax) break
+    points.push(keys)
   }
-  const nextPath = index.keys[points.length]
-  const bounds = nextPath === undefined ? noBounds : (clauses.get(nextPath)?.bounds ?? noBounds)
-  const ordered = !index.multi && providesOrder(index.keys, points, sort)
-  return {
-    index,
-    points,
-    bounds: index.multi ? bounds.slice(0, 1) : bounds,
-    ordered,
-    reverse: ordered && sort.idSign === -1
-  }
+  return points
 }
 
-const providesOrder = (
-  paths: ReadonlyArray<string>,
+/** How the ranges give the sort order: one after the other, merged, or not at all. */
+const orderOf = (
+  index: Index,
   points: AccessPath["points"],
   { idSign, keys }: Sort
-): boolean => {
-  const varyingPaths = paths.filter((_, at) => points[at]?.length !== 1)
-  const pathsBeforeId = varyingPaths.includes("_id")
-    ? varyingPaths.slice(0, varyingPaths.indexOf("_id"))
-    : varyingPaths
+): "sequential" | "merged" | undefined => {
+  const { keys: paths } = index
+  if (keys.some(({ path }) => hasArrays(index, paths.indexOf(path.text)))) return undefined
   const sortKeys = keys.filter(({ path }) => points[paths.indexOf(path.text)]?.length !== 1)
-  return (
-    pathsBeforeId.length === sortKeys.length &&
-    sortKeys.every(({ path, sign }, at) => path.text === pathsBeforeId[at] && sign === idSign)
-  )
+  const isOrderOf = (varyingPaths: ReadonlyArray<string>) => {
+    const idAt = varyingPaths.indexOf("_id")
+    return (
+      (idAt < 0 ? varyingPaths.length : idAt) === sortKeys.length &&
+      sortKeys.every(({ path, sign }, at) => path.text === varyingPaths[at] && sign === idSign)
+    )
+  }
+  if (isOrderOf(paths.filter((_, at) => points[at]?.length !== 1))) return "sequential"
+  const hasSeveralRanges = points.some((values) => values.length > 1)
+  return hasSeveralRanges && isOrderOf(paths.slice(points.length)) ? "merged" : undefined
 }
+
+const bestOf = (candidates: ReadonlyArray<AccessPath>): AccessPath | undefined =>
+  candidates.reduce((best, each) => (isBetter(each, best!) ? each : best), candidates[0])
 
 const isBetter = (a: AccessPath, b: AccessPath): boolean => {
   const advantage =
     a.points.length - b.points.length ||
     Number(a.bounds.length > 0) - Number(b.bounds.length > 0) ||
-    Number(a.ordered) - Number(b.ordered)
+    Number(a.ordered) - Number(b.ordered) ||
+    Number(a.repeats === "never") - Number(b.repeats === "never")
   return advantage > 0
+}
+
+/**
+ * Prefers a candidate with less than half the entries. An ordered access path stops at the limit, so it gives
+ * way to an unordered one only if that has no more entries than a page.
+ */
+const narrowest = (
+  collection: Collection,
+  best: AccessPath,
+  candidates: ReadonlyArray<AccessPath>
+): AccessPath => {
+  const rivals = candidates.filter((each) => each !== best && restricts(each))
+  if (rivals.length === 0) return best
+  let [chosen, chosenCost] = [best, estimateCost(collection, best)]
+  for (const rival of rivals) {
+    const cost = estimateCost(collection, rival)
+    if (2 * cost < chosenCost && (rival.ordered || !chosen.ordered || cost <= pageDefault))
+      [chosen, chosenCost] = [rival, cost]
+  }
+  return chosen
+}
+
+const sampledRangesMax = 4
+
+/** The number of ranges plus their entries. A plan cannot pause, so this counts only a few of the ranges. */
+const estimateCost = (collection: Collection, access: AccessPath): number => {
+  const ranges = rangeCount(access)
+  const sampled = Math.min(ranges, sampledRangesMax)
+  let entries = 0
+  for (let at = 0; at < sampled; at += 1)
+    entries += countRange(collection, access, Math.floor((at * ranges) / sampled))
+  return ranges + (entries * ranges) / sampled
 }

@@ -21,6 +21,7 @@ import { equals } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as KeyText from "./KeyText.ts"
+import * as Shapes from "./Shapes.ts"
 import type { IndexDefinition, IndexKey } from "./State.ts"
 
 /** @category models */
@@ -30,6 +31,7 @@ export interface Keys {
   readonly keys: ReadonlyArray<IndexKey>
   /** Whether a path meets an array or indexes `$suffixes`. MongoDB calls such an index "multikey". */
   readonly multi: boolean
+  readonly mask: Shapes.Mask
 }
 
 /**
@@ -82,8 +84,10 @@ export const keysOf = (
   let keyStart = ""
   let keyEnd = ""
   let multiAt = -1
+  let mask = 0
   for (let at = 0; at < paths.length; at += 1) {
     const value = indexedValueAt(document, paths[at]!)
+    if (value === null) mask |= Shapes.maskOf(at, Shapes.storedNull)
     if (value === multiValued) {
       if (multiAt >= 0) return refuseTwoArrays(definition.name, paths[multiAt]!, paths[at]!)
       multiAt = at
@@ -94,7 +98,7 @@ export const keysOf = (
   if (multiAt < 0)
     return keyStart.length + keyEnd.length > Limits.indexKeyMax
       ? refuseKeyLength(definition, document, /* longest */ "")
-      : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false }
+      : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false, mask }
   const multiPath = paths[multiAt]!
   const reached = expandPath(document, multiPath)
   if (reached === undefined) return refuseLongText(definition.name, multiPath)
@@ -107,7 +111,8 @@ export const keysOf = (
     return refuseKeyLength(definition, document, longest)
   if (bytes > Limits.indexEntriesMaxBytes)
     return refuseTotalBytes(definition.name, multiPath, bytes)
-  return { _tag: "Keys", keys: elements.map((each) => keyStart + each + keyEnd), multi: true }
+  const keys = elements.map((each) => keyStart + each + keyEnd)
+  return { _tag: "Keys", keys, multi: true, mask: mask | Shapes.maskOfSeveral(multiAt, reached) }
 }
 
 /** Unlike `+`, `join` creates a contiguous string, which comparisons read without following a pointer. */

@@ -12,8 +12,9 @@ import { invariant } from "../invariant.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
 import * as Work from "../Work.ts"
-import { keysOf } from "./IndexKeys.ts"
+import { keysOf, type Keys } from "./IndexKeys.ts"
 import * as KeyText from "./KeyText.ts"
+import * as Shapes from "./Shapes.ts"
 import { byText, type Index, type IndexDefinition, type IndexKey, type Stored } from "./State.ts"
 
 /**
@@ -34,6 +35,9 @@ export interface IndexChange {
   /** All keys of the new document. */
   readonly keys: ReadonlyArray<IndexKey>
   readonly multi: boolean
+  /** The shapes of the old and of the new document. */
+  readonly oldMask: Shapes.Mask
+  readonly mask: Shapes.Mask
   /** The change in the index's size; negative if it shrinks. */
   readonly bytes: number
 }
@@ -50,6 +54,7 @@ export const make = ({ keys, multi = false, name, unique }: IndexSpec): Index =>
   keys,
   unique,
   multi,
+  shapes: Shapes.none(keys.length),
   entries: Tree.empty<IndexKey, Stored>(byText),
   bytes: 0
 })
@@ -75,7 +80,7 @@ export const build = Work.fn(function* (
   // run of entries.
   const runs: Array<ReadonlyArray<Entry>> = []
   let run: Array<Entry> = []
-  let { multi } = index
+  let { multi, shapes } = index
   let entryCount = 0
   let bytes = 0
   const scan = Tree.scan(documents)
@@ -83,6 +88,7 @@ export const build = Work.fn(function* (
     const computed = computeKeys(index, scan.value)
     if (computed._tag !== "Keys") return computed
     multi ||= computed.multi
+    shapes = Shapes.replace(shapes, 0, computed.mask)
     entryCount += computed.keys.length
     for (const key of computed.keys) {
       bytes += KeyText.size(key)
@@ -100,7 +106,7 @@ export const build = Work.fn(function* (
   const duplicateId = index.unique ? yield* firstDuplicateId(index, entries) : undefined
   if (duplicateId !== undefined)
     return { _tag: "DuplicateKey", collection, index: index.name, id: duplicateId }
-  return withEntries(index, yield* Work.wait(Tree.build(byText, entries)), multi, bytes)
+  return withEntries(index, yield* Work.wait(Tree.build(byText, entries)), multi, shapes, bytes)
 })
 
 type Entry = readonly [IndexKey, Stored]
@@ -130,8 +136,9 @@ export const indexChange = (
 ): IndexChange | OperationRefused => {
   const computed = computeKeys(index, after)
   if (computed._tag !== "Keys") return computed
-  const { keys } = computed
-  const oldKeys = before === undefined ? noKeys : keysOfStored(index, before)
+  const { keys, mask } = computed
+  const { keys: oldKeys, mask: oldMask } =
+    before === undefined ? noKeys : keysOfStored(index, before)
   const removedKeys: Array<IndexKey> = []
   let bytes = 0
   let at = 0
@@ -146,7 +153,8 @@ export const indexChange = (
     bytes -= KeyText.size(key)
   }
   while (at < keys.length) bytes += KeyText.size(keys[at++]!)
-  return { _tag: "IndexChange", removedKeys, keys, multi: index.multi || computed.multi, bytes }
+  const multi = index.multi || computed.multi
+  return { _tag: "IndexChange", removedKeys, keys, multi, oldMask, mask, bytes }
 }
 
 /** Applies `change`, which `indexChange` has computed for `stored`. @category combinators */
@@ -154,17 +162,19 @@ export const put = (index: Index, change: IndexChange, stored: Stored, edit: Tre
   let { entries } = index
   for (const key of change.removedKeys) entries = Tree.remove(entries, key, edit)
   for (const key of change.keys) entries = Tree.set(entries, key, stored, edit)
-  return withEntries(index, entries, change.multi, index.bytes + change.bytes)
+  const shapes = Shapes.replace(index.shapes, change.oldMask, change.mask)
+  return withEntries(index, entries, change.multi, shapes, index.bytes + change.bytes)
 }
 
 /** @category combinators */
 export const remove = (index: Index, stored: Stored, edit: Tree.Edit): Index => {
   let { bytes, entries } = index
-  for (const key of keysOfStored(index, stored)) {
+  const { keys, mask } = keysOfStored(index, stored)
+  for (const key of keys) {
     entries = Tree.remove(entries, key, edit)
     bytes -= KeyText.size(key)
   }
-  return withEntries(index, entries, index.multi, bytes)
+  return withEntries(index, entries, index.multi, Shapes.replace(index.shapes, mask, 0), bytes)
 }
 
 /** Appends to `conflicts` the other documents that hold one of `keys` in this unique index. */
@@ -200,7 +210,7 @@ const buildLimitReached = (what: string, max: number): OperationRefused => ({
   max
 })
 
-const noKeys: ReadonlyArray<IndexKey> = []
+const noKeys: Keys = { _tag: "Keys", keys: [], multi: false, mask: 0 }
 
 const idOf = ({ _id }: Document) => _id
 
@@ -221,10 +231,10 @@ const computeKeys = (index: Index, { bytes, document }: Stored) => {
   return computed
 }
 
-const keysOfStored = (index: Index, stored: Stored): ReadonlyArray<IndexKey> => {
+const keysOfStored = (index: Index, stored: Stored): Keys => {
   const computed = computeKeys(index, stored)
   invariant(computed._tag === "Keys", "ST12: a stored document has keys in every index")
-  return computed.keys
+  return computed
 }
 
 function* firstDuplicateId(
@@ -247,12 +257,14 @@ const withEntries = (
   index: Index,
   entries: Index["entries"],
   multi: boolean,
+  shapes: Shapes.Shapes,
   bytes: number
 ): Index => ({
   name: index.name,
   keys: index.keys,
   unique: index.unique,
   multi,
+  shapes,
   entries,
   bytes
 })

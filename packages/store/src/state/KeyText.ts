@@ -65,11 +65,13 @@ export const shallowValueAt = (text: string, at: number): Value =>
 /** The lowest type tag, and the whole encoding of null. */
 export const nullTag = "\u0001"
 
+/** Begins the encoding of every array. */
+export const arrayTag = "\u0005"
+
 // The other type tags, in sort order.
 const numberTag = "\u0002"
 const stringTag = "\u0003"
 const objectTag = "\u0004"
-const arrayTag = "\u0005"
 const bytesTag = "\u0006"
 const falseTag = "\u0007"
 const trueTag = "\u0008"

@@ -12,6 +12,7 @@ import type { Result } from "../command/Result.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
 import { start, type LogIndex, type LogTime } from "../value/LogIndex.ts"
+import type { Shapes } from "./Shapes.ts"
 
 /** A stored document with its metadata. @category models */
 export interface Stored {
@@ -47,6 +48,8 @@ export interface IndexDefinition {
 export interface Index extends IndexDefinition {
   /** Whether any document has ever had an array under an indexed path (MongoDB's "multikey"). */
   readonly multi: boolean
+  /** Invariant: where its present documents have arrays and nulls. The planner uses this, not `multi`. */
+  readonly shapes: Shapes
   readonly entries: Tree.Tree<IndexKey, Stored>
   /** Invariant: the total size of its entries' keys (ST20). */
   readonly bytes: number

@@ -2,7 +2,8 @@
  * The nodes of a B+tree, with searching, splitting and merging.
  *
  * Entries are stored in the leaves. An inner node has one key fewer than it has children: `keys[at]` is
- * greater than every key in `children[at]`, and not greater than any key in `children[at + 1]`.
+ * greater than every key in `children[at]`, and not greater than any key in `children[at + 1]`. Every node
+ * knows its `size`, the number of entries below it, so entries can be counted and found by rank (`Rank.ts`).
  *
  * **Gotchas**
  *
@@ -26,6 +27,7 @@ export interface Leaf<K, V> {
   readonly keys: Array<K>
   readonly values: Array<V>
   readonly children: undefined
+  size: number
 }
 
 /** @category models */
@@ -34,9 +36,10 @@ export interface Inner<K, V> {
   readonly keys: Array<K>
   readonly values: undefined
   readonly children: Array<Node<K, V>>
+  size: number
 }
 
-/** Both kinds have the same four fields, so all nodes have one object shape. @category models */
+/** Both kinds have the same five fields, so all nodes have one object shape. @category models */
 export type Node<K, V> = Leaf<K, V> | Inner<K, V>
 
 /** The maximum width of a node: entries of a leaf, or children of an inner node. */
@@ -51,21 +54,33 @@ export const leaf = <K, V>(
   edit: Edit | undefined,
   keys: Array<K>,
   values: Array<V>
-): Leaf<K, V> => ({ edit, keys, values, children: undefined })
+): Leaf<K, V> => ({ edit, keys, values, children: undefined, size: keys.length })
 
 /** @category constructors */
 export const inner = <K, V>(
   edit: Edit | undefined,
   keys: Array<K>,
-  children: Array<Node<K, V>>
-): Inner<K, V> => ({ edit, keys, values: undefined, children })
+  children: Array<Node<K, V>>,
+  size = sizeBetween(children, 0, children.length)
+): Inner<K, V> => ({ edit, keys, values: undefined, children, size })
+
+/** The number of entries below the nodes at `[from, to)`. */
+export const sizeBetween = <K, V>(
+  nodes: ReadonlyArray<Node<K, V>>,
+  from: number,
+  to: number
+): number => {
+  let size = 0
+  for (let at = from; at < to; at += 1) size += nodes[at]!.size
+  return size
+}
 
 /** The node itself if `edit` made it, else a copy that `edit` may change. */
 export const ensureOwned = <K, V>(node: Node<K, V>, edit: Edit): Node<K, V> => {
   if (node.edit === edit) return node
   return node.children === undefined
     ? leaf(edit, node.keys.slice(), node.values.slice())
-    : inner(edit, node.keys.slice(), node.children.slice())
+    : inner(edit, node.keys.slice(), node.children.slice(), node.size)
 }
 
 /** Entries of a leaf, children of an inner node. */
@@ -123,6 +138,7 @@ export const split = <K, V>(parent: Inner<K, V>, at: number, cut: number, edit: 
     child.children === undefined
       ? leaf(edit, keys, child.values.splice(cut))
       : inner(edit, keys, child.children.splice(cut))
+  child.size -= right.size
   // When an inner node splits, the separator between the halves moves up to the parent.
   const separator = child.children === undefined ? (keys[0] as K) : child.keys.pop()!
   insert(parent.keys, at, separator)

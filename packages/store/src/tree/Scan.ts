@@ -117,7 +117,7 @@ export class Scan<K, V> {
 }
 
 /** The position of the first key that is not before the range or, with `upper`, that is past the range. */
-const findBoundary = <K>(
+export const findBoundary = <K>(
   keys: ReadonlyArray<K>,
   compareToRange: RangeComparator<K>,
   upper: boolean

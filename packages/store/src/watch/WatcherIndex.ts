@@ -6,6 +6,7 @@
  * looked up by the document's values at that path. So a change costs the same with 10 such watchers as with
  * 10,000. All other watchers are candidates for every change.
  */
+import { conjuncts, valuesOf } from "../filter/conjuncts.ts"
 import type { Expression } from "../filter/Expression.ts"
 import { values as valuesAt, type Path } from "../filter/Path.ts"
 import type { Stored } from "../state/State.ts"
@@ -19,14 +20,13 @@ export interface Key {
 }
 
 /** Returns the equality conditions of a filter that can serve as its index key. @category constructors */
-export const keysOf = (node: Expression): ReadonlyArray<Key> => {
-  if (node._tag === "And") return node.nodes.flatMap(keysOf)
-  if (node._tag !== "Field") return []
-  const { path, test } = node
-  const values = test._tag === "Eq" ? [test.value] : test._tag === "In" ? test.values : []
-  const isKey = values.length > 0 && values.length <= valuesMax && values.every(isIndexable)
-  return isKey ? [{ path, values }] : []
-}
+export const keysOf = (filter: Expression): ReadonlyArray<Key> =>
+  conjuncts(filter).flatMap((node) => {
+    if (node._tag !== "Field") return []
+    const values = valuesOf(node.test) ?? []
+    const isKey = values.length > 0 && values.length <= valuesMax && values.every(isIndexable)
+    return isKey ? [{ path: node.path, values }] : []
+  })
 
 /** Longer `$in` lists are not indexed, because each value needs its own set of watchers. */
 const valuesMax = 16

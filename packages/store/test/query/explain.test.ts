@@ -78,7 +78,7 @@ const cases: ReadonlyArray<Case> = [
   [{ filter: { born: { $lt: date(4) } } }, ["Index", "born", false, 'born < {"$date":4}'], 4, 4],
   [
     { filter: { age: { $in: [2, 1] }, name: "name 1" } },
-    ["Index", "age-name", false, 'age = 1, name = "name 1"', 'age = 2, name = "name 1"'],
+    ["Index", "age-name", true, 'age = 1, name = "name 1"', 'age = 2, name = "name 1"'],
     2,
     2
   ],
@@ -87,6 +87,12 @@ const cases: ReadonlyArray<Case> = [
     ["Index", "name-born", false, 'name = "name 1", born > {"$date":30}'],
     2,
     2
+  ],
+  [
+    { filter: { $or: [{ age: 1 }, { age: 2 }] } },
+    ["Index", "age", true, "age = 1", "age = 2"],
+    8,
+    8
   ],
   // On a tie, prefer an index that provides the sort order.
   [{ filter: { age: 3 }, sort: [["name", 1]] }, ["Index", "age-name", true, "age = 3"], 4, 4],
@@ -124,14 +130,14 @@ const cases: ReadonlyArray<Case> = [
   ],
   [{ sort: [["tags", 1]] }, ["Scan", undefined, false], 40, 40],
   // A multi index uses one bound, and scans every entry of a document.
-  [{ filter: { tags: "t1" } }, ["Index", "tags", false, 'tags = "t1"'], 8, 8],
+  [{ filter: { tags: "t1" } }, ["Index", "tags", true, 'tags = "t1"'], 8, 8],
   [
     { filter: { tags: { $in: ["t1", "u1"] } } },
-    ["Index", "tags", false, 'tags = "t1"', 'tags = "u1"'],
+    ["Index", "tags", true, 'tags = "t1"', 'tags = "u1"'],
     21,
     18
   ],
-  [{ filter: { tags: { $all: ["u1", "t1"] } } }, ["Index", "tags", false, 'tags = "u1"'], 13, 3],
+  [{ filter: { tags: { $all: ["u1", "t1"] } } }, ["Index", "tags", true, 'tags = "u1"'], 13, 3],
   [{ filter: { tags: { $gt: "u1", $lt: "t1" } } }, ["Index", "tags", false, 'tags > "u1"'], 13, 3],
   [
     { filter: { tags: { $gte: "t1", $prefix: "u" } } },
@@ -143,7 +149,7 @@ const cases: ReadonlyArray<Case> = [
   [{ filter: { age: { $ne: 3 } } }, ["Scan", undefined, true], 40, 36],
   [{ filter: { age: { $not: { $gt: 3 } } } }, ["Scan", undefined, true], 40, 16],
   [{ filter: { age: { $exists: false } } }, ["Scan", undefined, true], 40, 0],
-  [{ filter: { $or: [{ age: 1 }, { age: 2 }] } }, ["Scan", undefined, true], 40, 8],
+  [{ filter: { $or: [{ age: 1 }, { name: "name 0" }] } }, ["Scan", undefined, true], 40, 14],
   [{ filter: { name: { $type: "string" } } }, ["Scan", undefined, true], 40, 40],
   [{ filter: { other: null } }, ["Scan", undefined, true], 40, 40],
   [{ filter: { age: null } }, ["Index", "age", true, "age = null"], 0, 0]
@@ -158,15 +164,15 @@ describe("explain", () => {
     assert.deepStrictEqual(explanation.explained, expected)
   })
 
-  it("does not use an index for a list of more than 100 values", () => {
-    const $in = Array.from({ length: 101 }, (_, n) => n)
-    assert.strictEqual(tagOf({ age: { $in } }), "Scan")
-    assert.strictEqual(tagOf({ age: { $in: $in.slice(1) } }), "Index")
-    assert.strictEqual(tagOf({ _id: { $in: $in.map(String) } }), "Primary")
+  it("leaves out a path whose values would make more than 10,000 ranges", () => {
+    assert.strictEqual(firstRangeOf({ age: list(100), name: list(100) }), "age = 0, name = 0")
+    assert.strictEqual(firstRangeOf({ age: list(100), name: list(101) }), "age = 0")
   })
 })
 
-const tagOf = (filter: Fields) => {
+const list = (length: number) => ({ $in: Array.from({ length }, (_, n) => n) })
+
+const firstRangeOf = (filter: Fields) => {
   const found = finish(explain(state, { collection: "things", filter }))
-  return found._tag === "Explanation" ? found.explained._tag : found._tag
+  return found._tag === "Explanation" ? found.explained.bounds[0] : found._tag
 }

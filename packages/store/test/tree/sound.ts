@@ -18,6 +18,8 @@ export const assertSound = <K, V>({ compare, root, size }: Tree<K, V>): void => 
       check(compare(keys[at - 1]!, keys[at]!) < 0, "keys of a node are out of order")
     check(low === undefined || compare(low, keys[0]!) <= 0, "a key is below its node's range")
     check(high === undefined || compare(keys.at(-1)!, high) < 0, "a key is above its node's range")
+    const below = children?.reduce((sum, child) => sum + child.size, 0) ?? keys.length
+    check(node.size === below, "the size of a node differs")
     if (children === undefined) {
       count += keys.length
       leafDepth ??= depth

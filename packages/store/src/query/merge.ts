@@ -1,0 +1,73 @@
+/**
+ * Merges key ranges of an index by the rest of their keys, after the prefix that sets each range apart.
+ *
+ * A binary heap holds the next entry of every range. So the first page of 700 authors by date costs 700 seeks
+ * and 20 steps, however many documents they have.
+ */
+import type { IndexKey, Stored } from "../state/State.ts"
+import type { Scan } from "../tree/Tree.ts"
+import * as Work from "../Work.ts"
+
+/** @category models */
+export interface OpenedRange {
+  readonly scan: Scan<IndexKey, Stored>
+  readonly prefixLength: number
+}
+
+interface Head {
+  readonly range: OpenedRange
+  /** The key of the scan's current entry, without the prefix. */
+  rest: string
+}
+
+/** Returns `Candidates`. `openNext` opens one range at each call, and then returns undefined. @category constructors */
+export const merge = (
+  openNext: () => OpenedRange | undefined,
+  reverse: boolean
+): (() => ReadonlyArray<Stored> | undefined) => {
+  const heap: Array<Head> = []
+  const precedes = reverse
+    ? (a: Head, b: Head) => a.rest > b.rest
+    : (a: Head, b: Head) => a.rest < b.rest
+
+  const push = (head: Head) => {
+    let at = heap.length
+    for (; at > 0 && precedes(head, heap[(at - 1) >> 1]!); at = (at - 1) >> 1)
+      heap[at] = heap[(at - 1) >> 1]!
+    heap[at] = head
+  }
+
+  const replaceFirst = (head: Head) => {
+    let at = 0
+    for (let child = 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && precedes(heap[child + 1]!, heap[child]!)) child += 1
+      if (!precedes(heap[child]!, head)) break
+      heap[at] = heap[child]!
+      at = child
+    }
+    heap[at] = head
+  }
+
+  return () => {
+    const opened = openNext()
+    if (opened !== undefined) {
+      if (opened.scan.next()) push({ range: opened, rest: restOf(opened) })
+      return []
+    }
+    const [first] = heap
+    if (first === undefined) return undefined
+    Work.spend(Work.entryCost)
+    const { range } = first
+    const stored = range.scan.value
+    if (range.scan.next()) {
+      first.rest = restOf(range)
+      replaceFirst(first)
+    } else {
+      const last = heap.pop()!
+      if (last !== first) replaceFirst(last)
+    }
+    return [stored]
+  }
+}
+
+const restOf = ({ prefixLength, scan }: OpenedRange) => scan.key.slice(prefixLength)
