@@ -74,6 +74,16 @@ export const run = Effect.fnUntraced(function* <A, E, R>(
   )
 }, Effect.scoped)
 
+/** The client does not repeat a call that names its node, which a busy node may shed. */
+export const untilAdmitted = <A, E extends { readonly _tag: string }, R>(
+  call: Effect.Effect<A, E, R>
+) =>
+  Effect.retry(call, {
+    while: ({ _tag }) => _tag === "Overloaded",
+    schedule: Schedule.spaced("100 millis"),
+    times: 300
+  })
+
 const areEqual = (all: ReadonlyArray<Stats>, field: keyof Stats) =>
   new Set(all.map((stats) => stats[field])).size === 1
 

@@ -116,10 +116,8 @@ const compare = Effect.fnUntraced(function* (
   let read = 0
   let cursor: string | undefined
   do {
-    const page = yield* client.call(
-      ReadCollection,
-      { ...request, ...(cursor && { cursor }) },
-      { node }
+    const page = yield* ProgramCloud.untilAdmitted(
+      client.call(ReadCollection, { ...request, ...(cursor && { cursor }) }, { node })
     )
     for (const { document } of page.found) {
       const { _id, email, visits } = expected[read++] ?? {}
@@ -141,7 +139,9 @@ const checkNodes = Effect.fnUntraced(function* (cloud: Cloud, acknowledged: Read
   const [byId, byEmail] = [sortedBy("_id"), sortedBy("email")]
   const query = { collection, sort: [["email", 1]] } as const
   const checkNode = Effect.fnUntraced(function* (node: Address.Address) {
-    const plan = yield* cloud.client.call(ExplainQuery, { query, consistency: "local" }, { node })
+    const plan = yield* ProgramCloud.untilAdmitted(
+      cloud.client.call(ExplainQuery, { query, consistency: "local" }, { node })
+    )
     assert.ok(plan.index === "email" && plan.sorted, `${node} plans ${JSON.stringify(plan)}`)
     yield* compare(cloud, node, { collection }, byId)
     yield* compare(cloud, node, query, byEmail)

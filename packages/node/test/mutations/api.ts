@@ -36,4 +36,4 @@ export class CountAs extends Mutation.make("CountAs", {
 }) {}
 
 /** The bytes in the node's heap after a full garbage collection. */
-export class Heap extends Service.make("Heap", { success: Schema.Number, repeat: "read" }) {}
+export class Heap extends Service.make("Heap", { success: Schema.Number, always: true }) {}

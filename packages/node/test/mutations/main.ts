@@ -148,7 +148,7 @@ type FirstCall = ReturnType<typeof firstCalls>[number]
 const loseReply = (options: CallOptions) =>
   Effect.fnUntraced(function* ({ call, retry, stored }: FirstCall) {
     const held = RpcClient.withHeaders(call(options), { hold: "" })
-    const failing = yield* Effect.forkScoped(Effect.flip(held))
+    const failing = yield* Effect.forkScoped(Effect.flip(ProgramCloud.untilAdmitted(held)))
     const schedule = Schedule.spaced("20 millis")
     yield* Effect.timeout(
       Effect.repeat(stored, { until: (count) => count === 1, schedule }),
