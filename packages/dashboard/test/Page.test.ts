@@ -1,4 +1,4 @@
-import { release } from "@distri/core"
+import { type Client, release } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
@@ -57,6 +57,10 @@ it.live(
           await submit("payload", quoted, "Call")
           await shows(`#services ${result}`, quoted)
         }
+
+        await Effect.runPromise(makeSlowQueryAndFailedBuild(client))
+        await shows("#slow .advice", `keys: [${quoted}]`)
+        await shows("#builds li:has(.critical)", markup)
         assert.strictEqual(await page.locator("img").count(), 0)
         assert.include(await page.title(), markup)
         assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
@@ -65,3 +69,17 @@ it.live(
   },
   180_000
 )
+
+const makeSlowQueryAndFailedBuild = Effect.fnUntraced(function* (client: Client["Service"]) {
+  const { count, execute } = client.documents
+  const notes = Array.from({ length: 1000 }, (_, at) => ({ text: markup, at: new Date(at) }))
+  yield* client.collection(Notes).addAll(notes)
+  yield* count("notes", { [markup]: 1 })
+  yield* execute({
+    _tag: "AlterCollection",
+    collection: "notes",
+    expires: markup,
+    background: true,
+    indexes: [{ name: "text", keys: ["text"], unique: true }]
+  })
+})

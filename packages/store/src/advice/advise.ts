@@ -11,8 +11,9 @@
  * would refuse one of a sample. Another document may still fail the build.
  */
 import { indexesMax, indexPathsMax } from "../command/Limits.ts"
+import { conjuncts } from "../filter/conjuncts.ts"
+import type { Expression } from "../filter/Filter.ts"
 import * as Clauses from "../query/Clauses.ts"
-import { conjunctsOf } from "../query/Selection.ts"
 import { userIndexes } from "../state/Collections.ts"
 import { keysOf } from "../state/IndexKeys.ts"
 import type { Collection } from "../state/State.ts"
@@ -37,7 +38,8 @@ type Paths = ReadonlyArray<string>
 export const advise = (scan: Scan, collection: Collection): Advice => {
   const sample = sampleOf(collection)
   const needs = needsOf(scan, sample)
-  const keys = needs.isLookup ? undefined : chooseKeys(scan, needs, collection, sample)
+  const chosen = needs.isLookup ? undefined : chooseKeys(scan, needs, collection, sample)
+  const keys = chosen && [...chosen.first, ...chosen.last]
   const isFull = keys !== undefined && userIndexes(collection).length >= indexesMax
   return {
     index: keys && { name: nameOf(keys, collection), keys },
@@ -56,6 +58,8 @@ export const formatIndex = ({ keys, name }: NonNullable<Advice["index"]>): strin
 interface Needs {
   /** Whether the query names its documents by id. */
   readonly isLookup: boolean
+  /** For each condition, the path of an index that decides it without reading documents, if there is one. */
+  readonly conditions: ReadonlyArray<string | undefined>
   /** The paths with an equality condition, those with the fewest values first. */
   readonly equal: Paths
   /** The paths with a range or a text search, the most promising first. */
@@ -91,6 +95,7 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
   }
   return {
     isLookup: valueCount("_id") !== undefined,
+    conditions: conjuncts(scan.filter).map(decidingPathOf),
     equal,
     ranges: usable
       .filter((path) => valueCount(path) === undefined)
@@ -101,53 +106,9 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
   }
 }
 
-/** The paths of the best index that the collection lacks, if one would help. */
-const chooseKeys = (
-  { action, examined, matched, returned }: Scan,
-  { equal, order, ranges }: Needs,
-  { indexes }: Collection,
-  sample: Sample
-): Paths | undefined => {
-  /** `last`, after as many of the equality paths as fit. */
-  const endingIn = (last: Paths): Keys | undefined => {
-    if (!accepts(last, sample)) return undefined
-    const first: Array<string> = []
-    for (const path of equal)
-      if (!last.includes(path) && accepts([...first, path, ...last], sample)) first.push(path)
-    return { first, last }
-  }
-  const exists = ({ first, last }: Keys, mayBeLonger: boolean) =>
-    [["_id"], ...indexes.map(({ keys }) => keys)].some((keys) => {
-      // Every index ends in `_id`, and the primary index has no other path.
-      const all = keys.includes("_id") ? keys : [...keys, "_id"]
-      const wanted = mayBeLonger || last.includes("_id") ? last : [...last, "_id"]
-      return (
-        first.every((path) => all.slice(0, first.length).includes(path)) &&
-        wanted.every((path, at) => all[first.length + at] === path)
-      )
-    })
-
-  // An index answers these without reading the matches. For the others it must leave out many documents.
-  const onlyCounts = action === "count" || action === "countBy" || action === "distinct"
-  const narrowings = (ranges.length > 0 ? ranges.map((path) => [path]) : [[]]).flatMap(
-    (last) => endingIn(last) ?? []
-  )
-  // Of two indexes with a range, the planner would not know the better.
-  const mayNarrow =
-    (onlyCounts || 2 * matched < examined) && !narrowings.some((keys) => exists(keys, true))
-  const narrowing = mayNarrow ? narrowings[0] : undefined
-
-  const isOrderWanted = order !== undefined && action !== "count" && action !== "aggregate"
-  const ordering = isOrderWanted ? endingIn(order) : undefined
-  const servesBoth = ranges.length === 0 || ranges[0] === order?.[0]
-  const hasManyMatches = matched >= examinedMin && matched > 2 * returned
-  const helpsToOrder = hasManyMatches && (servesBoth || !onlyCounts)
-  const isChosen =
-    ordering !== undefined &&
-    !exists(ordering, false) &&
-    (helpsToOrder || (servesBoth && narrowing !== undefined && keepsAll(ordering, narrowing)))
-  const chosen = isChosen ? ordering : narrowing
-  return chosen && [...chosen.first, ...chosen.last]
+const decidingPathOf = (node: Expression) => {
+  const [path] = Clauses.of(node).keys()
+  return node._tag === "Field" && node.test._tag !== "Contains" ? path : undefined
 }
 
 /** The paths of an index: equality paths, whose order does not matter, and then the others. */
@@ -156,11 +117,66 @@ interface Keys {
   readonly last: Paths
 }
 
-const keepsAll = (a: Keys, b: Keys) => b.first.every((path) => a.first.includes(path))
+/** The best index that the collection lacks, if one would help. */
+const chooseKeys = (
+  { action, examined, matched, returned }: Scan,
+  { conditions, equal, order, ranges }: Needs,
+  collection: Collection,
+  sample: Sample
+): Keys | undefined => {
+  const hasManyMatches = matched >= examinedMin && matched > 2 * returned
+  const isOrderOfRange = ranges.length === 0 || ranges[0] === order?.[0]
+
+  // A second index with a range would only compete with the first.
+  const narrowings = (ranges.length > 0 ? ranges.map((path) => [path]) : [[]]).map((last) =>
+    endingIn(last, equal, sample)
+  )
+  const narrowing = narrowings.some((keys) => keys && exists(keys, collection, true))
+    ? undefined
+    : narrowings[0]
+  const narrows = narrowing !== undefined && 2 * matched < examined
+  if (action === "aggregate") return narrows ? narrowing : undefined
+
+  const candidate = order && action !== "count" ? endingIn(order, equal, sample) : undefined
+  const ordering = candidate && !exists(candidate, collection, false) ? candidate : undefined
+  // An index that decides the whole filter gives counts from its sizes, however many documents match.
+  const decides = (keys: Keys | undefined) =>
+    keys !== undefined &&
+    conditions.every((path) => [...keys.first, ...keys.last].some((key) => key === path))
+  if (action === "count") return narrows || decides(narrowing) ? narrowing : undefined
+  const isOrderBest =
+    action === "countBy"
+      ? isOrderOfRange && decides(ordering)
+      : hasManyMatches || (narrows && isOrderOfRange && keepsAll(ordering, narrowing))
+  return (isOrderBest ? ordering : undefined) ?? (narrows ? narrowing : undefined)
+}
+
+/** `last`, after as many of the paths `equal` as fit. */
+const endingIn = (last: Paths, equal: Paths, sample: Sample): Keys | undefined => {
+  if (!accepts(last, sample)) return undefined
+  const first: Array<string> = []
+  for (const path of equal)
+    if (!last.includes(path) && accepts([...first, path, ...last], sample)) first.push(path)
+  return { first, last }
+}
+
+/** Every index ends in `_id`, and the primary index has no other path. */
+const exists = ({ first, last }: Keys, { indexes }: Collection, mayBeLonger: boolean) => {
+  const wanted = mayBeLonger || last.includes("_id") ? last : [...last, "_id"]
+  return [["_id"], ...indexes.map(({ keys }) => [...keys, "_id"])].some(
+    (keys) =>
+      first.every((path) => keys.slice(0, first.length).includes(path)) &&
+      wanted.every((path, at) => keys[first.length + at] === path)
+  )
+}
+
+const keepsAll = (a: Keys | undefined, b: Keys) => b.first.every((path) => a?.first.includes(path))
 
 /** A part of the query that no index serves. */
 const obstacleOf = ({ filter, sort }: Scan, { order, refused }: Needs): string | undefined => {
-  const unserved = conjunctsOf(filter).find((node) => Clauses.of(node).size === 0)
+  const unserved = conjuncts(filter).find(
+    (node) => node._tag !== "Field" || Clauses.of(node).size === 0
+  )
   if (unserved?._tag === "Or")
     return "No index serves $or. Use $in, or make one query for each alternative."
   if (unserved !== undefined)
@@ -183,6 +199,8 @@ const remedyOf = ({ action, examined, skip = 0 }: Scan, needs: Needs): string =>
     return "It reads the matches that it skips. Continue with a cursor instead."
   if (new Set(ranges.map(fieldOf)).size > 1)
     return "An index serves only one range or text search. Narrow the filter with an equality."
+  if (action === "countBy" && ranges.length > 0 && ranges[0] !== order[0])
+    return "An index serves the range or the groups, but not both. Narrow the range, or count each group with an equality."
   if (action === "find" && ranges.length > 0 && ranges[0] !== (order[0] ?? "_id"))
     return kindOf(ranges[0]!) === undefined
       ? `An index serves the range or the sort, but not both. Sort by ${formatPath(ranges[0]!)}.`

@@ -5,6 +5,7 @@
  * So that other work can run, `next` returns false early when it has examined its budget of candidates, or
  * when a pause is due (see `Work.ts`). If `ended` is still false, a later call continues the iteration.
  */
+import { running } from "../advice/Tally.ts"
 import { test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
@@ -67,6 +68,7 @@ export class Matches {
       const stored = this.batch[this.position++]!
       this.candidatesLeft -= 1
       this.scanned += 1
+      running.examined += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
       const filterResult = test(this.matcher, stored)
       if (filterResult !== false && this.tryAccept(stored, filterResult)) return true
@@ -90,6 +92,7 @@ export class Matches {
     if (this.time !== undefined && stored.expiresMs <= this.time) return false
     if (stored === this.value || !this.markSeen(stored)) return false
     this.value = stored
+    running.matched += 1
     return true
   }
 

@@ -26,7 +26,7 @@ export type GroupAt = (
 ) => Effect.Effect<ReadonlyArray<Fields>, ReadError>
 
 export const make = (
-  { pacer, stateFor }: Reads,
+  { observe, pacer, stateFor }: Reads,
   memoryMaxBytes: number
 ): Pick<Queries, "aggregate" | "distinct"> & { readonly groupAt: GroupAt } => {
   const largeAggregationLock = Semaphore.makeUnsafe(1)
@@ -37,10 +37,13 @@ export const make = (
     query: GroupQuery,
     grouping: Aggregation.Grouping
   ) {
+    const request = { collection: query.collection, filter: query.filter, groupBy: grouping.by }
     /** Returns undefined if the groups need more than `maxBytes`. */
     const attempt = Effect.fnUntraced(function* (isRetry: boolean, maxBytes: number) {
       const state = yield* getState(isRetry)
-      const result = yield* pacer.run(() => group(state, query, grouping, maxBytes))
+      const result = yield* pacer.run(() =>
+        observe(actionOf(grouping), state, request, () => group(state, query, grouping, maxBytes))
+      )
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
       return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
     })
@@ -78,4 +81,9 @@ export const make = (
         ({ groups }) => groups.map(({ _id }) => _id!)
       )
   }
+}
+
+const actionOf = ({ fields, isDistinct }: Aggregation.Grouping) => {
+  if (isDistinct) return "distinct"
+  return fields.every(({ isCount }) => isCount) ? "countBy" : "aggregate"
 }

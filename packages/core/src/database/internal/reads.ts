@@ -65,7 +65,7 @@ export const make = Effect.fnUntraced(function* (
   const { cluster } = (yield* ReplicatedLog).info
   const random = yield* SecureRandom.SecureRandom
   const pacer = yield* Pacer.make
-  const runReader = makeRunReader(pacer)
+  const { countIn, explainIn, pageIn } = makeScans(pacer, observe)
 
   const consistency = yield* ReadConsistency.make(replica)
   const { logId, stateFor } = consistency
@@ -75,12 +75,6 @@ export const make = Effect.fnUntraced(function* (
     const state = cursors.get(pin.id, yield* Clock.currentTimeMillis)
     return state ?? (yield* new CursorExpired())
   })
-
-  const countIn = (state: State, query: Query) =>
-    Effect.map(
-      runReader(() => Count.count(state, query)),
-      ({ count }) => count
-    )
 
   const read = Effect.fnUntraced(function* (
     query: Query,
@@ -92,8 +86,7 @@ export const make = Effect.fnUntraced(function* (
     if (cursorText !== undefined && cursor === undefined)
       return yield* reject({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
-    const resume = cursor === undefined ? {} : { resume: cursor.resume }
-    const { page } = yield* runReader(() => Reader.open(state, query, { limit, skip, ...resume }))
+    const { page } = yield* pageIn(state, query, { limit, skip, resume: cursor?.resume })
     const { found, next } = page
     const isOnlyPage = next === undefined && cursor === undefined && !skip
     const total = options.total === true && {
@@ -128,7 +121,7 @@ export const make = Effect.fnUntraced(function* (
       ),
     explain: Effect.fnUntraced(function* (query: Query, options: ReadOptions = {}) {
       const state = yield* stateFor(options)
-      return (yield* runReader(() => Count.explain(state, query))).explained
+      return (yield* explainIn(state, query)).explained
     }),
     sweep: Effect.map(Clock.currentTimeMillis, cursors.sweep)
   }
@@ -184,14 +177,29 @@ const lookUpAll = (
   return Effect.succeed(all)
 }
 
-/** Runs a reader (a query in progress) to completion, in the time slices of `pacer.ts`. */
-const makeRunReader =
-  (pacer: Pacer.Pacer) =>
-  <A extends ReadResult>(open: () => Reader.Reader<A> | ReadRefused): Effect.Effect<A, ReadError> =>
-    Effect.flatMap(
-      pacer.run<A | ReadRefused>(() => readToEnd(open())),
-      (result) => (isReadResult<A>(result) ? Effect.succeed(result) : reject(result as ReadRefused))
+/** Runs readers (queries in progress) to completion, in the time slices of `pacer.ts`. */
+const makeScans = (pacer: Pacer.Pacer, observe: Observe) => {
+  const run = <A extends ReadResult>(
+    work: () => Work.Work<A | ReadRefused>
+  ): Effect.Effect<A, ReadError> =>
+    Effect.flatMap(pacer.run(work), (result) =>
+      isReadResult<A>(result) ? Effect.succeed(result) : reject(result as ReadRefused)
     )
+  return {
+    pageIn: (state: State, query: Query, options: Reader.ReadOptions) => {
+      const request = options.skip === undefined ? query : { ...query, skip: options.skip }
+      return run(() =>
+        observe("find", state, request, () => readToEnd(Reader.open(state, query, options)))
+      )
+    },
+    countIn: (state: State, query: Query) =>
+      Effect.map(
+        run(() => observe("count", state, query, () => readToEnd(Count.count(state, query)))),
+        ({ count }) => count
+      ),
+    explainIn: (state: State, query: Query) => run(() => readToEnd(Count.explain(state, query)))
+  }
+}
 
 const readToEnd = <A extends ReadResult>(
   reader: Reader.Reader<A> | ReadRefused

@@ -27,7 +27,8 @@ import type { SlowQuery } from "../IndexStats.ts"
 import { isSystemCollection } from "./systemCollections.ts"
 
 /** A read, or a write by filter, as its caller has given it. */
-export interface Request extends Pick<Shape.Scan, "collection" | "groupBy" | "skip"> {
+export interface Request extends Pick<Shape.Scan, "collection" | "skip"> {
+  readonly groupBy?: string | ReadonlyArray<string> | undefined
   readonly filter?: Fields | undefined
   readonly sort?: Query["sort"] | undefined
   readonly due?: string | undefined
@@ -177,10 +178,19 @@ const parse = (
   returned: number
 ): Shape.Scan | undefined => {
   const filter = Filter.parse(due === undefined ? given : { $and: [given, { [due]: { $lte: 0 } }] })
-  const isSorted = action === "find" || action === "update" || action === "delete"
-  const sort = isSorted ? Sort.parse(givenSort) : Sort.byId
+  // The total of a page is counted with the query of that page.
+  const sort = action === "count" ? Sort.byId : Sort.parse(givenSort)
   if (filter._tag !== "Filter" || sort._tag !== "Sort") return undefined
-  return { ...tally, action, collection, filter: filter.node, sort, groupBy, skip, returned }
+  return {
+    ...tally,
+    action,
+    collection,
+    filter: filter.node,
+    sort,
+    groupBy: [groupBy ?? []].flat(),
+    skip,
+    returned
+  }
 }
 
 const makeEntry = (shape: string, scan: Shape.Scan, collection: Collection): Entry => {

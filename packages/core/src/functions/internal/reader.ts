@@ -22,7 +22,7 @@ const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.E
 
 /** A collection that does not exist is empty, so a query works before the first write creates it. */
 export const readerOf = (
-  { groupAt, pace }: FunctionHost,
+  { groupAt, observe, pace }: FunctionHost,
   state: State,
   readSet?: ReadSet
 ): DbRead["Service"] => {
@@ -43,7 +43,11 @@ export const readerOf = (
       select(read, (selection) => {
         const collection = open(name)
         const search = pace<ReadonlyArray<Stored> | Refused>(() =>
-          collection === undefined ? [] : Selection.select(selection, collection, state.time)
+          collection === undefined
+            ? []
+            : observe("find", state, read, () =>
+                Selection.select(selection, collection, state.time)
+              )
         )
         return Effect.flatMap(search, (found) => {
           // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
@@ -55,7 +59,9 @@ export const readerOf = (
       select(read, (selection) => {
         const collection = open(name)
         readSet?.addCount(name, selection, collection, state.time)
-        return collection === undefined ? Effect.succeed(0) : pace(() => countIn(state, read))
+        return collection === undefined
+          ? Effect.succeed(0)
+          : pace(() => observe("count", state, read, () => countIn(state, read)))
       }),
     group: ({ collection: name }, query, grouping) =>
       select({ collection: name, filter: query.filter ?? {} }, (selection) => {

@@ -1,0 +1,82 @@
+import { Client, CloudNode, Collection, Database } from "@distri/core"
+import { IndexStats } from "@distri/core/database/IndexStats"
+import { assert } from "@effect/vitest"
+import { Context, Effect, Layer, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { simulated } from "../../core/test/simulated.ts"
+import { Platform } from "../../gateway/test/support.ts"
+import { makeSampler } from "../src/internal/sampler.ts"
+import { Notes } from "./support.ts"
+
+const seeds = ["127.0.0.1:7401", "127.0.0.1:7402"]
+
+/** Two nodes with 1,000 notes. */
+const start = Effect.gen(function* () {
+  const contexts = yield* Effect.forEach(
+    seeds,
+    (listen, at) =>
+      Layer.build(CloudNode.layer(RpcGroup.make(), { listen, seeds, name: "ab"[at] })),
+    { concurrency: "unbounded" }
+  )
+  const [a, b] = contexts.map((context) => Context.get(context, Database).documents)
+  const notes = Collection.over(a!, Notes)
+  yield* notes.create
+  yield* notes.addAll(Array.from({ length: 1000 }, (_, at) => ({ text: "", at: new Date(at) })))
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds })), Client)
+  return { a: a!, b: b!, client, notes }
+})
+
+const rowsBy = (sampled: Client["Service"]) =>
+  Effect.map(Effect.flatten(makeSampler(sampled, 2000)), ({ slowQueries }) =>
+    slowQueries.map(({ examined, nodes, shape, times }) => [shape, times, examined, ...nodes])
+  )
+
+simulated("[DA10] adds up the slow queries of the nodes that report them", () =>
+  Effect.gen(function* () {
+    const { a, b, client, notes } = yield* start
+    yield* notes.deleteAll({ text: "none" })
+    for (const documents of [a, b, b]) yield* documents.count("notes", { text: "none" })
+    assert.deepStrictEqual(yield* rowsBy(client), [
+      ["count { text: ? }", 3, 3000, "a", "b"],
+      ["delete { text: ? }", 1, 1000, "a", "b"]
+    ])
+
+    // As if `b` ran an earlier release.
+    const nodes = Stream.map(
+      client.nodes,
+      (views) =>
+        new Map(
+          Array.from(views, ([node, view]) => {
+            const services = view.info.services.filter(
+              ({ name }) => node !== "b" || name !== IndexStats._tag
+            )
+            return [node, { ...view, info: { ...view.info, services } }]
+          })
+        )
+    )
+    assert.deepInclude(yield* rowsBy({ ...client, nodes }), ["count { text: ? }", 1, 1000, "a"])
+  }).pipe(Effect.provide(Platform))
+)
+
+simulated("[DA11] lists a build with its progress, and then why it has failed", () =>
+  Effect.gen(function* () {
+    const { a, client } = yield* start
+    const sample = Effect.map(yield* makeSampler(client, 0), ({ builds }) => builds)
+    assert.isEmpty(yield* sample)
+    const create = (name: string, unique: boolean) =>
+      a.execute({
+        _tag: "CreateIndex",
+        collection: "notes",
+        index: { name, keys: [name], unique },
+        background: true
+      })
+    yield* create("at", true)
+    const [running] = yield* sample
+    assert.deepInclude(running, { collection: "notes", indexes: ["at"], total: 1000 })
+    assert.isBelow(running!.done, 1000)
+    assert.isEmpty(yield* Effect.delay(sample, "5 seconds"))
+    yield* create("text", true)
+    const [failed] = yield* Effect.delay(sample, "5 seconds")
+    assert.include(failed!.failure, `in the unique index "text"`)
+  }).pipe(Effect.provide(Platform))
+)
