@@ -1,5 +1,6 @@
 /** What language 3 adds to mutations: results that the client acknowledges, and shared log entries. */
 import { assert } from "@effect/vitest"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
@@ -94,6 +95,17 @@ test("[FN18] a plain write between them fails the rest of an entry, and nothing 
     upTo(200)
   )
   assert.equal(yield* cloud.countOf("tea"), 30_200)
+})
+
+function* viaFiber() {
+  const count = yield* Deferred.make<number>()
+  yield* Effect.forkChild(Effect.flatMap(Effect.gen(next), (each) => Deferred.succeed(count, each)))
+  return yield* Deferred.await(count)
+}
+
+test("[FN18] a hot read in a fiber of the handler does not leave the handler waiting", function* (cloud) {
+  yield* cloud.stored.add(tea)
+  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
 })
 
 test("[FN18] a handler that hangs in a group delays the others by moments", function* (cloud) {
