@@ -154,6 +154,22 @@ test(
 )
 
 test(
+  "[IB7] a build that begins without room waits for it",
+  function* ({ documents, enable, fill, indexNames, notes }) {
+    yield* Effect.all([
+      enable,
+      fill(10),
+      notes.add({ _id: "big", n: -1, text: "x".repeat(59_000) })
+    ])
+    yield* Effect.sleep("6 seconds")
+    yield* Effect.forkChild(Effect.delay(notes.delete("big"), "2 seconds"))
+    yield* IndexBuilds.run(documents, begin)
+    assert.deepEqual(yield* indexNames, ["n"])
+  },
+  room
+)
+
+test(
   "[IB5] the caller of a cancelled build hears why",
   function* ({ documents, fill }) {
     yield* fill(100, { text: "x".repeat(400) })

@@ -35,13 +35,16 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const hasBuilds = Latch.makeUnsafe(false)
+  let roomAtMs = 0
   replica.subscribe(({ builds }) => {
-    if (builds.some(isRunning)) hasBuilds.openUnsafe()
-    else hasBuilds.closeUnsafe()
+    if (!builds.some(isRunning)) hasBuilds.closeUnsafe()
+    else if (!hasBuilds.isOpen()) {
+      roomAtMs = nowMs()
+      hasBuilds.openUnsafe()
+    }
   })
   let turn = 0
   let lastIndex = 0
-  let roomAtMs = nowMs()
 
   /** Returns how long to rest. */
   const step = Effect.gen(function* () {
