@@ -110,15 +110,18 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
   const poll = Effect.map(throughOutages(builds!()), (all) =>
     all?.find((each) => each.collection === collection)
   )
+  /** The new indexes, with those of other senders that have extended the build. */
+  const built = new Set<string>()
   let status = yield* poll
   for (let pauseMs = 10; status !== undefined && status.failure === undefined; pauseMs *= 2) {
+    for (const name of status.indexes) built.add(name)
     yield* onProgress(status)
     yield* Effect.sleep(Math.min(pauseMs, 500))
     status = yield* poll
   }
   // Only the definition tells a finished build from one that another command has replaced.
   const stored = yield* throughOutages(describe!(collection))
-  if (stored !== undefined && isDone(stored, operation)) return
+  if (stored !== undefined && isDone(stored, operation, built)) return
   return yield* (
     status?.failure ??
     new InvalidCommand({
@@ -128,10 +131,16 @@ const awaitEnd = Effect.fnUntraced(function* <E>(
   )
 })
 
-const isDone = (stored: Description, operation: Operation): boolean =>
-  operation._tag === "CreateIndex"
-    ? toDefinition(stored).indexes.some(isSameIndex(toIndex(operation.index)))
-    : isSameDefinition(toDefinition(stored), toDefinition(operation))
+const isDone = (stored: Description, operation: Operation, built: ReadonlySet<string>): boolean => {
+  const actual = toDefinition(stored)
+  if (operation._tag === "CreateIndex")
+    return actual.indexes.some(isSameIndex(toIndex(operation.index)))
+  const wanted = toDefinition(operation)
+  const indexes = actual.indexes.filter(
+    (index) => !built.has(index.name) || wanted.indexes.some(isSameIndex(index))
+  )
+  return isSameDefinition({ ...actual, indexes }, wanted)
+}
 
 const toDefinition = (description: Partial<Description>) => ({
   options: pickDefined(description, ["expires", "documentsMax", "bytesMax"]),

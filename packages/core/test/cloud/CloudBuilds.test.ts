@@ -170,6 +170,27 @@ test(
 )
 
 test(
+  "[IB5] `alter` succeeds if a further index has extended its build",
+  function* (cloud) {
+    const { documents, enable, fill, indexNames } = cloud
+    yield* Effect.all([enable, fill(600)])
+    const extend = yield* Effect.cached(Effect.orDie(documents.execute({ ...begin, index: wide })))
+    const alter = { _tag: "AlterCollection", collection: "notes", indexes: [index] } as const
+    const extending: typeof documents = {
+      ...documents,
+      execute: (operation) =>
+        Effect.map(
+          Effect.all([documents.execute(operation), extend], { concurrency: 2 }),
+          ([begun]) => begun
+        )
+    }
+    yield* IndexBuilds.run(extending, alter)
+    assert.deepEqual(yield* indexNames, ["n", "text"])
+  },
+  { size: 3 }
+)
+
+test(
   "[IB5] the caller of a cancelled build hears why",
   function* ({ documents, fill }) {
     yield* fill(100, { text: "x".repeat(400) })
