@@ -158,6 +158,10 @@ test("[GW1] each WebSocket has the rights of its own user", function* () {
     yield* failureOf(admin.collection(Notes).drop),
     "does not forward DeleteCollection"
   )
+  assert.include(
+    yield* failureOf(admin.collection(Notes).alter),
+    "does not forward AlterCollection"
+  )
   const secrets = admin.collection(Secrets)
   const operations = [
     yield* admin.collection(Notes).operations.add({ text: "" }),

@@ -11,6 +11,7 @@ import {
   DatabaseServices,
   Execute,
   ExecuteAll,
+  ListBuilds,
   OpenSession
 } from "@distri/core/database/DatabaseServices"
 import {
@@ -63,11 +64,16 @@ export const databaseForwarders = (
       Service.optionsOf(service).repeat === "read" && !DatabaseServicesV2.requests.has(service._tag)
   )
   return [
-    ...reads.map((service) => readForwarder(client, checkedWrites, service)),
+    ...reads.map((service) =>
+      service._tag === ListBuilds._tag ? noBuilds : readForwarder(client, checkedWrites, service)
+    ),
     ...transactionForwarders(client, checkedWrites, settings.auth),
     ...writeForwarders(checkedWrites)
   ]
 }
+
+/** A page cannot change a definition, so it has no builds to wait for. */
+const noBuilds: Forwarder = { service: ListBuilds, forward: () => Effect.undefined }
 
 /** Some services nest the query under `query`; the others have `collection` at the top level. */
 type ReadRequest = (Query & { readonly query?: Query; readonly cursor?: string }) | undefined
