@@ -108,6 +108,19 @@ test("[FN18] a hot read in a fiber of the handler does not leave the handler wai
   assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
 })
 
+function* large() {
+  const count = (yield* items.getOrFail("tea")).count + 1
+  yield* items.update("tea", { set: { count, text: "x".repeat(100_000) } })
+  return count
+}
+
+test("[FN18] mutations that are too large for one entry share several", function* (cloud) {
+  const { version } = yield* cloud.stored.add(tea)
+  const counts = yield* many(12, Effect.replicateEffect(cloud.run(large), 4))
+  assert.sameMembers(counts.flat(), upTo(48))
+  assert.isBelow((yield* stateOf(cloud)).index - version, 30)
+})
+
 test("[FN18] a handler that hangs in a group delays the others by moments", function* (cloud) {
   yield* cloud.stored.add(tea)
   yield* many(5, cloud.run(next))

@@ -139,7 +139,8 @@ const alone: Verdict = { _tag: "Alone" }
 
 const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
 
-const commit = ({ host, newId }: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>> => {
+const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>> => {
+  const { host, newId } = node
   const committing = host.commit({
     operation: { _tag: "CommitMutations", mutations: group.map(([, { mutation }]) => mutation) },
     sender: { _tag: "System" },
@@ -152,13 +153,21 @@ const commit = ({ host, newId }: Node, group: Group): Effect.Effect<ReadonlyArra
       if (at < failedAt) return { _tag: "Proposed", prepared }
       return at === failedAt ? { _tag: "Proposed", prepared, error: error() } : again
     })
-  return Effect.match(committing, {
-    onSuccess: ({ matched }) => upTo(matched, () => Result.merge(reject(conflict))),
-    onFailure: (error) => {
-      if (isConflict(error) || error._tag === "BatchRefused") return upTo(0, () => error)
-      // Any other error, such as a command that is too large, may not hold for each member.
-      const isForAll = error._tag === "Ambiguous" || error._tag === "Unavailable"
-      return group.map(([, prepared]) => (isForAll ? { _tag: "Proposed", prepared, error } : alone))
-    }
+  const afterFailure = (error: WriteError) => {
+    if (isConflict(error) || error._tag === "BatchRefused") return upTo(0, () => error)
+    // Any other error, such as a full database, may not hold for each member.
+    const isForAll = error._tag === "Ambiguous" || error._tag === "Unavailable"
+    return group.map(([, prepared]): Verdict =>
+      isForAll ? { _tag: "Proposed", prepared, error } : alone
+    )
+  }
+  return Effect.matchEffect(committing, {
+    onSuccess: ({ matched }) => Effect.succeed(upTo(matched, () => Result.merge(reject(conflict)))),
+    onFailure: (error) =>
+      error._tag === "TooLarge" && group.length > 1
+        ? Effect.map(commit(node, group.slice(0, group.length >> 1)), (ofFirstHalf) =>
+            group.map((_, at) => ofFirstHalf[at] ?? again)
+          )
+        : Effect.succeed(afterFailure(error))
   })
 }
