@@ -98,7 +98,8 @@ const throughOutages = <A, E>(read: Effect.Effect<A, E>) =>
   Effect.retry(read, {
     schedule: Schedule.spaced("1 second"),
     times: 60,
-    while: (error) => !Predicate.isTagged(error, "CollectionNotFound")
+    while: (error) =>
+      !["CollectionNotFound", "NotAuthorized"].some((tag) => Predicate.isTagged(error, tag))
   })
 
 const awaitEnd = Effect.fnUntraced(function* <E>(

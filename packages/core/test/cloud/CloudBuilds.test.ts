@@ -72,6 +72,8 @@ const asIfLarge = <E>(documents: Documents<E>): Documents<E> => ({
 test("[IB6] [WR14] only an index that one command refuses enables language 3", function* (cloud) {
   const { builds, documents, fill, indexed, indexNames, notes } = cloud
   yield* Effect.all([fill(10), indexed.alter, notes.alter, indexed.create, notes.alter])
+  const unwanted = documents.execute({ ...createIndex, background: false as never })
+  assert.include((yield* Effect.flip(unwanted)).message, "background")
   assert.isUndefined(yield* builds)
   yield* IndexBuilds.run(asIfLarge(documents), createIndex)
   assert.deepEqual([yield* builds, yield* indexNames], [[], ["n"]])

@@ -23,6 +23,11 @@ function* draw() {
   return yield* Random.next
 }
 
+function* keyOfCall() {
+  yield* draw()
+  return (yield* CurrentRequest).idempotencyKey
+}
+
 function* next() {
   const count = (yield* items.getOrFail("tea")).count + 1
   yield* items.update("tea", { set: { count } })
@@ -41,10 +46,6 @@ test("[FN17] a node keeps one outcome for each call in flight, and each one of a
 })
 
 test("[FN17] an acknowledged call does not run again", function* ({ countOf, run }) {
-  function* keyOfCall() {
-    yield* draw()
-    return (yield* CurrentRequest).idempotencyKey
-  }
   const idempotencyKey = String(yield* run(keyOfCall))
   assert.equal(yield* run(keyOfCall, { idempotencyKey }), idempotencyKey)
   yield* run(keyOfCall)

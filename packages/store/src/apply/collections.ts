@@ -94,7 +94,7 @@ export const createIndex = Work.fn(function* (
   return redefine(draft, before, putOrRefusal.collection)
 })
 
-/** A running build starts over with the further index, so that neither of two senders is refused. */
+/** A running build starts over with the further index, so that neither sender has to wait for the other. */
 const addInBackground = (draft: Draft.Draft, collection: Collection, index: IndexDefinition) => {
   const base = builds.getRunning(draft, collection.name)?.target ?? Builds.definitionOf(collection)
   if (base.indexes.some(Builds.isSameIndex(index))) return builds.begin(draft, collection, base)

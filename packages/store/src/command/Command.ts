@@ -61,8 +61,8 @@ export const CreateCollection = Schema.TaggedStruct("CreateCollection", {
 
 const { _tag, ...definitionFields } = CreateCollection.fields
 
-/** If true, the command only begins a change that has to visit the documents (`apply/builds.ts`). */
-const background = Schema.optionalKey(Schema.Boolean)
+/** With it, the command only begins a change that has to visit the documents (`apply/builds.ts`). */
+const background = Schema.optionalKey(Schema.Literal(true))
 
 /** Replaces the definition of a collection, and removes omitted indexes and options. @category models */
 export const AlterCollection = Schema.TaggedStruct("AlterCollection", {

@@ -102,7 +102,9 @@ const language2: Row = {
 const language3: Row = {
   fields: {
     CreateIndex: words("background"),
+    "CreateIndex.background": words("true"),
     AlterCollection: words("background"),
+    "AlterCollection.background": words("true"),
     ContinueBuild: words("collection limit"),
     AbortBuild: words("collection build issue"),
     CommitMutations: words("mutations"),

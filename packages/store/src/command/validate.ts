@@ -230,6 +230,8 @@ const isSort = Schema.is(Command.SortSchema)
 
 const typeIssue = (name: string, value: unknown): string | undefined => {
   if (name === "sort") return isSort(value) ? undefined : `expected a list, as in [["age", -1]]`
+  // The field alone would enable language 3.
+  if (name === "background") return value === true ? undefined : "expected true, or no such field"
   if (name === "unset")
     return Array.isArray(value) ? undefined : `expected a list of paths, as in ["email"]`
   return operatorNames.has(name) && !isObject(value)

@@ -111,11 +111,15 @@ export const make = Effect.fnUntraced(function* (node: Node) {
       yield* turn.take(keys)
       const group = yield* runGroup(queue)
       if (group.length > 1) turn.keepHot([key])
-      const verdicts = group.length === 0 ? [] : yield* commit(node, group)
+      // A defect goes to the members, so that the queue is still served.
+      const verdicts = yield* Effect.exit(
+        group.length === 0 ? Effect.succeed([]) : commit(node, group)
+      )
       yield* turn.release
       const { hotReads } = node.newTurn()
       keys = [key, ...group.flatMap(([, { attempt }]) => hotReads(attempt))]
-      for (const [at, [{ resume }]] of group.entries()) resume(Effect.succeed(verdicts[at]!))
+      for (const [at, [{ resume }]] of group.entries())
+        resume(Effect.map(verdicts, (all) => all[at]!))
     }
     queues.delete(key)
   })
