@@ -9,7 +9,7 @@ import { distri } from "../src/Distri.ts"
 import * as Program from "../src/Program.ts"
 import { startNode } from "./inProcess.ts"
 
-it.live("[CM16] builds, replaces and lists indexes that are too large for one write", () =>
+it.live("[CM16] replaces an index in one write or by a build, and lists a failed build", () =>
   Effect.gen(function* () {
     const { context, error, json, succeed, text } = yield* startNode()
     const { documents } = Context.get(context, Database)

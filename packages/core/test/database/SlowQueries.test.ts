@@ -110,7 +110,7 @@ simulated("[DB45] notices each kind of read and write by filter, but no full rea
     yield* collection.aggregate({ groupBy: "c", fields: { sum: { $count: {} } } })
     yield* Stream.runHead(collection.live({ filter: { n: 1 } }))
     yield* client.call(Read, "none")
-    yield* Stream.runHead(client.live(Follow, undefined))
+    yield* Stream.runHead(client.live!(Follow, undefined))
     yield* client.call(Write, undefined)
     yield* client.transaction((tx) => tx.collection(Items).find({ filter: { n: { $gt: 5000 } } }))
     yield* collection.updateAll({ a: "1" }, { inc: { n: 1 } })
