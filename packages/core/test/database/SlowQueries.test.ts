@@ -192,9 +192,10 @@ it.effect("[DB47] bounds its list and its warnings, and ignores Distri's own col
 it.effect("[DB47] ignores a read whose index was completed meanwhile, and a replayed write", () =>
   Effect.gen(function* () {
     yield* TestClock.adjust(1000)
+    const warnings: Array<string> = []
     const { list, observe, onState, recordWrite } = yield* Effect.provide(
       SlowQueries.make,
-      logInto([])
+      logInto(warnings)
     )
     const before = stateOf(collectionOf([], []))
     const after = stateOf(collectionOf([], [{ name: "a", keys: ["a"], unique: false }]))
@@ -203,7 +204,7 @@ it.effect("[DB47] ignores a read whose index was completed meanwhile, and a repl
     observe("count", before, request, () => (running.examined += 5000))
     const operation = { _tag: "DeleteDocuments", ...request } as const
     recordWrite({ operation, examined: 5000, matched: 0, selected: 0 }, 999)
-    assert.isEmpty(list())
+    assert.isEmpty([...list(), ...warnings])
     observe("count", after, request, () => (running.examined += 5000))
     assert.deepInclude(list()[0], { times: 1 })
   })
