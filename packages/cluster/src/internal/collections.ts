@@ -157,7 +157,7 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
 }) {}
 export type Job = Collection.Type<typeof Jobs>
 
-/** So many hashes fit into the 16 KiB of a filter. */
+/** So many hashes fit into 16 KiB. A write with a longer filter would enable language 3. */
 export const idsPerFilterMax = 400
 
 /** The options of a read from this node's replica, which has all writes of this node. */

@@ -120,6 +120,15 @@ it("[ST12] the sizes and shapes of an index are those of a rebuilt one", () => {
   }
 })
 
+it("[ST11] a path that reaches no value has the key of null, but does not count as null", () => {
+  const documents = [
+    { _id: "none", d: [1] },
+    { _id: "missing", d: [{}] }
+  ]
+  const state = stateOf(collectionOf(documents, [{ name: "e", keys: ["d.e"], unique: false }]))
+  assert.deepInclude(finish(count(state, { collection, filter: { "d.e": null } })), { count: 1 })
+})
+
 type Random = ReturnType<typeof makeRandom>
 
 const makeRandom = (seed: number) => {

@@ -137,7 +137,10 @@ const unknownExpectation = new Problem(417, "the header Expect takes only 100-co
 
 const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
   if (code === "HPE_HEADER_OVERFLOW")
-    return new Problem(431, `the URL and the headers exceed ${http.maxHeaderSize} bytes together`)
+    return new Problem(
+      431,
+      `the URL and the headers exceed ${http.maxHeaderSize} bytes together; send a long filter from a client, or as the payload of a query`
+    )
   return code === "ERR_HTTP_REQUEST_TIMEOUT"
     ? new Problem(408, "the request did not arrive in time")
     : badRequest(`this is not a valid HTTP request (${message}); percent-encode the URL`)
