@@ -38,7 +38,7 @@ const insist = <A, E extends { readonly _tag: string }, R>(call: Effect.Effect<A
 /** Fills the collection. Returns a round, which waits for `begin` before it starts its build. */
 export const makeRound = Effect.fnUntraced(function* () {
   const { documents } = yield* Client
-  let [writes, codes] = [0, lasting.length]
+  let [writes, visits, codes] = [0, 0, lasting.length]
   const write = (operation: UserOperation) =>
     Effect.suspend(() =>
       insist(documents.execute(operation, { idempotencyKey: `items/${writes++}`, timeout: 3_000 }))
@@ -51,13 +51,24 @@ export const makeRound = Effect.fnUntraced(function* () {
       replace: { code, until: DateTime.toDate(until), visits: 0 },
       upsert: true
     }) as const
-  const remove = (id: string) => write({ _tag: "DeleteDocuments", collection, filter: { _id: id } })
 
-  const change = Effect.gen(function* () {
+  const drawChange = Effect.gen(function* () {
     const id = yield* drawItemId
-    if ((yield* Random.next) < 0.3) return yield* remove(id)
     const milliseconds = yield* Random.nextIntBetween(0, 5_000)
-    return yield* write(upsertOf(id, codes++, DateTime.add(yield* DateTime.now, { milliseconds })))
+    return upsertOf(id, codes++, DateTime.add(yield* DateTime.now, { milliseconds }))
+  })
+  const change = Effect.gen(function* () {
+    const removal = {
+      _tag: "DeleteDocuments",
+      collection,
+      filter: { _id: yield* drawItemId }
+    } as const
+    const { _id: id } = lasting[visits++ % 16]!
+    const visit = { _tag: "UpdateDocument", collection, id, inc: { visits: 1 } } as const
+    yield* write({
+      _tag: "Batch",
+      operations: [visit, removal, yield* drawChange, yield* drawChange]
+    })
   })
   /** Returns whether a unique index let it in. */
   const addDuplicate = Effect.gen(function* () {
@@ -86,7 +97,8 @@ export const makeRound = Effect.fnUntraced(function* () {
       Effect.as("built"),
       Effect.catchTag("DuplicateKey", () => Effect.succeed("failed"))
     )
-    const writing = change.pipe(
+    // About as many round trips as the build takes.
+    const writing = Effect.replicateEffect(change, yield* Random.nextIntBetween(1, 6)).pipe(
       Effect.andThen(
         duplicate === "during" ? addDuplicate : Effect.succeed(duplicate === "before")
       ),
@@ -96,6 +108,11 @@ export const makeRound = Effect.fnUntraced(function* () {
     assert.equal(outcome, hasDuplicate ? "failed" : "built", `duplicate: ${duplicate}`)
     const stored = yield* insist(documents.describe!(collection))
     assert.deepEqual(stored, hasDuplicate ? { indexes: [] } : definition)
+    // Through the new index, if there is one.
+    const query = { collection, filter: { code: { $lt: lasting.length } } }
+    const { found } = yield* insist(documents.read(query, { limit: 1_000 }))
+    const counted = found.reduce((sum, { document }) => sum + Number(document["visits"]), 0)
+    assert.equal(counted, visits, "a write during the build is lost")
     // Long enough for the nodes to be checked, and for some documents to expire.
     yield* Effect.sleep("2 seconds")
     yield* write({ _tag: "AlterCollection", collection })

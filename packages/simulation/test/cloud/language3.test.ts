@@ -13,8 +13,8 @@ it.effect("[SIM12] mutations take effect once, and a built index equals a scan, 
     const run = {
       seed: 1,
       nodes: 3,
-      seconds: 12,
-      healing: 8_000,
+      seconds: 20,
+      healing: 6_000,
       clients: 2,
       hasDisk: true,
       faults
