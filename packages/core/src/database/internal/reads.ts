@@ -10,6 +10,7 @@ import { pageDefault, pageMaxBytes } from "@distri/store/command/Limits"
 import { ReadRefusal, type ReadRefused } from "@distri/store/command/Refusal"
 import * as Count from "@distri/store/query/count"
 import { get } from "@distri/store/query/locate"
+import * as Prepared from "@distri/store/query/Prepared"
 import type { Query } from "@distri/store/query/Query"
 import * as Reader from "@distri/store/query/Reader"
 import type { State } from "@distri/store/state/State"
@@ -65,7 +66,7 @@ export const make = Effect.fnUntraced(function* (
   const { cluster } = (yield* ReplicatedLog).info
   const random = yield* SecureRandom.SecureRandom
   const pacer = yield* Pacer.make
-  const { countIn, explainIn, pageIn } = makeScans(pacer, observe)
+  const { countIn, explainIn, pageIn, prepare } = makeScans(pacer, observe)
 
   const consistency = yield* ReadConsistency.make(replica)
   const { logId, stateFor } = consistency
@@ -86,11 +87,13 @@ export const make = Effect.fnUntraced(function* (
     if (cursorText !== undefined && cursor === undefined)
       return yield* reject({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
-    const { page } = yield* pageIn(state, query, { limit, skip, resume: cursor?.resume })
+    // Compiling a long `$in` costs as much as reading its page, so the page and its total share that.
+    const compiled = options.total === true ? yield* prepare(query) : query
+    const { page } = yield* pageIn(state, query, compiled, { limit, skip, resume: cursor?.resume })
     const { found, next } = page
     const isOnlyPage = next === undefined && cursor === undefined && !skip
     const total = options.total === true && {
-      total: isOnlyPage ? found.length : yield* countIn(state, query)
+      total: isOnlyPage ? found.length : yield* countIn(state, query, compiled)
     }
     // A watch continues from a snapshot's version, and must detect that the log was replaced since.
     const log = mode === "snapshot" ? logId() : undefined
@@ -186,15 +189,20 @@ const makeScans = (pacer: Pacer.Pacer, observe: Observe) => {
       isReadResult<A>(result) ? Effect.succeed(result) : reject(result as ReadRefused)
     )
   return {
-    pageIn: (state: State, query: Query, options: Reader.ReadOptions) => {
+    prepare: (query: Query) =>
+      Effect.flatMap(
+        pacer.run(() => Prepared.prepare(query)),
+        (result) => (result._tag === "Prepared" ? Effect.succeed(result) : reject(result))
+      ),
+    pageIn: (state: State, query: Query, compiled: Compiled, options: Reader.ReadOptions) => {
       const request = options.skip === undefined ? query : { ...query, skip: options.skip }
       return run(() =>
-        observe("find", state, request, () => readToEnd(Reader.open(state, query, options)))
+        observe("find", state, request, () => readToEnd(Reader.open(state, compiled, options)))
       )
     },
-    countIn: (state: State, query: Query) =>
+    countIn: (state: State, query: Query, compiled: Compiled = query) =>
       Effect.map(
-        run(() => observe("count", state, query, () => readToEnd(Count.count(state, query)))),
+        run(() => observe("count", state, query, () => readToEnd(Count.count(state, compiled)))),
         ({ count }) => count
       ),
     explainIn: (state: State, query: Query) => run(() => readToEnd(Count.explain(state, query)))
@@ -211,6 +219,9 @@ const readToEnd = <A extends ReadResult>(
 
 /** The most documents that a reader examines in one step. */
 const documentsPerStep = Work.stepCost / Work.entryCost
+
+/** The reader compiles a `Query` itself. */
+type Compiled = Query | Prepared.Prepared
 
 type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 
