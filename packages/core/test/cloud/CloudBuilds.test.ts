@@ -134,6 +134,13 @@ test("[IB3] a duplicate fails `alter`, and the build can be repeated without it"
 })
 
 const begin = { ...createIndex, background: true }
+
+test("[IB1] `run` waits for a build that is the first use of language 3", function* (cloud) {
+  yield* cloud.fill(100)
+  yield* IndexBuilds.run(cloud.documents, begin)
+  assert.deepEqual([yield* cloud.indexNames, yield* cloud.documents.builds()], [["n"], []])
+})
+
 const room = { databaseLimits: { maxBytes: 60_000 } }
 const wide = { name: "text", keys: ["text"] }
 
