@@ -151,6 +151,8 @@ function* finish(draft: Draft.Draft, build: RunningBuild, limit: number): Work.S
 
 /** Adds a document of the collection to `partial`. An expired one cannot fail the build: it is removed. */
 function* add(draft: Draft.Draft, build: RunningBuild, stored: Stored): Work.Steps<Build> {
+  // Documents come in the order of their ids, so in each new index the descent misses the processor's cache.
+  Work.spend(8 * Work.entryCost)
   if (isExpired(stored, draft.state)) return yield* removeExpired(draft, build, stored)
   const { _id: id } = stored.document
   const record = Builds.toPartial(collectionOf(draft, build), build, stored)

@@ -2,7 +2,7 @@
  * Lets the leader propose the steps of the running builds (`store/apply/builds.ts`), one at a time.
  *
  * Every node applies every step, and no write meanwhile. So a step is short, and while others write, the leader
- * rests after each for four times as long as it took.
+ * rests after each for six times as long as it took.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -17,7 +17,7 @@ import type { Replica } from "./replica.ts"
 
 /** Steps grow with the build, so that the first do not delay writes by much while their code is still cold. */
 const stepMin = 16
-const stepMax = 2048
+const stepMax = 1024
 const restMaxMs = 500
 const idleMs = 250
 /** A build stops below the limits of the database, because it must not be the reason why a write is refused. */
@@ -60,7 +60,7 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
     if (isFull) roomAtMs = nowMs()
     const isAlone = index === build.id + 1 || index === lastIndex + 1
     lastIndex = index
-    return isAlone ? 0 : Math.min(4 * (nowMs() - startMs), restMaxMs)
+    return isAlone ? 0 : Math.min(6 * (nowMs() - startMs), restMaxMs)
   })
 
   yield* hasBuilds.whenOpen(step).pipe(
