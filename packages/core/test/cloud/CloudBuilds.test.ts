@@ -2,9 +2,11 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import type * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
 import { checkBuildSize } from "@distri/store/state/Collections"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import type { Documents } from "../../src/database/Documents.ts"
@@ -52,7 +54,9 @@ const start = Effect.fnUntraced(function* (size: number, options: Partial<CloudN
 
 const test = (
   name: string,
-  body: (cloud: Effect.Success<ReturnType<typeof start>>) => Effect.fn.Return<void, unknown>,
+  body: (
+    cloud: Effect.Success<ReturnType<typeof start>>
+  ) => Effect.fn.Return<void, unknown, Layer.Success<typeof Base> | Scope.Scope>,
   { size = 1, ...options }: Partial<CloudNodeOptions> & { readonly size?: number } = {}
 ) =>
   simulated(name, () =>
@@ -133,12 +137,12 @@ test("[IB3] a duplicate fails `alter`, and the build can be repeated without it"
   assert.deepEqual([yield* indexNames, yield* builds], [["n"], []])
 })
 
-const begin = { ...createIndex, background: true }
+const begin = { ...createIndex, background: true } as const
 
 test("[IB1] `run` waits for a build that is the first use of language 3", function* (cloud) {
   yield* cloud.fill(100)
   yield* IndexBuilds.run(cloud.documents, begin)
-  assert.deepEqual([yield* cloud.indexNames, yield* cloud.documents.builds()], [["n"], []])
+  assert.deepEqual([yield* cloud.indexNames, yield* cloud.builds], [["n"], []])
 })
 
 const room = { databaseLimits: { maxBytes: 60_000 } }

@@ -64,9 +64,10 @@ simulated("[FN3] users of two kinds have separate keys, also with equal ids", ()
   }).pipe(Effect.provide(Base))
 )
 
+const idOf = (service: Service.Any, idempotencyKey: string) =>
+  Outcomes.callIdOf(service, undefined, { idempotencyKey }, "ada")
+
 it("[FN1] keys and outcomes keep their stored format", () => {
-  const idOf = (service: Service.Any, idempotencyKey: string) =>
-    Outcomes.callIdOf(service, undefined, { idempotencyKey }, "ada")
   const [key, fingerprint] = ['["k"]', 197040121978776]
   assert.deepEqual(idOf(Plain, "k"), { key, fingerprint, place: { key, seq: 0, fingerprint } })
   assert.equal(idOf(Plain, "k".repeat(200)).key, "#OrFdWdOfg/Pa4S+L1B9EmBYeENfiY6Z6Q7lZ/4WuxcA=")

@@ -218,9 +218,9 @@ describe("a violation", () => {
   })
 })
 
-describe("another change of the definition", () => {
-  const building = () => new Node3(create(), ...users(5), createIndex(email), step(2))
+const building = () => new Node3(create(), ...users(5), createIndex(email), step(2))
 
+describe("another change of the definition", () => {
   it("[IB5] joins the same build, and adds a further index to it", () => {
     const node = building()
     const { build } = node

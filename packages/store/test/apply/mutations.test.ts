@@ -68,14 +68,15 @@ it("[FN17] the next call of a slot replaces its outcome, and a late duplicate do
   )
 })
 
+const stale = (node: Node) => {
+  const read = readOf(node, "y")
+  node.run(plusOne("y"))
+  return call("c", 0, [plusOne("x")], [read])
+}
+const refused = () => call("c", 0, [plusOne("x"), add("y")])
+const repeated = () => call("a", 0, [plusOne("x")])
+
 it("[FN18] mutations share an entry up to the first that cannot commit", () => {
-  const stale = (node: Node) => {
-    const read = readOf(node, "y")
-    node.run(plusOne("y"))
-    return call("c", 0, [plusOne("x")], [read])
-  }
-  const refused = () => call("c", 0, [plusOne("x"), add("y")])
-  const repeated = () => call("a", 0, [plusOne("x")])
   for (const third of [stale, refused, repeated]) {
     const node = start()
     const failing = third(node)
