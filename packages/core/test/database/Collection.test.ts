@@ -83,7 +83,7 @@ it.effect(
       yield* notes.add({}, { idempotencyKey: "varies" })
       const reused = yield* Effect.flip(notes.add({}, { idempotencyKey: "varies" }))
       assert.strictEqual(reused._tag, "IdempotencyKeyReused")
-      assert.include(reused.message, "including default values")
+      assert.include(reused.message, "also in times, random values and defaults")
     })
 )
 
