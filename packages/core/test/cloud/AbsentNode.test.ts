@@ -81,6 +81,20 @@ describe("[CL30] while the only node that can serve a call is absent", () => {
     }).pipe(Effect.provide(Base))
   )
 
+  simulated("a call that it refused while it stopped reaches its fallback", () =>
+    Effect.gen(function* () {
+      const Own = taking("distri/Later", "label")
+      yield* startRelease(7401, earlier)
+      const scope = yield* Scope.make()
+      yield* Scope.provide(startRelease(7402, [Same, Own]), scope)
+      const client = yield* startClient([7401, 7402])
+      const call = client.call(Own, { label: "" })
+      yield* call
+      yield* Effect.forkChild(Scope.close(scope, Exit.void))
+      assert.strictEqual((yield* Effect.flip(Effect.forever(call)))._tag, "ServiceNotFound")
+    }).pipe(Effect.provide(Base))
+  )
+
   simulated("the waiting ends if it comes back without the service", () =>
     Effect.gen(function* () {
       const call = yield* duringRestart
