@@ -24,10 +24,11 @@ import {
   type Subscribe
 } from "../LiveService.ts"
 import type { Jobs } from "../pure/Subscribers.ts"
+import type { Definition } from "./definition.ts"
 import type { Handler } from "./definition.ts"
 import type { OutcomeOf } from "./liveOutcome.ts"
 import type { Job } from "./liveRunner.ts"
-import { type Definition, Queries } from "./runQuery.ts"
+import { Queries } from "./runQuery.ts"
 
 /** Runs in the fiber of the stream's handler, whose caller it checks. Fails with the reply. */
 export type Admit = (message: Subscribe) => Effect.Effect<Jobs<Job>, Outcome>
