@@ -32,12 +32,15 @@ import type {
 import * as Options from "../Options.ts"
 import { die } from "./internal/die.ts"
 
+/** With a cursor, `skip` is 0. */
+type FindRead = Read & { readonly skip?: number }
+
 /** Reads one version of the database. Queries and mutations provide it. @category services */
 export class DbRead extends Context.Service<
   DbRead,
   {
     readonly get: (collection: Any, id: string) => Effect.Effect<Stored | undefined>
-    readonly find: (collection: Any, read: Read) => Effect.Effect<ReadonlyArray<Stored>>
+    readonly find: (collection: Any, read: FindRead) => Effect.Effect<ReadonlyArray<Stored>>
     readonly count: (collection: Any, read: Read) => Effect.Effect<number>
     readonly group: (
       collection: Any,
@@ -60,6 +63,8 @@ export interface DbPage<D> {
 }
 
 type Limited<S extends DocumentSchema> = QueryOf<S["Encoded"]> & {
+  /** Matches to leave out before the first result; default 0. */
+  readonly skip?: number | undefined
   readonly limit?: number | undefined
 }
 
@@ -76,7 +81,8 @@ export interface DbReads<S extends DocumentSchema> {
   readonly find: (query?: Limited<S>) => Effect.Effect<ReadonlyArray<S["Type"]>, never, DbRead>
   /**
    * The matches after `cursor`, which is the `next` of a page with the same sort. `limit`: default 100, at
-   * most 1,000. Writes between two pages do not repeat or hide an unchanged document.
+   * most 1,000. Writes between two pages do not repeat or hide an unchanged document. `skip` applies to the first
+   * page, the one without a cursor.
    */
   readonly page: {
     (
@@ -100,17 +106,31 @@ export interface DbReads<S extends DocumentSchema> {
 }
 
 // Strict, because the result of a read may decide what a mutation writes.
-const settings = { strict: true, noun: "field", synonyms: querySynonyms }
+const settings = { strict: true, noun: "field", synonyms: { ...querySynonyms, offset: "skip" } }
 type TableOf<Method extends "find" | "page"> = Options.FlatTable<
   Parameters<DbReads<DocumentSchema>[Method]>[0] & {}
 >
-const ofFind: TableOf<"find"> = { ...typedQuery, limit: true }
+const ofFind: TableOf<"find"> = { ...typedQuery, skip: true, limit: true }
 const ofPage: TableOf<"page"> = { ...ofFind, cursor: true, total: Options.boolean }
 const checkFind = Options.checker<{}>("the query of find", ofFind, settings)
 const checkPage = Options.checker<{}>("the query of page", ofPage, settings)
 const checkAggregation = Options.checker<{}>("the query of aggregate", typedAggregation, settings)
 
-type PageRead = Read & { readonly total?: boolean }
+type PageRead = FindRead & { readonly total?: boolean }
+
+const checkNatural = (field: string, value: number | undefined) => {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return
+  const shown = typeof value === "string" ? JSON.stringify(value) : String(value)
+  throw new TypeError(`the ${field} of a read is a whole number from 0, and not ${shown}`)
+}
+
+const readOf = (collection: string, query: object, check?: typeof checkFind): FindRead => {
+  check?.(query)
+  const read: FindRead = { collection, filter: {}, ...pickDefined(query) }
+  checkNatural("skip", read.skip)
+  checkNatural("limit", read.limit)
+  return read
+}
 
 export const makeReads = (
   definition: Any,
@@ -123,32 +143,25 @@ export const makeReads = (
     if (typeof id === "string") return DbRead.use((read) => read.get(definition, id))
     throw new TypeError(`an id is a string, but a read of ${collection} got ${String(id)}`)
   }
-  const find = (query: Read) => DbRead.use((read) => read.find(definition, query))
+  const find = (query: FindRead) => DbRead.use((read) => read.find(definition, query))
   const group = (query: object, parsed: ReturnType<typeof Aggregation.parse>) =>
     parsed._tag === "Grouping"
       ? DbRead.use((read) => read.group(definition, { ...query, collection }, parsed))
       : die(parsed)
-  const readOf = (query: object, check?: typeof checkFind): Read => {
-    check?.(query)
-    const read: Read = { collection, filter: {}, ...pickDefined(query) }
-    if (read.limit === undefined || (Number.isSafeInteger(read.limit) && read.limit >= 0))
-      return read
-    throw new TypeError(`the limit of a read is a whole number from 0, and not ${read.limit}`)
-  }
-
   const count = (filter: unknown) =>
-    DbRead.use((read) => read.count(definition, { ...readOf({ filter }), count: true }))
+    DbRead.use((read) => read.count(definition, { ...readOf(collection, { filter }), count: true }))
 
   const page = Effect.fnUntraced(function* (query: object = {}) {
-    const { total: withTotal, ...read }: PageRead = readOf(query, checkPage)
+    const { total: withTotal, ...read }: PageRead = readOf(collection, query, checkPage)
     const selection = Selection.parse(read)
     if (selection._tag !== "Selection")
       return yield* "path" in selection && selection.path === "cursor"
         ? new CursorInvalid()
         : die(selection)
     const limit = Math.max(1, Math.min(read.limit ?? pageDefault, pageMax))
+    const skip = read.cursor === undefined ? (read.skip ?? 0) : 0
     // One more shows whether another page follows.
-    const found = yield* find({ ...read, limit: limit + 1 })
+    const found = yield* find({ ...read, skip, limit: limit + 1 })
     const documents = yield* Effect.forEach(found.slice(0, limit), decode)
     const total = withTotal === true && { total: yield* count(read.filter) }
     return found.length <= limit
@@ -170,7 +183,9 @@ export const makeReads = (
         stored === undefined ? new DocumentNotFound({ collection, id }) : decode(stored)
       ),
     find: withoutOptions((query: object = {}) =>
-      Effect.flatMap(find(readOf(query, checkFind)), (found) => Effect.forEach(found, decode))
+      Effect.flatMap(find(readOf(collection, query, checkFind)), (found) =>
+        Effect.forEach(found, decode)
+      )
     ),
     page: withoutOptions(page) as DbReads<DocumentSchema>["page"],
     count,

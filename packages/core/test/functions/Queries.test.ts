@@ -51,6 +51,7 @@ const others = Layer.mergeAll(
   Deep.toLayer((depth) => (depth === 0 ? Effect.succeed(0) : Deep.run(depth - 1)))
 )
 
+const counts = (found: any) => found.map(({ count }: any) => count)
 const as = (id: string) => Effect.provideService(Me, { id })
 
 /** Starts nodes whose `Read` and `Write` run whatever the test gives to `read` and `write`. */
@@ -207,7 +208,21 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.deepStrictEqual(yield* call(() => sizes), [1, 3])
   })
 
-  test("finds at most 10,000 documents", function* ({ defectOf, fill, [kind]: call }) {
+  test("[FN30] skips matches before the first page", function* ({ fill, [kind]: call }) {
+    yield* fill(9)
+    const query = { filter: { shelf: "a" }, sort: [["count", -1]], skip: 1, limit: 2 } as const
+    const first: any = yield* call(() => items.page({ ...query, total: true }))
+    const second: any = yield* call(() => items.page({ ...query, cursor: first.next }))
+    assert.deepStrictEqual(
+      [counts(first.documents), first.total, counts(second.documents), second.next],
+      [[6, 4], 5, [2, 0], undefined]
+    )
+    const finds = [{ skip: 7 }, { skip: 7, limit: 0 }, { skip: 20_000, sort: query.sort }]
+    const found: any = yield* call(() => Effect.forEach(finds, (each) => items.find(each)))
+    assert.deepStrictEqual(found.map(counts), [[7, 8], [], []])
+  })
+
+  test("finds at most 10,000 documents", function* ({ defectOf, fill, stored, [kind]: call }) {
     yield* fill(10_001)
     const length = (limit?: number) =>
       call(() => Effect.map(items.find({ limit }), (all) => all.length))
@@ -217,9 +232,17 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
       yield* call(() => Effect.map(items.page({ limit: 5000 }), (page) => page.documents.length)),
       1000
     )
+    const last = call(() => Effect.map(items.find({ skip: 10_000 }), (all) => all.length))
+    if (kind === "write") assert.include(yield* defectOf(last), "with those of skip")
+    else {
+      assert.strictEqual(yield* last, 1)
+      yield* stored.add({ shelf: "a", count: 0 })
+      const unsorted = call(() => items.find({ sort: [["count", 1]], skip: 10_001 }))
+      assert.include(yield* defectOf(unsorted), "add an index on the sort")
+    }
     const total = call(() => items.aggregate({ fields: { n: { $count: {} } } }))
     if (kind === "write") assert.include(yield* defectOf(total), "10000")
-    else assert.deepStrictEqual(yield* total, [{ _id: null, n: 10_001 }])
+    else assert.deepStrictEqual(yield* total, [{ _id: null, n: 10_002 }])
   })
 
   test("names what is wrong with a read", function* ({ defectOf, fill, [kind]: call }) {
@@ -228,6 +251,12 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
       [() => items.find({ where: {} } as never), '"where"; did you mean "filter"?'],
       [() => items.aggregate({ group: "shelf" } as never), '"group"; it has filter, groupBy'],
       [() => items.find({ limit: -1 }), "not -1"],
+      [() => items.find({ skip: 1.5 }), "the skip of a read is a whole number from 0, and not 1.5"],
+      [
+        () => items.page({ skip: "2" as never }),
+        'the skip of a read is a whole number from 0, and not "2"'
+      ],
+      [() => items.page({ offset: 2 } as never), '"offset"; did you mean "skip"?'],
       [() => items.get(undefined as never), "an id is a string"],
       [() => items.count({ count: { $greater: 1 } } as never), "$greater"],
       [() => items.aggregate({ fields: { n: { $median: "count" } } } as never), "fields.n"]

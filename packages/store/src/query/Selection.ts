@@ -1,7 +1,7 @@
 /** Selects the documents for an update or delete by filter: the matches after its cursor, in sort order. */
 import type { UpdateDocuments } from "../command/Command.ts"
 import { matchesMax } from "../command/Limits.ts"
-import type { OperationRefused } from "../command/Refusal.ts"
+import type { OperationRefused, SortTooLarge } from "../command/Refusal.ts"
 import type { Expression } from "../filter/Filter.ts"
 import { parsePath, type Path } from "../filter/Path.ts"
 import type { Collection, Stored } from "../state/State.ts"
@@ -11,7 +11,7 @@ import type { LogTime } from "../value/LogIndex.ts"
 import { sortFields as withSortedFieldNames } from "../value/Normal.ts"
 import * as Packed from "../value/Packed.ts"
 import * as Work from "../Work.ts"
-import { find, parseFilter, parseSort } from "./find.ts"
+import { find, findPast, parseFilter, parseSort } from "./find.ts"
 import type { Position } from "./Query.ts"
 import * as Sort from "./Sort.ts"
 
@@ -71,10 +71,23 @@ export const select = (
 ): Work.Work<ReadonlyArray<Stored> | OperationRefused> => {
   const fullFilter = due === undefined ? filter : andDue(filter, due, time)
   const search = find(collection, fullFilter, time, Math.min(limit, matchesMax + 1), sort, after)
-  return Work.andThen(search, (matches): ReadonlyArray<Stored> | OperationRefused =>
-    matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
-  )
+  return Work.andThen(search, withinLimit)
 }
+
+/** Like `select`, but leaves out the first `skip` matches. For a selection without cursor or `due`. @category getters */
+export const selectPast = (
+  { filter, limit, sort }: Selection,
+  collection: Collection,
+  time: LogTime,
+  skip: number
+): Work.Work<ReadonlyArray<Stored> | OperationRefused | typeof SortTooLarge.Encoded> =>
+  Work.andThen(
+    findPast(collection, filter, time, Math.min(limit, matchesMax + 1), sort, skip),
+    (matches) => ("_tag" in matches ? matches : withinLimit(matches))
+  )
+
+const withinLimit = (matches: ReadonlyArray<Stored>): ReadonlyArray<Stored> | OperationRefused =>
+  matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
 
 /** The conditions of a filter that must all hold. @category getters */
 export const conjunctsOf = (filter: Expression): ReadonlyArray<Expression> =>

@@ -3,7 +3,7 @@
  * which index is used, because it must be the same in every release. Also parses a command's filter and sort.
  */
 import * as Limits from "../command/Limits.ts"
-import type { OperationRefused } from "../command/Refusal.ts"
+import type { OperationRefused, SortTooLarge } from "../command/Refusal.ts"
 import * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
 import type { Collection, Stored } from "../state/State.ts"
@@ -11,11 +11,11 @@ import type { LogTime } from "../value/LogIndex.ts"
 import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
-import { openMatches } from "./locate.ts"
+import { openMatches, type Search } from "./locate.ts"
 import type { Matches } from "./Matches.ts"
 import { plan } from "./plan.ts"
 import type { Position } from "./Query.ts"
-import { withFallbackIfDue } from "./sizes.ts"
+import { isWorthSeeking, seek, withFallbackIfDue } from "./sizes.ts"
 import * as Sort from "./Sort.ts"
 import { TopK } from "./TopK.ts"
 
@@ -34,7 +34,7 @@ export const find = Work.fn(function* (
   after?: Position
 ): Work.Steps<ReadonlyArray<Stored>> {
   if (limit === 0) return []
-  const search = { collection, clauses: Clauses.of(filter), matcher: Matcher.make(filter), time }
+  const search = searchOf(collection, filter, time)
   const { access, fallback } = yield* withFallbackIfDue(
     search,
     plan(collection, search.clauses, sort)
@@ -52,13 +52,57 @@ export const find = Work.fn(function* (
   return (yield* Work.wait(top.sorted())).slice(0, limit)
 })
 
-/** Collects up to `limit` further matches. Pauses whenever `next` stops early to let other work run. */
-function* take(matches: Matches, limit: number): Work.Steps<ReadonlyArray<Stored>> {
+/**
+ * Like `find`, but leaves out the first `skip` matches. Without an index in sort order it must keep them in
+ * memory, and refuses if they are more than `sortMax`.
+ *
+ * @category getters
+ */
+export const findPast = Work.fn(function* (
+  collection: Collection,
+  filter: Filter.Expression,
+  time: LogTime,
+  limit: number,
+  sort: Sort.Sort,
+  skip: number
+): Work.Steps<ReadonlyArray<Stored> | typeof SortTooLarge.Encoded> {
+  const search = searchOf(collection, filter, time)
+  const { access, fallback } = yield* withFallbackIfDue(
+    search,
+    plan(collection, search.clauses, sort)
+  )
+  const isFar = skip > Limits.sortMax
+  const ordered = access.ordered ? access : isFar ? fallback : undefined
+  if (ordered !== undefined) {
+    const start = isWorthSeeking(search, ordered, skip)
+      ? yield* seek(search, ordered, sort, skip)
+      : { after: undefined, skip }
+    return yield* take(openMatches(search, ordered, sort, start.after), limit, start.skip)
+  }
+  if (!isFar)
+    return (yield* Work.wait(find(collection, filter, time, skip + limit, sort))).slice(skip)
+  const beyond = yield* take(openMatches(search, access, sort), 1, skip)
+  return beyond.length === 0 ? [] : { _tag: "SortTooLarge", max: Limits.sortMax }
+})
+
+const searchOf = (collection: Collection, filter: Filter.Expression, time: LogTime): Search => ({
+  collection,
+  clauses: Clauses.of(filter),
+  matcher: Matcher.make(filter),
+  time
+})
+
+/**
+ * Passes `skip` further matches, and collects up to `limit`. Pauses whenever `next` stops early to let other
+ * work run.
+ */
+function* take(matches: Matches, limit: number, skip = 0): Work.Steps<ReadonlyArray<Stored>> {
   const found: Array<Stored> = []
   matches.setBudget(Infinity) // No limit on the candidates examined. Unrelated to the `Work` budget.
-  while (found.length < limit && !matches.ended)
-    if (matches.next()) found.push(matches.value)
-    else if (!matches.ended) yield
+  for (let seen = 0; found.length < limit && !matches.ended;)
+    if (matches.next()) {
+      if (++seen > skip) found.push(matches.value)
+    } else if (!matches.ended) yield
   return found
 }
 

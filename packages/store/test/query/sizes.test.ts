@@ -4,14 +4,14 @@ import * as Filter from "../../src/filter/Filter.ts"
 import { isCountable } from "../../src/query/AccessPath.ts"
 import * as Aggregation from "../../src/query/Aggregation.ts"
 import { count, explain } from "../../src/query/count.ts"
-import { find } from "../../src/query/find.ts"
+import { find, findPast } from "../../src/query/find.ts"
 import { group } from "../../src/query/group.ts"
 import { locate, type Located } from "../../src/query/locate.ts"
 import { plan } from "../../src/query/plan.ts"
 import type { Query } from "../../src/query/Query.ts"
 import { seek } from "../../src/query/sizes.ts"
 import * as Collections from "../../src/state/Collections.ts"
-import type { Collection, State } from "../../src/state/State.ts"
+import type { Collection, State, Stored } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { date } from "../../src/value/Compare.ts"
 import { LogIndex } from "../../src/value/LogIndex.ts"
@@ -52,6 +52,14 @@ it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan"
     assert.deepStrictEqual(
       idsOf(found.result.map(({ document }) => document)),
       expected.slice(from, from + limit)
+    )
+
+    const past = inSteps(() =>
+      findPast(search.collection, node, state.time, limit, prepared.sort, skip)
+    ).result as ReadonlyArray<Stored>
+    assert.deepStrictEqual(
+      idsOf(past.map(({ document }) => document)),
+      expected.slice(skip, skip + limit)
     )
 
     const { access } = plan(search.collection, search.clauses, prepared.sort)

@@ -1,7 +1,6 @@
 /** Serves the reads of a query from one state of the database, and records them for a live query. */
 import * as Effect from "effect/Effect"
 import type { Read } from "@distri/store/command/Command"
-import type { Refused } from "@distri/store/command/Refusal"
 import { count } from "@distri/store/query/count"
 import * as Selection from "@distri/store/query/Selection"
 import type { State, Stored } from "@distri/store/state/State"
@@ -9,7 +8,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
 import type { DbRead } from "../DbRead.ts"
-import { die } from "./die.ts"
+import { die, type Mistake } from "./die.ts"
 import type { ReadSet } from "./readSet.ts"
 
 /** The reads of one run. A join that gets each document by its id stays below it. */
@@ -42,16 +41,20 @@ export const readerOf = (
     find: ({ collection: name }, read) =>
       select(read, (selection) => {
         const collection = open(name)
-        const search = pace<ReadonlyArray<Stored> | Refused>(() =>
+        const { skip = 0 } = read
+        const search = pace<ReadonlyArray<Stored> | Mistake>(() =>
           collection === undefined
             ? []
             : observe("find", state, read, () =>
-                Selection.select(selection, collection, state.time)
+                skip === 0
+                  ? Selection.select(selection, collection, state.time)
+                  : Selection.selectPast(selection, collection, state.time, skip)
               )
         )
         return Effect.flatMap(search, (found) => {
           // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
           readSet?.addRange(name, selection, "_tag" in found ? [] : found)
+          if (skip > 0) readSet?.addNextExpiry(collection, state.time)
           return "_tag" in found ? die(found) : Effect.succeed(found)
         })
       }),
