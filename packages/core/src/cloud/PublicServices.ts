@@ -4,7 +4,7 @@
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { DatabaseServices } from "../database/DatabaseServices.ts"
+import { databaseKindOf } from "../database/serviceNames.ts"
 import { Detailed as DetailedStatsSchema, Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 
@@ -60,5 +60,5 @@ export class DashboardStats extends Service.make("distri/DashboardStats", {
 /** Whether the service of this name belongs to Distri, and not to the application. @category predicates */
 export const isBuiltIn = (name: string): boolean =>
   name.startsWith("distri/") ||
-  DatabaseServices.requests.has(name) ||
+  databaseKindOf(name) !== undefined ||
   PublicServices.requests.has(name)

@@ -28,7 +28,7 @@ import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import { Database } from "./Database.ts"
 import { DescribeError, WriteError } from "./DatabaseError.ts"
-import { DatabaseServicesV2, makeHandlersV2, servicesByLanguage } from "./DatabaseServicesV2.ts"
+import { DatabaseServicesV2, makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { BuildStatus, Description } from "./Documents.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { checkLanguage, requiredLanguage } from "./internal/language.ts"
@@ -268,7 +268,11 @@ export class ListBuilds extends Service.make("distri/ListBuilds", {
   error: DescribeError
 }) {}
 
-const writeServicesV1 = [
+/**
+ * @category protocols
+ * @since 0.1.0
+ */
+export class DatabaseServices extends RpcGroup.make(
   CreateCollection,
   DeleteCollection,
   AddDocument,
@@ -276,15 +280,7 @@ const writeServicesV1 = [
   DeleteDocument,
   OpenSession,
   Execute,
-  ExecuteAll
-] as const
-
-/**
- * @category protocols
- * @since 0.1.0
- */
-export class DatabaseServices extends RpcGroup.make(
-  ...writeServicesV1,
+  ExecuteAll,
   ReadCollection,
   GetDocument,
   GetDocuments,
@@ -345,15 +341,7 @@ export class DatabaseServices extends RpcGroup.make(
   )
 }
 
-const writeServiceNames: ReadonlySet<string> = new Set(
-  [
-    ...writeServicesV1,
-    ...servicesByLanguage.flatMap((each) => [each.Execute, each.ExecuteAll])
-  ].map(({ _tag }) => _tag)
-)
-
-/** Whether the service of that name writes into the database, and does nothing else. */
-export const isWrite = (service: string): boolean => writeServiceNames.has(service)
+export { isWrite } from "./serviceNames.ts"
 
 const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}

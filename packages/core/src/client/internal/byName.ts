@@ -8,8 +8,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { StatsService } from "../../cloud/PublicServices.ts"
-import { LiveQuery } from "../../database/QueryServices.ts"
-import { watchServices } from "../../database/WatchService.ts"
+import { databaseKindOf } from "../../database/serviceNames.ts"
 import type { Request } from "../../rpc/ClientConnection.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { type StreamKind, streamKindOf } from "../../rpc/codec/Parts.ts"
@@ -35,9 +34,8 @@ type CallArguments = [
  * The built-in services that, like streams, do not count towards a node's per-connection limits. An untyped
  * call has no service definition, so the client assumes that all other services count.
  */
-const exemptFromLimits: ReadonlySet<string> = new Set(
-  [...watchServices, LiveQuery, StatsService].map(({ _tag }) => _tag)
-)
+const isExemptFromLimits = (service: string) =>
+  service === StatsService._tag || databaseKindOf(service) === "poll"
 
 export const make = (runCall: RunCall): Calls => {
   const send = <A>(
@@ -59,7 +57,7 @@ export const make = (runCall: RunCall): Calls => {
         params.length === 0 && streamKind === undefined
           ? defaultTarget
           : { service, mode: "bytes", params, ...(streamKind && { fingerprint: streamKind }) }
-      const countsTowardLimits = !streamKind && !exemptFromLimits.has(service)
+      const countsTowardLimits = !streamKind && !isExemptFromLimits(service)
       const caller = callerByName(context, service, options?.user)
       if (caller instanceof Error) return Effect.fail(caller)
       return runCall(

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { DatabaseServices } from "../../database/DatabaseServices.ts"
+import { databaseKindOf } from "../../database/serviceNames.ts"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
@@ -19,7 +19,7 @@ export const asNestedCall =
     const spec = { ...given, countsTowardLimits: false, seen }
     const { service } = spec.request.target
     // A request to the database may combine the work of several handlers, and has its session.
-    if (DatabaseServices.requests.has(service)) return runCall(context, spec, options, decode)
+    if (databaseKindOf(service) !== undefined) return runCall(context, spec, options, decode)
     const repeat = spec.repeat ?? repeatOf(SubscriptionRef.getUnsafe(nodes), service)
     const needsKey =
       repeat === "keyed" &&

@@ -19,14 +19,8 @@ import { Transport } from "../../transport/Transport.ts"
 import type { Client, FullClient } from "../Client.ts"
 import { makeRunCall, type RunCall } from "./call.ts"
 import { asNestedCall } from "./nestedCall.ts"
+import { Link } from "./nodeLink.ts"
 import { OwnNode } from "./nodeSelector.ts"
-
-/** How a handler's own `Client` finds that of the node. */
-const Link = Context.Service<{
-  readonly transport: Transport["Service"]
-  readonly addresses: ReadonlyArray<Address>
-  readonly runCall: Effect.Effect<RunCall>
-}>("@distri/core/client/NodeLink")
 
 /** `key` and `makeClient` are arguments, because `Client.ts` imports this file. */
 export const layer = <R>(
@@ -128,24 +122,3 @@ const deferred = (client: Effect.Effect<FullClient>): FullClient => {
 }
 
 type Method<A> = (...args: Array<unknown>) => A
-
-/**
- * Runs the typed calls of services with `callers: "nodes"`, which would refuse a program's own client. Inside
- * a handler, the node makes such a call instead, if that client has the node's transport, and so its key, and
- * belongs to its cloud.
- */
-export const makeRunAsNode = Effect.fnUntraced(function* (runCall: RunCall) {
-  const { addresses } = yield* ConnectionPool
-  const transport = yield* Transport
-  const runAsNode: RunCall = (context, ...call) => {
-    const link = Context.getOrUndefined(context, Link)
-    if (link?.transport !== transport) return runCall(context, ...call)
-    return addresses.pipe(
-      Effect.flatMap((known) =>
-        link.addresses.some((each) => known.has(each)) ? link.runCall : Effect.succeed(runCall)
-      ),
-      Effect.flatMap((run) => run(context, ...call))
-    )
-  }
-  return runAsNode
-})

@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Documents } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
+import { isWrite } from "../serviceNames.ts"
 
 export type Kind = "query" | "mutation" | "transaction"
 
@@ -69,12 +70,11 @@ export const guardReads = <E>(documents: Documents<E> & Queries<E>): Documents<E
   live: (...args) => guardStream(documents.live(...args))
 })
 
-/** The refusal of a call from `context`, if any. `isWrite` recognizes the writes of the database. */
+/** The refusal of a call from `context`, if any. */
 export const refuseCall = (
   context: Context.Context<never>,
   service: string,
-  repeat: string,
-  isWrite: (service: string) => boolean
+  repeat: string
 ): Effect.Effect<never> | undefined => {
   const { kind } = Context.get(context, Isolation)
   if (kind === undefined) return undefined
