@@ -62,12 +62,15 @@ const describeKind = ({ kind, repeat }: Service.ServiceOptions) =>
   kind === undefined ? `a service with repeat "${repeat}"` : `a ${kind}`
 
 const compareUsers = (
-  { user: sent }: Service.ServiceOptions,
-  { user: needed }: Service.ServiceOptions
+  { isUserOptional: maySendNone, user: sent }: Service.ServiceOptions,
+  { isUserOptional: admitsNone, user: needed }: Service.ServiceOptions
 ): ReadonlyArray<Difference> => {
   if (needed === undefined)
     return sent ? [{ path: "user", caller: "a user", node: "none", severity: "ignored" }] : []
-  if (sent === undefined) return [{ path: "user", caller: "none", node: "a user", severity: "all" }]
+  if (sent === undefined)
+    return admitsNone ? [] : [{ path: "user", caller: "none", node: "a user", severity: "all" }]
+  if (maySendNone && !admitsNone)
+    return [{ path: "user", caller: "an optional user", node: "a user", severity: "some" }]
   // A user travels as a payload does: from the caller to the node.
   const [ours, theirs] = [sent, needed].map(({ schema }) =>
     Shape.of(Service.make("", { payload: schema }))

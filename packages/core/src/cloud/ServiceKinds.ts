@@ -29,10 +29,11 @@ export class ServiceKinds extends Service.make("distri/ServiceKinds", {
 export const kindsOf = (services: Iterable<Rpc.Any>): ReadonlyArray<ServiceKind> =>
   Array.from(services).flatMap((service) => {
     const options = Service.optionsOf(service as Service.Any)
-    const { kind = "service", user } = options
-    const isPlain = kind === "service" && user === undefined
+    const { isUserOptional = false, kind = "service", user } = options
+    const needsUser = user !== undefined && !isUserOptional
+    const isPlain = kind === "service" && !needsUser
     if (isPlain || Service.callersOf(options) === "nodes") return []
-    return [{ name: service._tag, kind, needsUser: user !== undefined }]
+    return [{ name: service._tag, kind, needsUser }]
   })
 
 /** Asks one node, if it offers `ServiceKinds`. `call` is that of a `Client`. @category getters */

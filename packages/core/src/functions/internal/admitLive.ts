@@ -113,7 +113,8 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     // In the place of the handler, so it has the user that the handler of a call would have.
     const describe = Effect.map(Effect.context<never>(), (inner) => {
       const { user } = options
-      const text = user && jsonText(user.schema).encode(Context.getUnsafe(inner, user))
+      const value: unknown = user && Context.getUnsafe(inner, user)
+      const text = value === undefined ? undefined : jsonText(user!.schema).encode(value)
       jobs = jobsOf(definition, payload.success, text && Result.getOrThrow(text))
     })
     const checks = intercept(describe, Result.getOrThrow(decoded), request, identity)

@@ -46,14 +46,14 @@ const jsonMaxLength = 64 * 1024
 /** Of the 128 bytes of a key, the rest is for its number in the chain of `scratchOutcomes.ts`. */
 const keyMaxBytes = 120
 
-/** `userId`: the id of the service's user, if it has one. */
+/** `userId`: the id of the call's user, if it has one. */
 export const callIdOf = (
   service: Service.Any,
   payload: unknown,
   { idempotencyKey, sent }: Pick<Request, "sent"> & { readonly idempotencyKey: string },
   userId: string | undefined
 ): CallId => {
-  const { user } = Service.optionsOf(service)
+  const user = userId === undefined ? undefined : Service.optionsOf(service).user
   const sentKey = sent?.key ?? idempotencyKey
   // A user's key is not scoped by its caller too, because the retry may come through another gateway (FN3).
   const text = JSON.stringify(user === undefined ? [idempotencyKey] : [user.key, userId, sentKey])

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { hold } from "./DecodeBudget.ts"
 import { withIsoDates } from "./isoDates.ts"
@@ -133,27 +134,48 @@ export const jsonOf = (text: string): Effect.Effect<unknown, string> =>
   Effect.flatMap(parseAllowingRounding(text), (json) => rejectIfRounded(text, json))
 
 /** Decodes JSON with `schema`. Rejects rounded integers, except in fields that the schema drops. */
-const makeJsonDecoder = (schema: Schema.Top) => {
+const makeJsonDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
+  const decode = jsonDecoder(schema, (message) => message)
+  return (data) => decode({ data })
+}
+
+/** @category models */
+export interface JsonInput {
+  readonly data: Uint8Array
+  /** Fields that replace those of the object in `data`, such as the parameters of a URL. */
+  readonly fields?: object | undefined
+  /** Whether to report every mismatch with the schema. Default: the first. */
+  readonly errors?: "all" | "first"
+}
+
+/** `toError` gets a `mismatch` if the data is JSON, and does not fit the schema. @category constructors */
+export const jsonDecoder = <E>(
+  schema: Schema.Top,
+  toError: (message: string, mismatch?: Schema.SchemaError) => E
+): ((input: JsonInput) => Effect.Effect<unknown, E>) => {
   const codec = withIsoDates(Schema.toCodecJson(schema)) as unknown as Schema.Codec<
     unknown,
     unknown
   >
   const decode = Schema.decodeEffect(codec)
   const encode = Schema.encodeEffect(codec)
-  const decodeData = Effect.fnUntraced(function* (data: Uint8Array) {
+  const decodeData = Effect.fnUntraced(function* ({ data, errors, fields }: JsonInput) {
     const profile = ValueLimits.profileOf(schema.ast)
-    const text = yield* decodeUtf8(data)
-    const json = yield* parseAllowingRounding(text, profile)
+    const text = yield* Effect.mapErrorEager(decodeUtf8(data), toError)
+    const parsed = yield* Effect.mapErrorEager(parseAllowingRounding(text, profile), toError)
+    const json = fields && Predicate.isObject(parsed) ? { ...parsed, ...fields } : parsed
     const excess = profile.hasBigNumbers ? ValueLimits.excessOfEncoded(json) : undefined
-    if (excess !== undefined) return yield* Effect.fail(excess)
-    const rounding = yield* findRoundingIssue(text, json)
-    const payload = yield* Effect.mapError(decode(json), ({ message }) =>
-      rounding === undefined ? message : `${message}\n${rounding}`
+    if (excess !== undefined) return yield* Effect.fail(toError(excess))
+    const rounding = yield* findRoundingIssue(text, parsed)
+    const payload = yield* Effect.mapErrorEager(decode(json, errors && { errors }), (error) =>
+      toError(rounding === undefined ? error.message : `${error.message}\n${rounding}`, error)
     )
+    if (rounding === undefined) return payload
     // Encoding the payload again leaves out the dropped fields, so only the remaining ones are checked.
-    if (rounding !== undefined)
-      yield* rejectIfRounded(text, yield* Effect.mapError(encode(payload), () => rounding))
-    return payload
+    return yield* Effect.mapError(encode(payload), () => rounding).pipe(
+      Effect.flatMap((kept) => rejectIfRounded(text, kept)),
+      Effect.mapBoth({ onFailure: toError, onSuccess: () => payload })
+    )
   })
-  return ValueLimits.checkingOutput(schema.ast, decodeData, identity)
+  return ValueLimits.checkingOutput(schema.ast, decodeData, toError)
 }

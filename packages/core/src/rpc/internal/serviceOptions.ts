@@ -7,6 +7,7 @@ import * as Options from "../../Options.ts"
 import type { AccessKind, Callers, Concurrency, Repeat } from "../Access.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 import * as Parts from "../codec/Parts.ts"
+import * as HttpRoute from "../HttpRoute.ts"
 import type { Any, make } from "../Service.ts"
 import * as User from "../User.ts"
 
@@ -30,8 +31,11 @@ export interface ServiceOptions {
   /** The service's size limit for a request body. The node's own limit also applies. */
   readonly bodyBytesMax: number
   readonly bytes: JsonCodec.AnyBytesCodec
-  /** The end user that each call must carry. */
+  /** The end user that each call must carry, unless `isUserOptional`. */
   readonly user?: User.Any | undefined
+  readonly isUserOptional?: boolean | undefined
+  /** The route at which a gateway serves it. */
+  readonly http?: HttpRoute.HttpRoute | undefined
   /** Set by `Query.make` and `Mutation.make`. */
   readonly kind?: "query" | "mutation" | undefined
 }
@@ -108,12 +112,29 @@ export const optionTable: Options.Table<MakeOptions> = {
   waits: Options.boolean,
   bodyBytesMax: Options.nonNegative,
   user: (value) =>
-    User.isUser(value) ||
+    User.isUser(User.requiredOf(value) ?? value) ||
     `a class such as Me, in class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}`,
   middleware: (value) =>
     (Array.isArray(value) && value.every((each) => RpcMiddleware.TypeId in Object(each))) ||
     "a list of classes of RpcMiddleware.Service: [Audit]",
+  http: Options.text,
   bytes: { decode: Options.callback, encode: Options.callback }
+}
+
+/** `user` and `http` as `ServiceOptions` has them. */
+export const parsedOptions = (
+  tag: string,
+  { http, user }: { readonly http?: string; readonly user?: User.Any }
+): Pick<ServiceOptions, "http" | "isUserOptional" | "user"> => {
+  const route = typeof http === "string" ? HttpRoute.parse(http) : undefined
+  if (typeof route === "string")
+    throw new TypeError(`${tag}: the option http is "${http}", but ${route}`)
+  const required = User.requiredOf(user)
+  return {
+    ...(user && { user: required ?? user }),
+    ...(required && { isUserOptional: true }),
+    ...(route && { http: route })
+  }
 }
 
 export const defectAdvice =
@@ -126,6 +147,8 @@ export const synonyms = {
   result: "success",
   response: "success",
   failure: "error",
+  route: "http",
+  path: "http",
   allow: "callers",
   auth: "callers",
   authorize: "callers",
