@@ -4,6 +4,7 @@ import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
+import type * as Schema from "effect/Schema"
 
 /** A logged-in user. Idempotency keys are scoped by `id`. Extend it with your own fields. @category models */
 export interface User {
@@ -12,7 +13,7 @@ export interface User {
 
 /** The parts of a request that can identify its user. @category models */
 export interface Credentials {
-  /** From `Authorization: Bearer TOKEN`, or from the option `token` of `GatewayClient.layer`. */
+  /** From `Authorization: Bearer TOKEN` or `Token TOKEN`, or from the option `token` of `GatewayClient.layer`. */
   readonly token: string | undefined
   readonly cookies: Readonly<Record<string, string | undefined>>
   /** The names are in lower case. */
@@ -30,6 +31,35 @@ export interface Permission {
   readonly name: string
   /** For `call`: the decoded payload. */
   readonly payload?: unknown
+}
+
+/** A field of a payload that does not fit its schema. @category models */
+export interface Issue {
+  readonly path: ReadonlyArray<string | number>
+  readonly message: string
+}
+
+/** The body of an error response (RFC 9457), unless `errors.format` replaces it. @category models */
+export interface ProblemDetails {
+  readonly title: string
+  readonly status: number
+  /** The name of the error, for programs. */
+  readonly code: string
+  /** The cause and the remedy, for people. */
+  readonly detail: string
+  /** The typed error of a service, as JSON. */
+  readonly error?: unknown
+  readonly issues?: ReadonlyArray<Issue> | undefined
+}
+
+/** @category models */
+export interface ErrorFormat {
+  /** Returns the JSON body of an error response. */
+  readonly format?: (problem: ProblemDetails) => unknown
+  /** Describes that body in the OpenAPI document. */
+  readonly schema?: Schema.Top
+  /** The status of an invalid request. Default 400. */
+  readonly invalidStatus?: 400 | 422
 }
 
 /** @category models */
@@ -58,6 +88,7 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   /**
    * Returns the user of a request, or `undefined` for status 401. Runs for each request, and again every
    * minute for an open stream. After 10 s without a result, the status is 503.
+   * A request without a token and a user may still call the services whose user is optional.
    * `"anyone"`, the default, admits all requests as the user `anonymous`.
    * To expose services or collections on an address other than loopback, you must set this option.
    */
@@ -66,7 +97,10 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
     | ((
         credentials: Credentials
       ) => Effect.Effect<U | undefined, unknown, R> | PromiseLike<U | undefined>)
-  /** Returns `true` to allow a request. Default: every user may use all that is exposed. */
+  /**
+   * Returns `true` to allow a request. Default: every user may use all that is exposed. For a call without a
+   * login, it gets the user `{ id: "anonymous" }`.
+   */
   readonly authorize?: (user: U, permission: Permission) => boolean
   /**
    * The request headers that reach the middleware of services, such as `accept-language`. Default: none, so
@@ -87,6 +121,10 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
    * `hosts` and `origins` apply to them; `authenticate` does not.
    */
   readonly routes?: Layer.Layer<never, E, RoutesR>
+  /** A folder of static files, such as a built page. Its `index.html` also answers the paths of that page. */
+  readonly files?: string | undefined
+  /** Replaces the format of error responses. */
+  readonly errors?: ErrorFormat | undefined
   /** Names the API in `/openapi.json` and `/docs`. Neither needs a login; `false` removes them. */
   readonly docs?:
     | false

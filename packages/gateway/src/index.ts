@@ -1,9 +1,13 @@
 /** The public API of `@distri/gateway` on Node.js. Browsers import `@distri/gateway/GatewayClient`. */
 export { Gateway } from "./Gateway.ts"
+export * as Jwt from "./Jwt.ts"
 export type {
   Credentials,
+  ErrorFormat,
   GatewayLimits,
   GatewayOptions,
+  Issue,
   Permission,
+  ProblemDetails,
   User
 } from "./GatewayOptions.ts"

@@ -26,7 +26,7 @@ test("[GW11] a validator accepts the OpenAPI document, which has the schemas of 
     valid: true
   })
   const buy = json.paths["/call/Buy"].post
-  assert.deepStrictEqual(Object.keys(buy.responses), ["200", "402", "422", "default"])
+  assert.deepStrictEqual(Object.keys(buy.responses), ["200", "400", "401", "402", "422", "default"])
   assert.deepStrictEqual(buy.requestBody.content["application/json"].schema.properties, {
     item: { type: "string" }
   })

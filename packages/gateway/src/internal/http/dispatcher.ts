@@ -5,7 +5,7 @@
 import * as Cause from "effect/Cause"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import type { Auth } from "../auth.ts"
+import { type Auth, guest } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
 import { eventsType, type Exchange } from "./exchange.ts"
@@ -13,6 +13,7 @@ import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import { failAtLimit } from "./resources.ts"
 import type { Route } from "./route.ts"
+import * as Router from "./router.ts"
 
 /** Answers a request, whatever goes wrong. `isOverLimit`: the request exceeds `limits.requestsMax`. */
 export type Dispatch = (exchange: Exchange, isOverLimit: boolean) => Effect.Effect<void>
@@ -25,15 +26,7 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const withTelemetry = yield* makeTelemetryMiddleware
   const random = yield* SecureRandom
-  const routesByPath = new Map(
-    routes.map(({ path }) => [path, routes.filter((route) => route.path === path)])
-  )
-  /** Tries the exact path, then the path without its trailing slash, or with `{id}` as its last segment. */
-  const routesAt = (path: string) =>
-    routesByPath.get(path) ??
-    routesByPath.get(
-      path.endsWith("/") ? path.slice(0, -1) : `${path.slice(0, path.lastIndexOf("/"))}/{id}`
-    )
+  const routesAt = Router.make(routes)
 
   const serve = (
     exchange: Exchange,
@@ -76,7 +69,11 @@ export const make = Effect.fnUntraced(function* (
     if (route?.hasEvents) exchange.isEventSource = exchange.header("accept") === eventsType
     const respond = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
-      (cause) => Effect.flatMap(causeToProblem(cause), (problem) => exchange.sendProblem(problem))
+      (cause) =>
+        causeToProblem(cause).pipe(
+          Effect.flatMap(settings.formatError),
+          Effect.flatMap((response) => exchange.sendProblem(response))
+        )
     )
     return withTelemetry(exchange, route, respond)
   }
@@ -87,10 +84,11 @@ export const make = Effect.fnUntraced(function* (
  * Authenticates before it reads the body. Authorizes afterwards, because `authorize` gets the payload.
  * A route without `permissions` is public, and its handler gets no payload.
  */
-const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: Exchange) => {
+const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
+  const { admitsGuests, decode, handle, permissions } = route
   if (permissions === undefined) return handle(exchange, undefined)
-  const authenticate = Effect.suspend(() => auth.authenticate(exchange.request.headers))
-  return Effect.flatMap(authenticate, (user) => {
+  const { headers } = exchange.request
+  return Effect.flatMap(auth.authenticate(headers, admitsGuests), (user) => {
     const readPayload = decode
       ? Effect.flatMap(exchange.body.read(), (body) =>
           isForm(exchange) ? Effect.fail(formRefused) : exchange.body.decode(decode(body, exchange))
@@ -109,6 +107,7 @@ const runRoute = (auth: Auth, { decode, handle, permissions }: Route, exchange: 
         return Effect.void
       }
       // A long-lived response, such as a stream, repeats both checks while it is open.
+      const authenticate = Effect.suspend(() => auth.authenticate(headers, user === guest))
       exchange.recheck = Effect.flatMap(authenticate, authorize)
       return Effect.flatMap(authorize(user), () => handle(exchange, payload))
     })
@@ -125,5 +124,5 @@ const formRefused = new Problem(
 export const notFound = (path: string) =>
   new Problem(
     404,
-    `${path} matches no route of this gateway, which serves /health/live, /health/ready, /health/writes, /health/rollout, and /call/NAME and /collections/NAME for the services and collections in its options`
+    `${path} matches no route of this gateway, which serves /health/live, /health/ready, /health/writes, /health/rollout, and /call/NAME, /collections/NAME and the routes of the services and collections in its options`
   )

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { anonymous, untilRevoked } from "../auth.ts"
-import { type Headers, Problem, problemMediaType } from "./problem.ts"
+import { type ErrorResponse, type Headers, Problem } from "./problem.ts"
 import { RequestBody } from "./requestBody.ts"
 import { failAtLimit, type Resources } from "./resources.ts"
 
@@ -102,11 +102,11 @@ export class Exchange {
    *
    * `EventSource` gives up at any status but 200. So a failure that may pass is an event for it too (GW16).
    */
-  sendProblem({ headers, json, status }: Problem): Effect.Effect<void> {
+  sendProblem({ headers, json, status, type }: ErrorResponse): Effect.Effect<void> {
     if (!this.response.headersSent)
       return status >= 500 && this.isEventSource
         ? this.send(200, eventsType, event(json, { name: "problem" }))
-        : this.send(status, problemMediaType, json, headers)
+        : this.send(status, type, json, headers)
     return Effect.sync(() => {
       if (this.#streamType === eventsType && this.response.writableLength === 0)
         this.response.end(event(json, { name: "problem" }))

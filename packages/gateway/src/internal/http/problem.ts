@@ -1,5 +1,6 @@
 /** Turns failures into a status and problem details (RFC 9457). */
 import { STATUS_CODES } from "node:http"
+import type { Issue, ProblemDetails } from "../../GatewayOptions.ts"
 
 export const problemMediaType = "application/problem+json"
 
@@ -10,25 +11,40 @@ interface ProblemOptions {
   readonly code?: string | undefined
   /** The typed error of a service, as JSON. */
   readonly error?: unknown
+  readonly issues?: ReadonlyArray<Issue> | undefined
   readonly headers?: Headers
+}
+
+export interface ErrorResponse {
+  readonly status: number
+  /** The media type of `json`, which is the body. */
+  readonly type: string
+  readonly json: string
+  readonly headers: Headers
 }
 
 /** `detail` is truncated, because an error message may quote the whole request. */
 const detailMaxLength = 2000
 
-export class Problem {
+export class Problem implements ErrorResponse {
   readonly status: number
   readonly detail: string
-  /** The body of the response. */
+  readonly details: ProblemDetails
+  readonly type = problemMediaType
   readonly json: string
   readonly headers: Headers
 
-  constructor(status: number, detail: string, { code, error, headers }: ProblemOptions = {}) {
+  constructor(
+    status: number,
+    detail: string,
+    { code, error, headers, issues }: ProblemOptions = {}
+  ) {
     const title = STATUS_CODES[status] ?? "Error"
     this.status = status
     this.detail = detail.slice(0, detailMaxLength)
     code ??= title.replaceAll(" ", "")
-    this.json = JSON.stringify({ title, status, code, detail: this.detail, error })
+    this.details = { title, status, code, detail: this.detail, error, issues }
+    this.json = JSON.stringify(this.details)
     this.headers = { ...(status === 503 && { "retry-after": "1" }), ...headers }
   }
 }

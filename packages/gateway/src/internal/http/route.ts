@@ -7,10 +7,12 @@ import type { Failure } from "./problem.ts"
 
 export interface Route {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE"
-  /** The last segment may be `{id}`. */
+  /** A segment such as `{id}` stands for any. */
   readonly path: string
   /** The user needs all of these permissions. If the field is absent, the route needs no login. */
   readonly permissions?: ReadonlyArray<Permission>
+  /** The route also serves requests without a login. */
+  readonly admitsGuests?: boolean
   /** Skips the check of the `Host` header, so that health probes can use any host name. */
   readonly allowsAnyHost?: boolean
   /** Exempts the route from `limits.requestsMax`. Its handler must not wait, or requests would pile up. */
@@ -32,14 +34,18 @@ export interface Operation {
   readonly id: string
   readonly tag: string
   readonly summary: string
+  /** Default: each parameter of the path is a string. */
+  readonly path?: ParameterSchemas
   readonly query?: ParameterSchemas
+  /** The names in `query` that a request must have. */
+  readonly required?: ReadonlyArray<string>
   readonly headers?: ParameterSchemas
   readonly body?: Content | undefined
   /** Keyed by HTTP status. `undefined` means no body. */
   readonly responses: Readonly<Record<number, Content | undefined>>
 }
 
-/** Query parameters or headers by name, all documented as optional. Each schema has a description. */
+/** Parameters or headers by name. */
 export type ParameterSchemas = Readonly<Record<string, Schema.Top>>
 
 export interface Content {

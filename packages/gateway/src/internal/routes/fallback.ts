@@ -7,12 +7,12 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
-import type { GatewayLimits } from "../../GatewayOptions.ts"
 import { notFound } from "../http/dispatcher.ts"
 import type { Exchange } from "../http/exchange.ts"
-import { type Problem, problemMediaType } from "../http/problem.ts"
+import type { Problem } from "../http/problem.ts"
 import { failTooLarge } from "../http/requestBody.ts"
 import { importCommonJs } from "../importCommonJs.ts"
+import type { Settings } from "../settings.ts"
 
 /** The services that a layer of routes requires, and that the gateway does not provide. */
 export type Requirements<R> = Exclude<
@@ -20,15 +20,16 @@ export type Requirements<R> = Exclude<
   HttpRouter.HttpRouter | Layer.Success<typeof layerHttpServices>
 >
 
-const notFoundResponse = Effect.map(HttpServerRequest, ({ url }) =>
-  HttpServerResponse.text(notFound(url).json, { status: 404, contentType: problemMediaType })
-)
-
 /** Builds `routes`, and returns a handler that serves one request and ends when its response closes. */
 export const make = Effect.fnUntraced(function* (
   routes: Layer.Layer<never>,
-  { bodyBytesMax }: GatewayLimits
+  { formatError, limits: { bodyBytesMax } }: Settings
 ) {
+  const notFoundResponse = HttpServerRequest.use(({ url }) =>
+    Effect.map(formatError(notFound(url)), ({ json, status, type }) =>
+      HttpServerResponse.text(json, { status, contentType: type })
+    )
+  )
   // This module imports `ws`.
   const NodeHttpServer = yield* importCommonJs(() => import("@effect/platform-node/NodeHttpServer"))
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)

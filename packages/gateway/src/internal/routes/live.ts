@@ -2,6 +2,7 @@
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Service from "@distri/core/rpc/Service"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -30,6 +31,7 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
     method: "GET",
     path: `/live/${name.split("/").map(encodeURIComponent).join("/")}`,
     permissions: [{ action: "call", name }],
+    admitsGuests: Service.optionsOf(exposed.query).isUserOptional === true,
     hasEvents: true,
     decode: (_, exchange) =>
       Effect.flatMap(decodeQuery(exchange), ({ payload: text = "null" }) =>

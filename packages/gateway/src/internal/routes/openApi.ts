@@ -9,8 +9,8 @@ import * as JsonSchema from "effect/JsonSchema"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { STATUS_CODES } from "node:http"
-import type { GatewayOptions } from "../../GatewayOptions.ts"
-import { bytesType } from "../http/exchange.ts"
+import type { ErrorFormat, GatewayOptions } from "../../GatewayOptions.ts"
+import { bytesType, jsonType } from "../http/exchange.ts"
 import { stringParameter } from "../http/parameters.ts"
 import { problemMediaType } from "../http/problem.ts"
 import type { ApiRoute, Content, ParameterSchemas, Route } from "../http/route.ts"
@@ -82,19 +82,39 @@ const problemFields = {
   title: Schema.String,
   status: Schema.Int,
   code: stringParameter("The name of the error, for programs."),
-  detail: stringParameter("The cause and the remedy, for people.")
+  detail: stringParameter("The cause and the remedy, for people."),
+  issues: Schema.optionalKey(
+    Schema.Array(
+      Schema.Struct({
+        path: Schema.Array(Schema.Union([Schema.String, Schema.Int])),
+        message: Schema.String
+      })
+    ).annotate({ description: "The fields of the payload that do not fit its schema." })
+  )
 }
 const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
 
-const buildDocument = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: GatewayOptions) => {
+const problem: Content = { type: problemMediaType }
+
+const buildDocument = (routes: ReadonlyArray<ApiRoute>, options: GatewayOptions) => {
+  const { authenticate, docs, errors = {} } = options
   const hasAuth = typeof authenticate === "function"
   const schemas = new SchemaTable()
   const paths: Record<string, Record<string, object>> = {}
-  for (const route of routes)
-    (paths[route.path] ??= {})[route.method.toLowerCase()] = {
-      ...describeOperation(route, schemas),
-      security: hasAuth && route.permissions ? [{ bearer: [] }] : []
+  for (const route of routes) {
+    const hasLogin = hasAuth && route.permissions !== undefined
+    const { body, path, query, responses } = route.operation
+    const refusals = {
+      ...((body ?? path ?? query) && { [errors.invalidStatus ?? 400]: problem }),
+      ...(hasLogin && { 401: problem })
     }
+    const operation = { ...route.operation, responses: { ...refusals, ...responses } }
+    ;(paths[route.path] ??= {})[route.method.toLowerCase()] = {
+      ...describeOperation({ ...route, operation }, errors, schemas),
+      // An empty requirement makes the login optional.
+      security: hasLogin ? [{ bearer: [] }, ...(route.admitsGuests ? [{}] : [])] : []
+    }
+  }
   return {
     openapi: "3.1.0",
     info: { title: "Distri gateway", version: "1", ...docs },
@@ -109,13 +129,17 @@ const buildDocument = (routes: ReadonlyArray<ApiRoute>, { authenticate, docs }: 
   }
 }
 
-const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) => {
-  const { body, headers = {}, id, query = {}, responses, summary, tag } = operation
+const describeOperation = (
+  { operation, path }: ApiRoute,
+  errors: ErrorFormat,
+  schemas: SchemaTable
+) => {
+  const { body, headers = {}, id, query = {}, required = [], responses, summary, tag } = operation
   const describeParameters = (location: string, byName: ParameterSchemas) =>
     Object.entries(byName).map(([name, schema]) => ({
       name,
       in: location,
-      required: location === "path",
+      required: location === "path" || (location === "query" && required.includes(name)),
       schema: schemas.add(schema)
     }))
   const jsonSchemaOf = ({ schema, type }: Content) => {
@@ -125,15 +149,19 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
     // For a problem, `schema` describes only its `error` field.
     return schemas.add(Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) }))
   }
-  const describeContent = (content: Content) => ({
-    [content.type]: { schema: jsonSchemaOf(content) }
-  })
+  const describeContent = (content: Content) =>
+    content.type === problemMediaType && errors.format
+      ? { [jsonType]: { schema: schemas.add(errors.schema ?? Schema.Json) } }
+      : { [content.type]: { schema: jsonSchemaOf(content) } }
   return {
     operationId: id,
     tags: [tag],
     summary,
     parameters: [
-      ...describeParameters("path", path.endsWith("{id}") ? { id: Schema.String } : {}),
+      ...describeParameters(
+        "path",
+        operation.path ?? (path.endsWith("{id}") ? { id: Schema.String } : {})
+      ),
       ...describeParameters("query", query),
       ...describeParameters("header", headers)
     ],
@@ -143,10 +171,7 @@ const describeOperation = ({ operation, path }: ApiRoute, schemas: SchemaTable) 
         description: STATUS_CODES[status] ?? "Error",
         ...(response && { content: describeContent(response) })
       })),
-      default: {
-        description: "Error",
-        content: { [problemMediaType]: { schema: schemas.add(ProblemDetails) } }
-      }
+      default: { description: "Error", content: describeContent(problem) }
     }
   }
 }
@@ -166,12 +191,16 @@ class SchemaTable {
 
   /** Fills the placeholders, and returns the named definitions that they refer to. */
   compile(): JsonSchema.Definitions {
-    const { schema, ...document } = Schema.toJsonSchemaDocument(Schema.Tuple(this.#schemas), {
-      onExcessProperty: "error"
-    })
+    // A struct, because the schema of a parameter may be that of an optional key.
+    const { schema, ...document } = Schema.toJsonSchemaDocument(
+      Schema.Struct({ ...this.#schemas } as {}),
+      {
+        onExcessProperty: "error"
+      }
+    )
     const { definitions, schemas } = JsonSchema.toMultiDocumentOpenApi3_1({
       ...document,
-      schemas: schema["prefixItems"] as [JsonSchema.JsonSchema]
+      schemas: Object.values(schema["properties"] as object) as [JsonSchema.JsonSchema]
     })
     this.#placeholders.forEach((placeholder, index) => Object.assign(placeholder, schemas[index]))
     return definitions

@@ -82,10 +82,13 @@ export const webSocketRoute = Effect.fnUntraced(function* (
 
   const handle: Route["handle"] = (exchange) =>
     (exchange.request as { readonly upgrade?: boolean }).upgrade
-      ? Effect.matchEffect(settings.auth.authenticate(exchange.request.headers), {
-          onFailure: (problem) => refuse(exchange, problem),
-          onSuccess: (user) => exchange.holdOpen(serve(exchange, user))
-        })
+      ? Effect.matchEffect(
+          settings.auth.authenticate(exchange.request.headers, settings.auth.hasGuests),
+          {
+            onFailure: (problem) => refuse(exchange, problem),
+            onSuccess: (user) => exchange.holdOpen(serve(exchange, user))
+          }
+        )
       : Effect.fail(upgradeRequired)
   return { method: "GET", path, handle } satisfies Route
 })

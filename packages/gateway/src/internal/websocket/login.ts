@@ -9,7 +9,7 @@ import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
 import type { IncomingHttpHeaders } from "node:http"
 import type { User } from "../../GatewayOptions.ts"
-import { type Auth, type Forwarded, untilRevoked } from "../auth.ts"
+import { type Auth, type Forwarded, guest, untilRevoked } from "../auth.ts"
 import { offersRenewal } from "./wire.ts"
 
 export class Login {
@@ -42,7 +42,9 @@ export const keepCurrent = Effect.fnUntraced(function* (
   askForToken: Effect.Effect<string>
 ) {
   let headers = firstHeaders
-  const authenticate = Effect.suspend(() => auth.authenticate(headers))
+  // A user whose cookie has ended must not go on as a guest, with the streams that are open.
+  const isGuest = login.user === guest
+  const authenticate = Effect.suspend(() => auth.authenticate(headers, isGuest))
   const renew = Effect.timeout(askForToken, renewalTimeout).pipe(
     Effect.flatMap((answer) => {
       headers = { ...headers, [protocolHeader]: answer }

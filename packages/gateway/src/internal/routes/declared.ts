@@ -1,0 +1,152 @@
+/** Serves a service at the route of its option `http`. Path, query string and body make its payload. */
+import type { Client } from "@distri/core/client/Client"
+import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import type { HttpRoute } from "@distri/core/rpc/HttpRoute"
+import * as Service from "@distri/core/rpc/Service"
+import * as Array from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import type { Exchange } from "../http/exchange.ts"
+import type { ApiRoute, Operation, Route } from "../http/route.ts"
+import { shapeOf } from "../http/router.ts"
+import * as UrlFields from "../http/urlFields.ts"
+import type { Deployment } from "../http/deployment.ts"
+import { invalidPayload, payloadDecoder } from "./payload.ts"
+import { serviceRoute, statusOf } from "./services.ts"
+
+export const declaredRoutes = (
+  client: Client["Service"],
+  { basePath, forwardHeaders, services }: Deployment
+): ReadonlyArray<ApiRoute> =>
+  services.flatMap((service) => {
+    const { http } = Service.optionsOf(service)
+    if (http === undefined) return []
+    const { output, payload, success } = Parts.of(service)
+    const fields = JsonCodec.isVoid(payload) ? new Map() : UrlFields.fieldsOf(payload)
+    const issue = findIssue(service, http, fields, basePath)
+    if (issue !== undefined) throw new TypeError(`${titleOf(service._tag, http)} ${issue}`)
+    const call = serviceRoute(client, service, forwardHeaders, statusOf((output ?? success).ast))
+    return {
+      ...call,
+      ...http,
+      ...(fields && { decode: decoderOf(service, http, fields) }),
+      operation: {
+        ...call.operation,
+        ...(fields && describeFields(http, fields, call.operation)),
+        id: service._tag,
+        tag: http.path.split("/").find((each) => !/^(?:api|v\d+|\{.*|)$/.test(each)) ?? "routes",
+        summary: service._tag
+      }
+    }
+  })
+
+const titleOf = (name: string, { method, path }: Pick<Route, "method" | "path">) =>
+  `the route "${method} ${path.replaceAll(/\{(\w+)\}/g, ":$1")}" of ${name}`
+
+const hasBody = ({ method }: HttpRoute) => method !== "GET" && method !== "DELETE"
+
+/** Why the gateway cannot serve `service` at `route`. */
+const findIssue = (
+  service: Service.Any,
+  route: HttpRoute,
+  fields: UrlFields.Fields | undefined,
+  basePath: string
+) => {
+  const { output, success } = Parts.of(service)
+  const status = statusOf((output ?? success).ast) ?? 200
+  if (basePath !== "" && `${route.path}/`.startsWith(`${basePath}/`))
+    return `repeats the option basePath, which the gateway puts before every route; remove one of the two`
+  if (route.method === "GET" && Service.optionsOf(service).kind === "mutation")
+    return "would let a link or a crawler write; give a mutation POST, PUT, PATCH or DELETE"
+  if (output ? status !== 200 : !(status >= 200 && status <= 203))
+    return `cannot answer with the httpApiStatus ${status}: a result has 200 to 203, and a stream 200`
+  if (fields === undefined)
+    return route.parameters.length === 0 && hasBody(route)
+      ? undefined
+      : "fills the payload's fields by their names; make the payload a Schema.Struct"
+  const missing = route.parameters.find((name) => !fields.has(name))
+  if (missing !== undefined)
+    return `has the parameter :${missing}, which is no field of its payload (${[...fields.keys()].join(", ")})`
+  const inUrl = hasBody(route) ? route.parameters : [...fields.keys()]
+  const nested = inUrl.find((name) => !UrlFields.fitsUrl(fields.get(name)!))
+  return nested && `cannot take the field ${nested} in a URL; flatten it, or send it in a POST`
+}
+
+/** Refuses a declared route that a request, or OpenAPI, could not tell from another. */
+export const checkDistinct = (declared: ReadonlyArray<ApiRoute>, others: ReadonlyArray<Route>) => {
+  const byShape = Array.groupBy<Route, string>([...declared, ...others], shapeOf)
+  for (const route of declared)
+    for (const other of byShape[shapeOf(route)]!) {
+      if (other === route || (other.method !== route.method && other.path === route.path)) continue
+      const owner = declared.find((each) => each === other)?.operation.id ?? "the gateway"
+      const cure = other.method === route.method ? "change one" : "name their parameters alike"
+      throw new TypeError(
+        `${titleOf(route.operation.id, route)} collides with ${titleOf(owner, other)}; ${cure}`
+      )
+    }
+}
+
+const emptyObject = new TextEncoder().encode("{}")
+
+/** `curl -d` gives JSON the type of a form, so the body itself decides. */
+const formIn = (body: Uint8Array, exchange: Exchange) => {
+  if (!/^application\/x-www-form-urlencoded/i.test(exchange.header("content-type") ?? "")) return
+  const text = new TextDecoder().decode(body)
+  return /^\s*[[{"]/.test(text) ? undefined : text
+}
+
+/** The fields in the path and in the query string. The path wins, since it names what the request is about. */
+export const urlDecoder = (service: Service.Any, route: HttpRoute, fields: UrlFields.Fields) => {
+  const segments = route.path.split("/")
+  const places = route.parameters.map((name) => [name, segments.indexOf(`{${name}}`)] as const)
+  const invalid = ({ message, name }: { readonly name: string; readonly message: string }) =>
+    invalidPayload(service, `${name} ${message}`, [{ path: [name], message }])
+  return ({ path, search }: Exchange, form = "") => {
+    const query = `${search.slice(1)}&${form}`
+    const values = query === "&" ? Result.succeed({}) : UrlFields.fromQuery(fields, query)
+    if (Result.isFailure(values)) return Result.fail(invalid(values.failure))
+    const all: Record<string, unknown> = values.success
+    const parts = path.split("/")
+    for (const [name, index] of places) {
+      const text = Result.try(() => decodeURIComponent(parts[index]!))
+      if (Result.isFailure(text))
+        return Result.fail(invalid({ name, message: "must be percent-encoded; write % as %25" }))
+      all[name] = UrlFields.valueOf(fields.get(name)!, [text.success])
+    }
+    return Result.succeed(all)
+  }
+}
+
+const decoderOf = (service: Service.Any, route: HttpRoute, fields: UrlFields.Fields) => {
+  const decodeUrl = urlDecoder(service, route, fields)
+  const decode = payloadDecoder(service)
+  return (body: Uint8Array, exchange: Exchange) => {
+    const form = body.length === 0 ? "" : formIn(body, exchange)
+    const values = decodeUrl(exchange, form)
+    return Result.isFailure(values)
+      ? Effect.fail(values.failure)
+      : decode(form === undefined ? body : emptyObject, values.success)
+  }
+}
+
+/** For OpenAPI. The fields outside the path are in the body, or in the query string if there is none. */
+const describeFields = (
+  route: HttpRoute,
+  fields: UrlFields.Fields,
+  { body }: Operation
+): Partial<Operation> => {
+  const schemasOf = (names: ReadonlyArray<string>) =>
+    Object.fromEntries(names.map((name) => [name, Schema.make<Schema.Top>(fields.get(name)!)]))
+  const rest = [...fields.keys()].filter((name) => !route.parameters.includes(name))
+  const path = schemasOf(route.parameters)
+  if (rest.length === 0) return { path, body: undefined }
+  if (hasBody(route))
+    return rest.length === fields.size
+      ? {}
+      : { path, body: { ...body!, schema: Schema.Struct(schemasOf(rest)) } }
+  const required = rest.filter((name) => !SchemaAST.isOptional(fields.get(name)!))
+  return { path, query: schemasOf(rest), required, body: undefined }
+}
