@@ -15,7 +15,7 @@ import { Environment } from "./internal/machine.ts"
 import { warnOfMisspelt } from "./internal/misspeltVariables.ts"
 import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
-import { readForClient, readForNode, type Settings } from "./internal/settings.ts"
+import { readForClient, readForNode, readSecret, type Settings } from "./internal/settings.ts"
 import * as KeyFile from "./KeyFile.ts"
 import * as TcpTransport from "./TcpTransport.ts"
 import * as TlsTransport from "./TlsTransport.ts"
@@ -94,6 +94,14 @@ export const settings = (): Promise<Settings> => Effect.runPromise(withoutStack(
  */
 export const clientSettings = (): Pick<Settings, "seeds"> =>
   Effect.runSync(withoutStack(readForClient))
+
+/**
+ * Reads `DISTRI_SECRET`, a secret of at least 32 characters for `Jwt.make`. Throws `SettingRefused` without one.
+ * `distri dev` sets the variable. If it is unset and `NODE_ENV` is `test`, the process gets a random secret.
+ *
+ * @category configuration
+ */
+export const secret = (): string => Effect.runSync(withoutStack(readSecret))
 
 /**
  * Runs a node or a client as the main program. SIGTERM and Ctrl-C interrupt the program, so that a node

@@ -143,3 +143,17 @@ it.effect("a variable that resembles one that is not set gets a warning", () =>
     ])
   })
 )
+
+it.effect("[DA14] only a test runs without a real secret", () =>
+  Effect.gen(function* () {
+    const real = "s".repeat(32)
+    assert.strictEqual(yield* on({ DISTRI_SECRET: `${real}\n` })(Settings.readSecret), real)
+    for (const environment of [{}, { DISTRI_SECRET: "" }, { DISTRI_SECRET: "hunter2" }]) {
+      const { message } = yield* Effect.flip(on(environment)(Settings.readSecret))
+      assert.match(message, /^DISTRI_SECRET: .*openssl rand/)
+      assert.notInclude(message, "hunter2")
+    }
+    const inTest = on({ NODE_ENV: "test" })(Settings.readSecret)
+    assert.strictEqual(yield* inTest, yield* inTest)
+  })
+)

@@ -12,7 +12,8 @@ const spellings = {
   DISTRI_SELF: ["SELF", "ADVERTISE"],
   DISTRI_NAME: ["NAME", "NODE_NAME"],
   DISTRI_DATA: ["DATA", "DATA_DIR", "DATA_PATH", "DATA_FOLDER"],
-  DISTRI_RESTORE: ["RESTORE"]
+  DISTRI_RESTORE: ["RESTORE"],
+  DISTRI_SECRET: ["SECRET", "JWT_SECRET"]
 }
 
 /** For those of `variables` that are not set. It is no error, because the program may read the other itself. */

@@ -7,6 +7,7 @@ import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { randomBytes } from "node:crypto"
 import * as net from "node:net"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { warnOfMisspelt } from "./misspeltVariables.ts"
@@ -89,6 +90,22 @@ export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefuse
   readNodes,
   (seeds) => ({ seeds })
 )
+
+const secretLengthMin = 32
+let testSecret: string | undefined
+
+/** The secret with which the program signs its tokens. Messages never show it. */
+export const readSecret: Effect.Effect<string, SettingRefused> = Effect.gen(function* () {
+  yield* warnOfMisspelt("DISTRI_SECRET")
+  const { DISTRI_SECRET, NODE_ENV } = yield* Environment
+  const secret = DISTRI_SECRET?.trim() ?? ""
+  if (secret.length >= secretLengthMin) return secret
+  if (secret === "" && NODE_ENV === "test") return (testSecret ??= randomBytes(32).toString("hex"))
+  return yield* settingError(
+    "DISTRI_SECRET",
+    `it ${secret === "" ? "is not set" : `has fewer than ${secretLengthMin} characters`}; run "openssl rand -hex 32" once, and give the result to every node and gateway`
+  )
+})
 
 const settingError = (variable: string, issue: string) => new SettingRefused({ variable, issue })
 
