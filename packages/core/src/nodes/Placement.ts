@@ -22,6 +22,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "./NodeTable.ts"
 import * as Algorithm from "./pure/Placement.ts"
 import { NodeId } from "../rpc/UpdateInfo.ts"
+import type { Address } from "../transport/Address.ts"
 
 /**
  * How a request ended, for placement.
@@ -79,6 +80,15 @@ const adviceFor = ({ retryAfterMs, tried }: NoNodeAvailable): string => {
 }
 
 /**
+ * Set while a client is built in a node's process. That node then gets every request that it can take.
+ *
+ * @category references
+ */
+export const PreferredNode = Context.Reference<
+  { readonly node: NodeId; readonly address: Address } | undefined
+>("@distri/core/nodes/PreferredNode", { defaultValue: () => undefined })
+
+/**
  * @category services
  * @since 0.1.0
  */
@@ -125,6 +135,7 @@ export class Placement extends Context.Service<
       const random = () => prng.nextDoubleUnsafe()
       const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
       const state = Algorithm.make()
+      const preferred = (yield* PreferredNode)?.node
 
       /** Wraps `done` in a closure, so that callers of `pick` may call it without its ticket as `this`. */
       const makeBoundTicket = (service: string, node: NodeId): Ticket => {
@@ -140,7 +151,8 @@ export class Placement extends Context.Service<
           nowMs: now(),
           random,
           candidates: viewsOf(views, candidates),
-          exclude
+          exclude,
+          preferred
         })
         if (choice._tag === "Chosen") return makeBoundTicket(service, choice.node)
         if (choice._tag === "None") return yield* noNodeError(service, choice, views, candidates)
@@ -170,7 +182,8 @@ export class Placement extends Context.Service<
           nowMs,
           random,
           candidates: viewsOf(SubscriptionRef.getUnsafe(table.nodes), candidates),
-          exclude: noNodes
+          exclude: noNodes,
+          preferred
         })
         return choice._tag === "Chosen"
           ? new DefaultTicket(state, now, service, choice.node, nowMs)

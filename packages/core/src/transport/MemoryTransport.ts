@@ -62,8 +62,8 @@ const make = Effect.gen(function* () {
   const listeners: Listeners = new Map()
   const listen = makeListen(listeners, limits)
   const connectAs = makeConnect(listeners)
-  const as = (proof: Proof): Transport["Service"] =>
-    Transport.make({
+  const as = (proof: Proof): Transport["Service"] => ({
+    ...Transport.make({
       dial: Effect.fnUntraced(function* (address) {
         const { socket } = yield* connectAs(address, proof)
         return yield* FramedSocket.make(ByteSocket.fromSocket(socket), {
@@ -72,7 +72,9 @@ const make = Effect.gen(function* () {
         }).pipe(Effect.mapError((error) => new DialFailed({ address, reason: error.message })))
       }),
       listen
-    })
+    }),
+    ownProof: proof
+  })
   const network = MemoryNetwork.of({
     as,
     connect: (address) => connectAs(address, local),

@@ -54,7 +54,7 @@ const forward = (name: string) =>
 const all = RpcGroup.make(Inner, Open, Outer)
 const handlers = Layer.merge(callees, Outer.toLayer(forward))
 
-test("a handler calls as its node, which dials nothing before the first call", function* () {
+test("a handler calls as its node, which it reaches without a socket", function* () {
   const transport = Context.get(yield* Layer.build(MemoryTransport.layerAs(cloudKey)), Transport)
   let dials = 0
   const dial: typeof transport.dial = (to) => (dials++, transport.dial(to))
@@ -63,12 +63,11 @@ test("a handler calls as its node, which dials nothing before the first call", f
   const { call } = yield* clientAs(keyOf("shop"))
   assert.equal(yield* call(Open, undefined), "Client")
   assert.equal(yield* tagOf(call(Inner, undefined)), "ServiceNotFound")
-  assert.equal(dials, 0)
   for (const name of ["Inner", "Open", "by name"]) {
     assert.equal(yield* call(Outer, name), "Node")
     yield* Effect.sleep("30 seconds")
   }
-  assert.equal(dials, 1)
+  assert.equal(dials, 0)
 })
 
 test("a handler reaches the services of other nodes, and learns at once that none offers one", function* () {

@@ -1,8 +1,8 @@
 /**
  * The client that a node provides to its handlers. It calls as that node, and is built at its first use.
  *
- * It has connections of its own, so that large bodies do not delay the log. The first goes to its own node,
- * which therefore serves every call that it can, even while it drains. Other nodes are dialled when needed.
+ * It has connections of its own, so that large bodies do not delay the log. The first goes through memory to
+ * its own node, which serves every call that it can, even while it drains. Other nodes are dialled when needed.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ import type { Home } from "../../cloud/internal/handlerClient.ts"
 import * as Collection from "../../database/Collection.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
-import { Placement } from "../../nodes/Placement.ts"
+import { Placement, PreferredNode } from "../../nodes/Placement.ts"
 import type { Address } from "../../transport/Address.ts"
 import { Transport } from "../../transport/Transport.ts"
 import type { Client, FullClient } from "../Client.ts"
@@ -31,12 +31,11 @@ export const layer = <R>(
   Layer.effectContext(
     Effect.gen(function* () {
       const context = yield* Effect.context<never>()
-      const address = toDialled(home.listenAddress)
       const build = Effect.gen(function* () {
-        const parts = yield* Layer.build(Layer.fresh(partsOf(home, address)))
+        const parts = yield* Layer.build(Layer.fresh(partsOf(home)))
         const runCall = asNestedCall(yield* Effect.provide(makeRunCall, parts), yield* NodeTable)
         const client = yield* Effect.provide(makeClient(runCall), parts)
-        const connect = Context.get(parts, ConnectionPool).connect(address)
+        const connect = Context.get(parts, ConnectionPool).connect(home.address)
         yield* Effect.ignore(Effect.timeout(connect, "1 second"))
         return { client: client as FullClient, runCall }
       }) as Effect.Effect<{ readonly client: FullClient; readonly runCall: RunCall }>
@@ -47,7 +46,7 @@ export const layer = <R>(
       )
       const link = Context.make(Link, {
         transport: yield* Transport,
-        addresses: [home.address, address],
+        addresses: [home.address, toDialled(home.listener.address)],
         runCall: Effect.map(built, ({ runCall }) => runCall)
       })
       // A client that the program has provided stays, with its identity.
@@ -56,16 +55,18 @@ export const layer = <R>(
     })
   )
 
-/** Not every platform can dial the address that stands for all interfaces. */
+/** The address that a program dials for a node that listens on all interfaces. */
 const toDialled = (address: Address) =>
   address.replace(/^0\.0\.0\.0:/, "127.0.0.1:").replace(/^\[::\]:/, "[::1]:") as Address
 
-const partsOf = ({ cluster, node }: Home, address: Address) =>
+const partsOf = ({ address, cluster, node, transport }: Home) =>
   Layer.mergeAll(
     ConnectionPool.layer({ seeds: [address], hello: { cluster, node } }),
     Placement.layer,
     Layer.succeed(OwnNode, node)
   ).pipe(
+    Layer.provideMerge(Layer.succeed(PreferredNode, { node, address })),
+    Layer.provide(Layer.succeed(Transport, transport)),
     // The node's own connections maintain its table. These only read it.
     Layer.provide(
       Layer.effect(

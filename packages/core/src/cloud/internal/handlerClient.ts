@@ -2,21 +2,29 @@
  * Provides the `Client` of a node's handlers. `client` is above this folder, so it registers the layer when
  * it is loaded. A program that never loads it has no handler that could ask for one.
  */
+import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Layer from "effect/Layer"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
+import type { Callers } from "../../rpc/Access.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { Transport } from "../../transport/Transport.ts"
 
-/** The node whose handlers get the client. */
+/** What a client in a node's process needs of that node. */
 export interface Home {
   readonly cluster: string
   readonly node: NodeId
   /** Where others reach the node. */
   readonly address: Address
-  readonly listenAddress: Address
+  readonly listener: { readonly address: Address }
+  /** The node's transport, which dials `address` through memory. */
+  readonly transport: Transport["Service"]
+  readonly database: Callers | undefined
 }
+
+/** `CloudNode.layer` provides it, beside the services in its type. */
+export const Home = Context.Service<Home>("@distri/core/cloud/Home")
 
 type LayerFor = (
   home: Home

@@ -66,11 +66,13 @@ interface ChoiceInput extends ScoreInput {
   readonly candidates: ReadonlyArray<NodeView>
   /** Nodes that this request has already tried. */
   readonly exclude: ReadonlySet<NodeId>
+  /** Is chosen whatever its load, unless it cannot take the request, or keeps failing. */
+  readonly preferred?: NodeId | undefined
 }
 
 /** Chooses a node. The request counts as in flight only after `recordStart`. */
 export const choose = (state: NodeStats.State, request: ChoiceInput): Choice => {
-  const { nowMs, random, service } = request
+  const { nowMs, preferred, random, service } = request
   NodeStats.prune(state, nowMs)
   const usable = usableCandidates(state, request)
   if (usable.length === 0) return explainNoChoice(state, request)
@@ -79,6 +81,8 @@ export const choose = (state: NodeStats.State, request: ChoiceInput): Choice => 
   const { trialNode, eligible } = applyCircuitBreakers(state, request, usable)
   if (trialNode !== undefined) return { _tag: "Chosen", node: trialNode.info.node }
   if (eligible.length === 1) return { _tag: "Chosen", node: eligible[0]!.info.node }
+  if (preferred !== undefined && eligible.some(({ info }) => info.node === preferred))
+    return { _tag: "Chosen", node: preferred }
   const a = drawByCapacity(eligible, random)
   const nodes: Pair = [a, drawByCapacity(eligible, random, a)]
   const handlerMs = mean(nodes.map((view) => NodeStats.meanMs(state, view, service)))

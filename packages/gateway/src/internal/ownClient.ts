@@ -1,0 +1,46 @@
+/** Finds the client of a gateway: the one that the program provides, or else that of the node in its process. */
+import { Client } from "@distri/core/client/Client"
+import * as OwnClient from "@distri/core/client/OwnClient"
+import type { CloudNode } from "@distri/core/cloud/CloudNode"
+import * as Service from "@distri/core/rpc/Service"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import type { GatewayOptions } from "../GatewayOptions.ts"
+import { servicesOf } from "./settings.ts"
+
+/** A requirement that a `Client` meets, and a `CloudNode` too, because it is a subtype of both. */
+export interface ClientOrNode extends Omit<Client, "key" | "Service"> {
+  readonly key: never
+  readonly Service: Client["Service"] & CloudNode["Service"]
+}
+
+export const withClient =
+  (options: GatewayOptions) =>
+  <A, E, R>(gateway: Layer.Layer<A, E, R>) =>
+    Layer.provide(gateway, Layer.unwrap(clientLayer(options))) as Layer.Layer<
+      A,
+      E,
+      Exclude<R, Client> | ClientOrNode
+    >
+
+const clientLayer = Effect.fnUntraced(function* (options: GatewayOptions) {
+  if (Option.isSome(yield* Effect.serviceOption(Client))) return Layer.empty
+  const own = Option.getOrUndefined(yield* OwnClient.find)
+  if (own === undefined)
+    throw new TypeError("a gateway needs a cloud: provide a node's layer to it, or Client.layer")
+  // The gateway does not call as the node (GW41), so these could only answer 403.
+  const closed = servicesOf(options).find(
+    (service) => Service.callersOf(Service.optionsOf(service)) === "nodes"
+  )
+  if (closed !== undefined)
+    throw new TypeError(
+      `the gateway cannot call ${closed._tag}, which is for nodes only; take it out of the option services, or change its option callers`
+    )
+  const [collection] = options.collections ?? []
+  if (collection !== undefined && own.database === "nodes")
+    throw new TypeError(
+      `the gateway cannot serve the collection ${collection.collection}, since its node has database: "nodes"; expose a query or a mutation instead`
+    )
+  return own.layer
+})
