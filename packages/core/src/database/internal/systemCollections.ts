@@ -10,9 +10,14 @@ export const systemPrefix = "distri--"
 export const isSystemCollection = (collection: string): boolean =>
   collection.startsWith(systemPrefix)
 
-/** Whether `Stats` lists the collection. Those of `@distri/cluster` are listed because they grow with use. */
+/** The events of all topics (`functions/topics/storage.ts`). */
+export const eventsCollection = `${systemPrefix}events-v1`
+
+/** Whether `Stats` lists the collection. Events and those of `@distri/cluster` are, because they grow with use. */
 export const isListed = (collection: string): boolean =>
-  !isSystemCollection(collection) || collection.startsWith(`${systemPrefix}cluster-`)
+  !isSystemCollection(collection) ||
+  collection === eventsCollection ||
+  collection.startsWith(`${systemPrefix}cluster-`)
 
 /** Hides system collections from the reads of remote callers. Writes use `systemWriteError`. */
 export const hideSystemCollections = (database: Database["Service"]): Database["Service"] => {

@@ -6,6 +6,7 @@
  */
 import type { Batch, SingleOperation } from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
+import { eventsCollection } from "../../database/internal/systemCollections.ts"
 
 /** `position` is the number of writes that the read has seen. */
 export type RecordedRead = NonNullable<(typeof Batch.Type)["reads"]>[number]
@@ -27,6 +28,12 @@ export const sizeOf = (writes: ReadonlyArray<RecordedWrite>): number => {
     0
   )
 }
+
+/** Whether the commit will write the log's time where a handler could read this node's. None reads an event. */
+export const writesTime = (writes: ReadonlyArray<RecordedWrite>): boolean =>
+  writes.some(
+    ({ operation }) => "currentDate" in operation && operation.collection !== eventsCollection
+  )
 
 export const toBatch = (
   writes: ReadonlyArray<RecordedWrite>,

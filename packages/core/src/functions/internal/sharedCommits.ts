@@ -19,6 +19,7 @@ import type { WriteError } from "../../database/DatabaseError.ts"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
 import { reject } from "../../database/internal/propose.ts"
 import type { Attempt } from "./attempt.ts"
+import { writesTime } from "./journal.ts"
 import type { Ending } from "./outcomes.ts"
 import type { Turn } from "./turns.ts"
 
@@ -97,7 +98,7 @@ export const make = Effect.fnUntraced(function* (node: Node) {
         draft = prepared.attempt.draft
       }
       // The next member must not read a time that the log will replace with its own.
-      if (prepared?.attempt.writesTime || group.length === mutationsMax) break
+      if (writesTime(prepared?.attempt.writes ?? []) || group.length === mutationsMax) break
       if (node.nowMs() >= endMs) break
     }
     return group

@@ -1,0 +1,220 @@
+/**
+ * Runs a consumer on one node: registers it, stands by while another node holds it, and otherwise handles its events
+ * in rounds (`round.ts`). `pure/Consumer.ts` has the rules.
+ *
+ * Every step begins from this node's replica, and every write is guarded. So a write that fails, or whose outcome is
+ * unknown, needs no handling: the next step sees what became of it.
+ */
+import * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import type * as Latch from "effect/Latch"
+import * as Random from "effect/Random"
+import { mutationsMax } from "@distri/store/command/Limits"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Halt } from "../../Halt.ts"
+import { Redirect } from "../../rpc/RequestContext.ts"
+import * as Turns from "../internal/turns.ts"
+import * as Rules from "../pure/Consumer.ts"
+import * as Round from "./round.ts"
+import {
+  consumers,
+  getConsumer,
+  nextEvents,
+  type StoredConsumer,
+  updateConsumer
+} from "./storage.ts"
+
+interface Local extends Round.Runner {
+  readonly id: string
+  /** Opens when the topic has new events, or the node stops. */
+  readonly wake: Latch.Latch
+  readonly newTurn: () => Turns.Turn
+  isStopping: boolean
+  /** The most events of the next round. It shrinks when runs of the handler were in vain. */
+  roundSize: number
+}
+
+/** How often a node that stands by looks at its replica, and how long one waits after a fault of the cloud. */
+const pollMs = 250
+/** How long the start of the layer waits for the registration, and its end for the running round. */
+const startTimeout = "5 seconds"
+const stopTimeout = "3 seconds"
+const releaseTimeoutMs = 1000
+/** A single event that is refused this often in a row has failed. Fewer times, another write may be the cause. */
+const refusalsMax = 3
+
+export const start = Effect.fnUntraced(function* (
+  runner: Round.Runner,
+  wake: Latch.Latch,
+  guard: Halt["Service"]["guard"]
+) {
+  const { host, name, topic } = runner
+  const newTurn = yield* Turns.make(host, host.elapsedMs, host.newId)
+  const id = `${topic}/${name}`
+  const local: Local = { ...runner, id, wake, newTurn, isStopping: false, roundSize: 1 }
+  const registered = yield* Deferred.make<void>()
+  const fiber = yield* Effect.forkScoped(guard(run(local, registered)))
+  yield* Effect.addFinalizer(() => stop(local, fiber))
+  yield* Effect.timeoutOption(Deferred.await(registered), startTimeout)
+})
+
+const run = Effect.fnUntraced(function* (local: Local, registered: Deferred.Deferred<void>) {
+  const { host, wake } = local
+  while (!local.isStopping) {
+    wake.closeUnsafe()
+    const consumer = getConsumer(host.current(), local.id)
+    if (consumer === undefined) {
+      yield* attempt(register(local))
+      continue
+    }
+    yield* Deferred.succeed(registered, undefined)
+    if (consumer.holder !== host.node) yield* standBy(local, consumer)
+    else if (!(yield* hasEvents(local, consumer))) yield* awaitEvents(wake)
+    else yield* attempt(Effect.raceFirst(work(local), renewLease(local)))
+  }
+})
+
+/** The latch opens in the fiber that applies the log, which must not run a handler. */
+const awaitEvents = (wake: Latch.Latch) => Effect.andThen(wake.await, Effect.yieldNow)
+
+const attempt = <A, E>(effect: Effect.Effect<A, E>) =>
+  effect.pipe(Effect.catch(() => Effect.sleep(pollMs)))
+
+const hasEvents = ({ host }: Local, consumer: StoredConsumer) =>
+  Effect.map(
+    host.pace(() => nextEvents(host.current(), consumer, 1)),
+    (events) => events.length > 0
+  )
+
+const register = ({ host, id, name, topic }: Local) => {
+  if (Tree.get(host.current().collections, consumers) === undefined)
+    return host.write({ _tag: "CreateCollection", collection: consumers })
+  const document = {
+    _id: id,
+    topic,
+    name,
+    position: { ...Rules.start },
+    handled: 0,
+    holder: host.node,
+    seenMs: host.nowMs(),
+    failure: null,
+    isForgotten: false
+  } satisfies Rules.Consumer
+  return host.write({ _tag: "AddDocument", collection: consumers, document })
+}
+
+/** Ends when the consumer has changed, or this node has tried to claim it. */
+const standBy = Effect.fnUntraced(function* (local: Local, consumer: StoredConsumer) {
+  const { host, id } = local
+  const jitter = yield* Random.next
+  let sinceMs: number | undefined
+  while (!local.isStopping && getConsumer(host.current(), id)?.rev === consumer.rev) {
+    const afterMs = Rules.claimAfterMs(consumer, yield* hasEvents(local, consumer), jitter)
+    sinceMs = afterMs === Infinity ? undefined : (sinceMs ?? host.elapsedMs())
+    const leftMs = sinceMs === undefined ? Infinity : sinceMs + afterMs - host.elapsedMs()
+    if (leftMs <= 0) return yield* attempt(claim(local, consumer))
+    yield* Effect.sleep(Math.min(Math.ceil(leftMs), pollMs))
+  }
+})
+
+const claim = Effect.fnUntraced(function* ({ host, id }: Local, consumer: StoredConsumer) {
+  const held = { holder: host.node, seenMs: host.nowMs(), isForgotten: false }
+  yield* host.write(updateConsumer(id, { ifRev: consumer.rev }, held))
+  if (consumer.isForgotten)
+    yield* Effect.logWarning(
+      `the consumer ${id} was forgotten, and runs again; it misses the events that were deleted meanwhile`
+    )
+})
+
+/** Fails, and so interrupts the handler, before another node may claim the consumer. */
+const renewLease = ({ host, id }: Local) =>
+  Effect.suspend(() =>
+    host.write(updateConsumer(id, { if: { holder: host.node } }, { seenMs: host.nowMs() }))
+  ).pipe(Effect.timeout(Rules.renewWithinMs), Effect.delay(Rules.renewEveryMs), Effect.forever)
+
+/** Runs rounds while this node holds the consumer and events wait. */
+const work = Effect.fnUntraced(function* (local: Local) {
+  const { host, id } = local
+  let turn = local.newTurn()
+  let refusals = 0
+  yield* Effect.addFinalizer(() => turn.release)
+  while (!local.isStopping) {
+    const state = host.current()
+    const consumer = getConsumer(state, id)
+    if (consumer?.holder !== host.node) return
+    const events = yield* host.pace(() => nextEvents(state, consumer, local.roundSize))
+    if (events.length === 0) return
+    host.hurry()
+    const outcome = yield* Round.run(local, state, consumer, events)
+    const hasAdvanced = outcome._tag === "Advanced"
+    local.roundSize = hasAdvanced ? Math.min(2 * events.length, mutationsMax) : 1
+    refusals = outcome._tag === "Refused" && events.length === 1 ? refusals + 1 : 0
+    switch (outcome._tag) {
+      case "Advanced":
+        yield* turn.release
+        turn = local.newTurn()
+        break
+      case "Conflicted":
+        yield* turn.take(yield* turn.afterConflict(outcome.attempt))
+        break
+      case "Refused":
+        if (refusals < refusalsMax) break
+        return yield* recordFailure(
+          local,
+          events[0]!.id,
+          consumer.handled,
+          Cause.fail(outcome.error)
+        )
+      case "Interrupted":
+        yield* Effect.andThen(Effect.sleep(pollMs), host.latest)
+        break
+      case "Failed":
+        return yield* recordFailure(local, outcome.event.id, outcome.handled, outcome.cause)
+    }
+  }
+}, Effect.scoped)
+
+/** Frees the consumer, so that any node may retry the event after the backoff. */
+const recordFailure = Effect.fnUntraced(function* (
+  { host, id }: Local,
+  event: string,
+  handled: number,
+  cause: Cause.Cause<unknown>
+) {
+  const count = (getConsumer(host.current(), id)?.failure?.count ?? 0) + 1
+  const error = Cause.squash(cause)
+  const isRedirect = error instanceof Redirect
+  const message = (isRedirect ? `${host.node} is ${error.reason}` : describe(error)).slice(0, 500)
+  const freed = { holder: null, failure: { count, message }, seenMs: host.nowMs() }
+  yield* host.write(updateConsumer(id, { if: { holder: host.node, handled } }, freed))
+  // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
+  if (isRedirect && count < lastingFailures) return
+  yield* (count < lastingFailures ? Effect.logWarning : Effect.logError)(
+    `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`,
+    ...(isRedirect ? [] : [cause])
+  )
+})
+
+/** From this attempt on, a failure is logged as an error. */
+const lastingFailures = 5
+
+const describe = (error: unknown) =>
+  Cause.prettyErrors(Cause.fail(error))
+    .map(({ message, name }) =>
+      name === "Error" ? message : `${name}${message && `: ${message}`}`
+    )
+    .join()
+
+/** Lets the running round end, and frees the consumer, so that another node need not wait for the lease. */
+const stop = Effect.fnUntraced(function* (local: Local, fiber: Fiber.Fiber<void>) {
+  const { host, id } = local
+  local.isStopping = true
+  yield* local.wake.open
+  yield* Effect.timeoutOption(Fiber.await(fiber), stopTimeout)
+  yield* Fiber.interrupt(fiber)
+  if (getConsumer(host.current(), id)?.holder !== host.node) return
+  const release = updateConsumer(id, { if: { holder: host.node } }, { holder: null })
+  yield* Effect.ignore(host.write(release, releaseTimeoutMs))
+})

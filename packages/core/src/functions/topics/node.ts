@@ -1,0 +1,82 @@
+/** Gives a node its `Topics`. Until the cloud has an event or a consumer, that starts no fiber. */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import * as Latch from "effect/Latch"
+import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
+import * as Tree from "@distri/store/tree/Tree"
+import { Halt } from "../../Halt.ts"
+import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
+import * as Tracing from "../../rpc/Tracing.ts"
+import * as Consumer from "./consumer.ts"
+import * as Host from "./Host.ts"
+import { addEvent, consumers, Events } from "./storage.ts"
+import { type Definition, Topics } from "./Topics.ts"
+import * as Upkeep from "./upkeep.ts"
+
+export const layer = (node: string) => Layer.effect(Topics, make(node))
+
+const make = Effect.fnUntraced(function* (node: string) {
+  const host = yield* Host.make(node)
+  const { guard } = yield* Halt
+  const fork = yield* FiberSet.makeRuntime<ReplicatedLog>()
+  let isInUse = false
+  host.onState(({ collections }) => {
+    if (isInUse || !(Tree.get(collections, Events.collection) ?? Tree.get(collections, consumers)))
+      return
+    isInUse = true
+    fork(Effect.andThen(Effect.yieldNow, guard(Effect.scoped(Upkeep.run(host)))))
+  })
+
+  let waiters: Waiters | undefined
+  const consume = Effect.fnUntraced(function* (definition: Definition) {
+    const wake = yield* (waiters ??= makeWaiters(host))(definition)
+    const context = Tracing.withoutSpan(yield* Effect.context<never>())
+    yield* Consumer.start({ ...definition, host, context }, wake, guard)
+  })
+
+  return Topics.of({
+    consume,
+    publish: (write, topic, schema, event) => {
+      const json = jsonText(schema).encode(event)
+      return Result.isSuccess(json)
+        ? Effect.orDie(Effect.asVoid(write(Events, addEvent(host.newId(), topic, json.success))))
+        : Effect.die(new Error(`an event does not fit the schema of ${topic}: ${json.failure}`))
+    }
+  })
+})
+
+type Waiters = ReturnType<typeof makeWaiters>
+
+/** The function returns a latch that opens whenever the consumer's topic gets an event, until the scope closes. */
+const makeWaiters = (host: Host.Host) => {
+  const byTopic = new Map<unknown, Map<string, Latch.Latch>>()
+  const changed = new Set<unknown>()
+  host.onChanges({
+    push: (_, changes) => {
+      for (const change of changes)
+        if (change.kind === "added" && change.collection === Events.collection)
+          changed.add(change.after!.document["topic"])
+    },
+    reset: () => byTopic.forEach((_, topic) => changed.add(topic))
+  })
+  host.onState(() => {
+    for (const topic of changed) byTopic.get(topic)?.forEach((latch) => latch.openUnsafe())
+    changed.clear()
+  })
+  return ({ name, topic }: Definition) =>
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        const ofTopic = byTopic.get(topic) ?? new Map<string, Latch.Latch>()
+        if (ofTopic.has(name))
+          throw new Error(
+            `this node has two consumers of ${topic} that are named "${name}", and each would miss the events of the other; give each its own name`
+          )
+        const latch = Latch.makeUnsafe()
+        byTopic.set(topic, ofTopic.set(name, latch))
+        return latch
+      }),
+      () => Effect.sync(() => byTopic.get(topic)!.delete(name))
+    )
+}

@@ -1,0 +1,175 @@
+/**
+ * Handles the next events of a consumer, and commits them with one log entry.
+ *
+ * Each event is a mutation of its own, with the limits of one: it runs on the draft that the last has left, and its
+ * final write moves the position. That write is guarded, so neither a node that has lost the consumer nor a second copy
+ * of the entry commits (EV3). After an unknown outcome, the position therefore tells how to go on.
+ */
+import type * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as DateTime from "effect/DateTime"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import { isConflict } from "@distri/store/apply/conflicts"
+import type { Draft } from "@distri/store/apply/Draft"
+import type { Mutation } from "@distri/store/command/Command"
+import type { State } from "@distri/store/state/State"
+import type { WriteError } from "../../database/DatabaseError.ts"
+import { create } from "../../database/internal/createCollection.ts"
+import { inMutation, Isolation } from "../../database/internal/isolation.ts"
+import { isLanguageTooOld } from "../../database/internal/language.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { DbRead } from "../DbRead.ts"
+import { DbWrite } from "../DbWrite.ts"
+import { Attempt, draftOf } from "../internal/attempt.ts"
+import { toBatch, writesTime } from "../internal/journal.ts"
+import type { Consumer } from "../pure/Consumer.ts"
+import type { Host } from "./Host.ts"
+import { type Event, positionOf, updateConsumer } from "./storage.ts"
+import type { Definition } from "./Topics.ts"
+
+/** A consumer on this node. `context`: the services of its layer. */
+export interface Runner extends Definition {
+  readonly host: Host
+  readonly context: Context.Context<never>
+}
+
+export type Outcome =
+  /** At least one event has committed, or a collection was created. */
+  | { readonly _tag: "Advanced" }
+  /** What `attempt` has read has changed. */
+  | { readonly _tag: "Conflicted"; readonly attempt: Attempt }
+  /** Nothing has committed. Fewer events, or a later version, may. */
+  | { readonly _tag: "Refused"; readonly error: WriteError }
+  /** The cloud has a fault, and the outcome may be unknown. */
+  | { readonly _tag: "Interrupted" }
+  /** All before `event` have committed. `handled` counts the consumer's events up to there. */
+  | {
+      readonly _tag: "Failed"
+      readonly event: Event
+      readonly handled: number
+      readonly cause: Cause.Cause<unknown>
+    }
+
+/** After this long a round takes no more events. So the event loop runs, and few slow effects are repeated. */
+const roundMaxMs = 20
+/** Below the size of a log entry, as far as the growth of the database tells. */
+const roundMaxBytes = 256 * 1024
+const handlerTimeout = "1 minute"
+const commitTimeoutMs = 5000
+
+export const run = Effect.fnUntraced(function* (
+  runner: Runner,
+  state: State,
+  consumer: Consumer,
+  events: ReadonlyArray<Event>
+): Effect.fn.Return<Outcome> {
+  const { host } = runner
+  const endMs = host.elapsedMs() + roundMaxMs
+  const done: Array<Handled> = []
+  let draft = draftOf(state, host.nowMs())
+  for (const event of events) {
+    const { attempt, exit } = yield* handle(runner, draft, event)
+    const handled = consumer.handled + done.length
+    if (Exit.isFailure(exit) || attempt.missing.size > 0) {
+      const before = done.length === 0 ? advanced : yield* commit(host, state, done)
+      if (before._tag !== "Advanced") return before
+      return Exit.isFailure(exit)
+        ? { _tag: "Failed", event, handled, cause: exit.cause }
+        : yield* createMissing(host, attempt)
+    }
+    done.push({ attempt, mutation: toMutation(host, consumer, handled, event, attempt) })
+    draft = attempt.draft
+    const isFull = host.elapsedMs() >= endMs || draft.state.bytes - state.bytes >= roundMaxBytes
+    // The next handler must not read a time that the log will replace with its own.
+    if (isFull || writesTime(attempt.writes) || state.language < 3) break
+  }
+  return yield* commit(host, state, done)
+})
+
+const advanced: Outcome = { _tag: "Advanced" }
+
+interface Handled {
+  readonly attempt: Attempt
+  readonly mutation: Mutation
+}
+
+const handle = ({ context, handler, host, schema }: Runner, draft: Draft, event: Event) => {
+  const attempt = new Attempt(host, host.random, draft)
+  const inside = context.pipe(
+    Context.add(DbRead, attempt.read),
+    Context.add(DbWrite, attempt.write),
+    Context.add(Isolation, inMutation)
+  )
+  const handling = Effect.suspend(() => {
+    const value = jsonText(schema).decodeStored(event.json)
+    return Result.isSuccess(value)
+      ? handler(value.success, { id: event.id, time: DateTime.makeUnsafe(event.atMs) })
+      : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
+  })
+  return Effect.setContext(handling, inside).pipe(
+    Effect.timeoutOrElse({ duration: handlerTimeout, orElse: tookTooLong }),
+    Effect.exit,
+    Effect.map((exit) => ({ attempt, exit: attempt.end(exit) }))
+  )
+}
+
+const tookTooLong = () =>
+  Effect.fail(new Error(`the handler took over ${handlerTimeout}; offer a job for long work`))
+
+/** `handled`: the number of events before this one. */
+const toMutation = (
+  host: Host,
+  { _id: id }: Consumer,
+  handled: number,
+  event: Event,
+  { reads, writes }: Attempt
+): Mutation => {
+  const batch = toBatch(writes, reads)
+  const advance = updateConsumer(
+    id,
+    { if: { holder: host.node, handled } },
+    { position: positionOf(event), handled: handled + 1, failure: null, seenMs: host.nowMs() }
+  )
+  return {
+    // No key of a call begins like this (`internal/outcomes.ts`). Each event replaces the last one's result.
+    key: `@${id}`,
+    seq: handled + 1,
+    fingerprint: 0,
+    batch: { ...batch, operations: [...batch.operations, advance] },
+    outcome: ""
+  }
+}
+
+const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) => {
+  const mutations = done.map(({ mutation }) => mutation)
+  const conflicted = (at: number): Outcome => ({ _tag: "Conflicted", attempt: done[at]!.attempt })
+  const committing = host.commit({
+    operation: language < 3 ? mutations[0]!.batch : { _tag: "CommitMutations", mutations },
+    sender: { _tag: "System" },
+    id: host.newId(),
+    grows: done.some(({ attempt }) => attempt.grows),
+    timeoutMs: commitTimeoutMs
+  })
+  return Effect.match(committing, {
+    onSuccess: ({ matched }) =>
+      language < 3 || matched === done.length ? advanced : conflicted(matched),
+    onFailure: (error) => (isConflict(error) ? conflicted(0) : afterError(error))
+  })
+}
+
+/** No commit can validate a read of a collection that does not exist. */
+const createMissing = (host: Host, { missing }: Attempt) =>
+  Effect.match(
+    Effect.forEach(missing, (definition) => create(host.documents, definition)),
+    { onSuccess: () => advanced, onFailure: (error) => afterError(error as WriteError) }
+  )
+
+const afterError = (error: WriteError): Outcome =>
+  error._tag === "Ambiguous" ||
+  error._tag === "Unavailable" ||
+  error._tag === "Overloaded" ||
+  isLanguageTooOld(error)
+    ? { _tag: "Interrupted" }
+    : { _tag: "Refused", error }
