@@ -54,7 +54,9 @@ const start = Effect.fnUntraced(function* (options: GatewayOptions = {}) {
     Layer.provide([
       Find.toLayer(Effect.succeed),
       Put.toLayer(Effect.succeed),
-      Remove.toLayer(({ id }) => (id === 1 ? Effect.void : Effect.fail(new Gone()))),
+      Remove.toLayer(function* ({ id }) {
+        if (id !== 1) yield* new Gone()
+      }),
       Newest.toLayer(() => name),
       Visit.toLayer(() => name),
       Outer.toLayer(() => Newest.run())
@@ -90,7 +92,7 @@ test("[GW20] path, query string and body make the payload, and the schemas the s
     ["PUT /books/7?pages=3", { title: "Emma" }, form],
     ["PUT /books/7", "title=Emma&pages=3", form]
   ] as const) {
-    const { json, status } = yield* send(...(request as [string]))
+    const { json, status } = yield* send(...(request as unknown as [string]))
     assert.deepStrictEqual([status, json], [201, { id: 7, title: "Emma", pages: 3 }])
   }
   assert.strictEqual((yield* send("POST /call/Put", { id: 7, title: "a", pages: 3 })).status, 200)

@@ -23,7 +23,7 @@ import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
-import type { PathOf } from "@distri/store/filter/TypedFilter"
+import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
 import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import { normalize } from "@distri/store/value/Normal"
@@ -135,6 +135,9 @@ export type Type<C extends Any> = C["document"]["Type"]
  * @since 0.1.0
  */
 export type Encoded<C extends Any> = C["document"]["Encoded"]
+
+/** A filter on the documents of a collection. @category models */
+export type Filter<C extends Any> = FilterOf<Encoded<C>>
 
 /** @category models @since 0.1.0 */
 export type Client<C extends Any, E = never> = CollectionClient<C["document"], E>
