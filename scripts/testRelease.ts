@@ -11,7 +11,7 @@
  *   upgrade       a rolling upgrade from the previous release, and its rollback
  *   proxy         two gateways behind nginx, restarted in turn under load
  *   long          the tests marked @long
- *   conformance   the traces of etcd, the histories of Porcupine and MongoDB's CRUD tests, if DISTRI_DATA has them
+ *   conformance   the traces of etcd, the histories of Porcupine, and the suites of RealWorld and MongoDB, if DISTRI_DATA has them
  */
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
@@ -56,6 +56,9 @@ const checks: Record<string, () => Promise<boolean>> = {
   conformance: async () =>
     (await withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path))) &&
     (await withData("porcupine", () => passes("pnpm", "unit", "Porcupine"))) &&
+    (await withData("realworld/Conduit.postman_collection.json", (path) =>
+      passes("pnpm", "check-conduit", path)
+    )) &&
     withData("mongodb-crud", (path) => passes("pnpm", "conformance:crud", path))
 }
 

@@ -5,6 +5,7 @@ import { Gateway } from "distri/gateway"
 import { DistriNode } from "distri/node"
 import { Collection, Database } from "distri"
 import { Effect, Layer, Logger, ManagedRuntime, Schedule } from "effect"
+import { FetchHttpClient, HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { afterAll, beforeAll } from "vitest"
 import { app, gateway } from "../app.ts"
 import { Comments, Favorites } from "../model.ts"
@@ -18,16 +19,22 @@ const runtime = ManagedRuntime.make(
 )
 afterAll(() => runtime.dispose())
 
-const as = (token?: string) => async (line: string, body?: unknown) => {
-  const [method = "", path] = line.split(" ")
-  const { url } = await runtime.runPromise(Gateway)
-  const response = await globalThis.fetch(`${url}/api${path}`, {
-    method,
-    headers: token ? { authorization: `Token ${token}` } : {},
-    ...(body !== undefined && { body: JSON.stringify(body) })
-  })
-  const text = await response.text()
-  return { status: response.status, ...(text && JSON.parse(text)) }
+const send = (request: HttpClientRequest.HttpClientRequest) =>
+  Gateway.use(({ url }) => HttpClient.execute(HttpClientRequest.prependUrl(request, url))).pipe(
+    Effect.flatMap(({ json, status }) => Effect.map(json, (body): any => ({ status, body }))),
+    Effect.provide(FetchHttpClient.layer),
+    runtime.runPromise
+  )
+
+const as = (token?: string) => async (line: string, json?: unknown) => {
+  const [method, path] = line.split(" ")
+  const { body, status } = await send(
+    HttpClientRequest.make(method as "POST")(`/api${path}`, {
+      headers: token ? { authorization: `Token ${token}` } : {},
+      ...(json !== undefined && { body: HttpBody.jsonUnsafe(json) })
+    })
+  )
+  return { status, ...body }
 }
 const guest = as()
 const account = (username: string) => ({
@@ -136,8 +143,7 @@ it("deletes the comments and favourites of a deleted article, however many", asy
 })
 
 it("describes all 19 routes in a valid OpenAPI document", async () => {
-  const { url } = await runtime.runPromise(Gateway)
-  const document: any = await (await globalThis.fetch(`${url}/openapi.json`)).json()
+  const { body: document } = await send(HttpClientRequest.get("/openapi.json"))
   assert.deepStrictEqual(await new Validator().validate(document), { valid: true })
   const routes = Object.keys(document.paths).filter((path) => path.startsWith("/api/"))
   assert.strictEqual(routes.flatMap((path) => Object.keys(document.paths[path])).length, 19)
