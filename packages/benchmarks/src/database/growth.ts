@@ -1,6 +1,7 @@
 /** Measures the cost of one operation by collection size. `selectSizedTask` supplies the size. */
-import { type Preview, preview } from "@distri/store/apply/preview"
+import { preview } from "@distri/store/apply/preview"
 import type { Operation } from "@distri/store/command/Command"
+import type { Preview } from "@distri/store/command/Result"
 import * as Work from "@distri/store/Work"
 import type { State } from "@distri/store/state/State"
 import { get } from "@distri/store/query/locate"

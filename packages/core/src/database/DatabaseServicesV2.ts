@@ -8,7 +8,6 @@
  * By offering them, a node also reports the number of its language (`languageOfNode`). A field in the report
  * could not do that: older nodes forward the reports of others, and would drop it.
  */
-import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
@@ -18,20 +17,16 @@ import { WrittenV2 } from "@distri/store/command/Result"
 import { ZeroCopyBytes } from "../rpc/codec/CompactCodec.ts"
 import * as Service from "../rpc/Service.ts"
 import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
-import type { Database } from "./Database.ts"
 import { WriteError } from "./DatabaseError.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
 import { checkLanguage } from "./internal/language.ts"
-import { reject } from "./internal/propose.ts"
-import { serveRead } from "./internal/redirect.ts"
-import { systemAccessError, systemWriteError } from "./internal/systemCollections.ts"
 import {
   languageOfPreview,
   PreviewReply,
   PreviewRequest,
   Reservation
 } from "./internal/transaction/protocol.ts"
-import { makeWriteHandlers, writeOptions } from "./internal/writeHandlers.ts"
+import { writeOptions } from "./internal/writeSchemas.ts"
 import { packed } from "./Packed.ts"
 
 /**
@@ -109,28 +104,6 @@ export class DatabaseServicesV2 extends RpcGroup.make(
   ...servicesByLanguage.flatMap((each) => [each.Execute, each.ExecuteAll, each.Preview]),
   Reserve
 ) {}
-
-export const makeHandlersV2 = (database: Database["Service"]) => {
-  const { execute, executeAll } = makeWriteHandlers(database)
-  const handlers = DatabaseServicesV2.of({
-    "distri/Execute": ({ operation }) => execute(operation),
-    "distri/ExecuteAll": executeAll,
-    "distri/Preview": (request) => {
-      const { read, write } = request
-      const refused = (write && systemWriteError(write)) ?? (read && systemAccessError(read))
-      return refused === undefined
-        ? serveRead(({ timeout }) => database.preview(request, timeout))
-        : Effect.fromResult(reject(refused))
-    },
-    "distri/Reserve": (reservation) => database.reserve(reservation)
-  })
-  // All languages share the handlers.
-  const byName = Array.from(DatabaseServicesV2.requests.keys(), (name) => [
-    name,
-    handlers[name.replace(/\/\d+$/, "") as keyof typeof handlers]
-  ])
-  return Object.fromEntries(byName) as typeof handlers
-}
 
 /** The language that a node must support to offer the service, even a later release's. @category getters */
 export const languageOfService = (name: string): number => {

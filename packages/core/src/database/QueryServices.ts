@@ -1,5 +1,5 @@
 /**
- * Defines the RPC services for queries, and their handlers. They are part of `DatabaseServices`.
+ * Defines the RPC services for queries. They are part of `DatabaseServices`.
  *
  * An untyped caller names the service, passes the collection as the only parameter, and sends the other
  * fields of the payload as JSON: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`. Each service's
@@ -9,7 +9,6 @@
  * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
  * offer it.
  */
-import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { FieldsSchema } from "@distri/store/command/Command"
@@ -17,22 +16,15 @@ import { Aggregation } from "@distri/store/query/Aggregation"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Service from "../rpc/Service.ts"
-import type { Database } from "./Database.ts"
 import { ReadError, WatchError } from "./DatabaseError.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
-import { livePoll } from "./internal/livePoll.ts"
-import { localChanges } from "./internal/liveQuery.ts"
-import * as Pacer from "./internal/pacer.ts"
-import { pickDefined } from "./internal/pickDefined.ts"
 import {
   consistencyFields,
   pageFields,
   PageReply,
   readServiceOptions
 } from "./internal/readSchemas.ts"
-import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { packed } from "./Packed.ts"
-import type { WatchPoll } from "./WatchPoll.ts"
 import { Watch2, WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
@@ -152,40 +144,3 @@ export class QueryServices extends RpcGroup.make(
   Distinct2,
   Watch2
 ) {}
-
-/** Makes the handlers. A request is one flat object, so most pass it twice: as the query and as options. */
-export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]) =>
-  Effect.map(Pacer.make, (pacer) => {
-    const source = { read: documents.read, openChanges: localChanges(pollWatch), pacer }
-    const find = (request: typeof FindRequest.Type) =>
-      serveRead(({ timeout }) => documents.read(request, { ...request, timeout }))
-    const explain = (request: typeof ExplainRequest.Type) =>
-      serveRead(({ timeout }) => documents.explain(request, { ...request, timeout }))
-    const aggregate = (request: typeof AggregateRequest.Type) =>
-      serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout }))
-    const distinct = ({ collection, filter, path, ...options }: typeof DistinctRequest.Type) =>
-      Effect.map(
-        serveRead(({ timeout }) =>
-          documents.distinct(collection, path, filter, { ...options, timeout })
-        ),
-        (values) => ({ values })
-      )
-    const watch = (request: WatchPoll) =>
-      Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
-    return QueryServices.of({
-      "distri/Find": find,
-      "distri/Find2": find,
-      "distri/Explain": explain,
-      "distri/Explain2": explain,
-      "distri/Aggregate": aggregate,
-      "distri/Aggregate2": aggregate,
-      "distri/Distinct": distinct,
-      "distri/Distinct2": distinct,
-      "distri/Watch": watch,
-      "distri/Watch2": watch,
-      "distri/LiveQuery": ({ collection, filter, projection, sort, ...options }) => {
-        const query = { collection, ...pickDefined({ filter, projection, sort }) }
-        return serveRead(({ timeout }) => livePoll(source, query, { ...options, timeout }))
-      }
-    })
-  })

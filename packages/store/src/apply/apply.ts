@@ -8,6 +8,7 @@
  * A command writes to a `Draft`, a working copy of the state. `Work<A>` is a result, or a paused computation
  * of it.
  */
+import { conflict } from "../command/retries.ts"
 import { checkMetadata, checkSender } from "../command/validate.ts"
 import type { Batch, Command, Sender, SingleOperation, UserOperation } from "../command/Command.ts"
 import { pageMaxBytes } from "../command/Limits.ts"
@@ -23,7 +24,7 @@ import * as Draft from "./Draft.ts"
 import * as builds from "./builds.ts"
 import * as byFilter from "./byFilter.ts"
 import * as collections from "./collections.ts"
-import { conflict, hashOfWrites, runRead } from "./conflicts.ts"
+import { hashOfWrites, runRead } from "./conflicts.ts"
 import * as documents from "./documents.ts"
 import { resultWithoutApplying, storeResult } from "./deduplication.ts"
 import { expireDocuments } from "./expiry.ts"

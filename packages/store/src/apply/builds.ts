@@ -14,6 +14,7 @@ import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
 import * as Builds from "../state/Builds.ts"
 import * as Collections from "../state/Collections.ts"
+import { isSameDefinition } from "../state/definitions.ts"
 import type { Build, Collection, Definition, RunningBuild, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
@@ -28,7 +29,7 @@ import { expire, expireUntil, isExpired } from "./expiry.ts"
  */
 export const begin = (draft: Draft.Draft, collection: Collection, target: Definition): Written => {
   const running = getRunning(draft, collection.name)
-  if (running === undefined || !Builds.isSameDefinition(running.target, target))
+  if (running === undefined || !isSameDefinition(running.target, target))
     put(draft, {
       _tag: "Running",
       collection: collection.name,

@@ -14,6 +14,7 @@ import type {
 import { collectionsMax } from "../command/Limits.ts"
 import * as Builds from "../state/Builds.ts"
 import * as Collections from "../state/Collections.ts"
+import { isSameIndex } from "../state/definitions.ts"
 import type { Collection, IndexDefinition } from "../state/State.ts"
 import * as Work from "../Work.ts"
 import * as builds from "./builds.ts"
@@ -49,11 +50,10 @@ export const alter = Work.fn(function* (
   // Expired documents must not reappear when the expiry field changes.
   let pruned = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
-    if (!requested.some(Builds.isSameIndex(index)))
-      pruned = Collections.withoutIndex(pruned, index.name)
+    if (!requested.some(isSameIndex(index))) pruned = Collections.withoutIndex(pruned, index.name)
   let putOrRefusal = yield* Work.wait(Collections.withOptions(pruned, target.options))
   for (const index of requested)
-    if (putOrRefusal._tag === "Put" && !pruned.indexes.some(Builds.isSameIndex(index)))
+    if (putOrRefusal._tag === "Put" && !pruned.indexes.some(isSameIndex(index)))
       putOrRefusal = yield* Work.wait(Collections.withIndex(putOrRefusal.collection, index))
   if (putOrRefusal._tag !== "Put") return putOrRefusal
   return redefine(draft, before, putOrRefusal.collection)
@@ -81,7 +81,7 @@ export const createIndex = Work.fn(function* (
   if (before === undefined) return Draft.collectionNotFound(op.collection)
   const requested = toIndexDefinition(op.index)
   // Creating an identical index again succeeds, so that applications can declare indexes at each start.
-  if (before.indexes.some(Builds.isSameIndex(requested))) return successWithZeroCounts(draft)
+  if (before.indexes.some(isSameIndex(requested))) return successWithZeroCounts(draft)
   if (op.background === true) return addInBackground(draft, before, requested)
   const refused =
     Collections.checkNewIndex(before, requested) ??
@@ -97,7 +97,7 @@ export const createIndex = Work.fn(function* (
 /** A running build starts over with the further index, so that neither sender has to wait for the other. */
 const addInBackground = (draft: Draft.Draft, collection: Collection, index: IndexDefinition) => {
   const base = builds.getRunning(draft, collection.name)?.target ?? Builds.definitionOf(collection)
-  if (base.indexes.some(Builds.isSameIndex(index))) return builds.begin(draft, collection, base)
+  if (base.indexes.some(isSameIndex(index))) return builds.begin(draft, collection, base)
   return (
     Collections.checkNewIndex(Collections.make({ ...collection, ...base }), index) ??
     builds.begin(draft, collection, { ...base, indexes: [...base.indexes, index] })

@@ -2,7 +2,7 @@
 import type { Constraint, DeleteDocument } from "../command/Command.ts"
 import { conditionPath, type OperationRefused } from "../command/Refusal.ts"
 import * as Matcher from "../filter/Matcher.ts"
-import { parseFilter } from "../query/find.ts"
+import { parseFilter } from "../query/parse.ts"
 import type { Stored } from "../state/State.ts"
 import { start as revOfMissing } from "../value/LogIndex.ts"
 import type { Fields } from "../value/Value.ts"

@@ -108,20 +108,3 @@ const previousRevision = ({ before, state }: Draft.Draft, collectionName: string
   const stored = collection && Tree.get(collection.documents, id)
   return stored === undefined || stored.expiresMs <= state.time ? 0 : stored.rev
 }
-
-/**
- * The refusal of a command whose preview is outdated. Clients recognize it by `path`, which must not change.
- *
- * @category constructors
- */
-export const conflict = {
-  _tag: "InvalidCommand",
-  path: "conflict",
-  issue: "another write has changed what this one depends on; read again, and retry"
-} as const
-
-/** @category predicates */
-export const isConflict = (result: unknown): boolean => {
-  const { _tag, path } = (result ?? {}) as Partial<typeof conflict>
-  return _tag === conflict._tag && path === conflict.path
-}

@@ -50,17 +50,6 @@ const findInSession = (
 ): Result | undefined =>
   seq < lowestUnacknowledged ? { _tag: "Stale", session, seq } : Tree.get(results, seq)?.result
 
-/**
- * Refusals that apply to one attempt only, and so are not stored: another attempt of the same command may
- * have run already, or may still run.
- *
- * @category configuration
- */
-export const transientRefusals: ReadonlyArray<Result["_tag"]> = [
-  "SessionExpired",
-  "TooManyUnacknowledged"
-]
-
 /** If the command must not run, returns its stored result or its refusal. @category getters */
 export const resultWithoutApplying = (state: State, sender: Sender): Result | undefined => {
   if (sender._tag !== "Session") return findStoredResult(state, sender)

@@ -9,10 +9,10 @@
  */
 import type { Batch, CommitMutations, Mutation, Sender } from "../command/Command.ts"
 import type { Result } from "../command/Result.ts"
+import { conflict } from "../command/retries.ts"
 import type { State, StoredResult } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
-import { conflict } from "./conflicts.ts"
 import { putKey } from "./deduplication.ts"
 import * as Draft from "./Draft.ts"
 

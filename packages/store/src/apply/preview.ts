@@ -3,11 +3,10 @@
  * a transaction reads its own writes, and how a typed collection sees the documents that an update would
  * make.
  */
-import * as Schema from "effect/Schema"
-import { FieldsSchema, type Read, type UserOperation } from "../command/Command.ts"
+import { type Read, type UserOperation } from "../command/Command.ts"
 import { selectionMaxBytes } from "../command/Limits.ts"
 import type { Refused } from "../command/Refusal.ts"
-import { Found } from "../command/Result.ts"
+import type { Found, Preview } from "../command/Result.ts"
 import { checkInSteps } from "../command/validate.ts"
 import type { State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
@@ -17,28 +16,7 @@ import { applyOperation } from "./apply.ts"
 import { hashOfWrites, runRead } from "./conflicts.ts"
 import * as Draft from "./Draft.ts"
 
-/**
- * The outcome of a dry run. This is a wire format.
- *
- * - `found`: the documents that the read returns. Empty without a read.
- * - `written`: each document that the write would add or update. Empty with a read.
- * - `hash`: identifies the outcome, so that the commit can detect a conflict (`conflicts.ts`). For a read
- *   with `count`, it is the count.
- *
- * @category schemas
- */
-export const Preview = Schema.TaggedStruct("Preview", {
-  found: Schema.Array(Found),
-  written: Schema.Array(
-    Schema.Struct({
-      collection: Schema.String,
-      document: FieldsSchema
-    })
-  ),
-  hash: Schema.Natural
-})
 /** @category models */
-export type Preview = typeof Preview.Type
 
 /** The update operator `currentDate` writes `nowMs`. The log time stays that of `state`. @category getters */
 export const preview = Work.fn(function* (

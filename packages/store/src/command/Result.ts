@@ -49,3 +49,26 @@ export const Result = Schema.Union([Written, Refusal])
 
 /** The result as plain data, which is how the state stores it. @category models */
 export type Result = Written | Refused
+
+/**
+ * The outcome of a dry run. This is a wire format.
+ *
+ * - `found`: the documents that the read returns. Empty without a read.
+ * - `written`: each document that the write would add or update. Empty with a read.
+ * - `hash`: identifies the outcome, so that the commit can detect a conflict (`conflicts.ts`). For a read
+ *   with `count`, it is the count.
+ *
+ * @category schemas
+ */
+export const Preview = Schema.TaggedStruct("Preview", {
+  found: Schema.Array(Found),
+  written: Schema.Array(
+    Schema.Struct({
+      collection: Schema.String,
+      document: FieldsSchema
+    })
+  ),
+  hash: Schema.Natural
+})
+
+export type Preview = typeof Preview.Type

@@ -7,7 +7,7 @@
  */
 import * as Schema from "effect/Schema"
 import { own, parsePath } from "../filter/Path.ts"
-import { parseFilter } from "../query/find.ts"
+import { parseFilter } from "../query/parse.ts"
 import * as Selection from "../query/Selection.ts"
 import * as IndexKeys from "../state/IndexKeys.ts"
 import * as Changes from "../update/Changes.ts"

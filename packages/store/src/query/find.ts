@@ -3,12 +3,11 @@
  * which index is used, because it must be the same in every release. Also parses a command's filter and sort.
  */
 import * as Limits from "../command/Limits.ts"
-import type { OperationRefused, SortTooLarge } from "../command/Refusal.ts"
-import * as Filter from "../filter/Filter.ts"
+import type { SortTooLarge } from "../command/Refusal.ts"
+import type * as Filter from "../filter/Filter.ts"
 import * as Matcher from "../filter/Matcher.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
 import { openMatches, type Search } from "./locate.ts"
@@ -104,27 +103,4 @@ function* take(matches: Matches, limit: number, skip = 0): Work.Steps<ReadonlyAr
       if (++seen > skip) found.push(matches.value)
     } else if (!matches.ended) yield
   return found
-}
-
-/**
- * Parses the filter of a command, and charges the cost to the `Work` budget. `language` defaults to the
- * latest.
- *
- * @category constructors
- */
-export const parseFilter = (
-  filter: Fields,
-  language?: number
-): Filter.Filter | Filter.FilterRefused => {
-  const parsed = Filter.parseIn(language, filter)
-  if (parsed._tag === "Filter") Work.spend(Work.entryCost * parsed.text.length)
-  return parsed
-}
-
-/** Parses the sort of a command. An invalid sort is refused as `InvalidCommand`. @category constructors */
-export const parseSort = (
-  sort: ReadonlyArray<readonly [string, Sort.Direction]> = []
-): Sort.Sort | OperationRefused => {
-  const parsed = Sort.parse(sort)
-  return parsed._tag === "Sort" ? parsed : { ...parsed, _tag: "InvalidCommand" }
 }

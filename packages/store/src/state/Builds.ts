@@ -7,9 +7,9 @@
  */
 import type { OperationRefused } from "../command/Refusal.ts"
 import * as Tree from "../tree/Tree.ts"
-import { equals } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
 import * as Collections from "./Collections.ts"
+import { isSameIndex } from "./definitions.ts"
 import type { IndexSpec } from "./Indexes.ts"
 import {
   type Build,
@@ -42,16 +42,6 @@ export const definitionOf = (collection: Collection): Definition => ({
     unique
   }))
 })
-
-/** @category predicates */
-export const isSameIndex = (one: IndexDefinition) => (other: IndexDefinition) =>
-  one.name === other.name && one.unique === other.unique && equals(one.keys, other.keys)
-
-/** The order of the indexes does not matter. @category predicates */
-export const isSameDefinition = (a: Definition, b: Definition): boolean =>
-  equals({ ...a.options }, { ...b.options }) &&
-  a.indexes.length === b.indexes.length &&
-  a.indexes.every((index) => b.indexes.some(isSameIndex(index)))
 
 /** @category predicates */
 export const changesExpiry = ({ options }: Collection, target: Definition): boolean =>

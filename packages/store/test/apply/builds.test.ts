@@ -1,5 +1,6 @@
 /** Builds of indexes and expiry in steps, while writes go on. */
 import { assert, describe, it } from "@effect/vitest"
+import { isSameDefinition } from "../../src/state/definitions.ts"
 import * as fc from "fast-check"
 import { applyInSteps, type Entry } from "../../src/apply/apply.ts"
 import * as Builds from "../../src/state/Builds.ts"
@@ -117,7 +118,7 @@ describe("random writes between the steps", () => {
       const expected = new Node3(create(reason === undefined ? to : from)).collection
       const { collection, state, time } = node
       assert.isTrue(
-        Builds.isSameDefinition(Builds.definitionOf(collection), Builds.definitionOf(expected))
+        isSameDefinition(Builds.definitionOf(collection), Builds.definitionOf(expected))
       )
       assert.deepStrictEqual(contentsOf(collection), contentsOf(fromNothing(collection)))
       assert.deepStrictEqual(

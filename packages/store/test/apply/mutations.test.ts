@@ -1,10 +1,11 @@
 /** The commit of mutations in language 3. */
 import { assert, it } from "@effect/vitest"
-import { isConflict, runRead } from "../../src/apply/conflicts.ts"
+import { runRead } from "../../src/apply/conflicts.ts"
 import * as Draft from "../../src/apply/Draft.ts"
 import { find, owner } from "../../src/apply/mutations.ts"
 import type { Sender } from "../../src/command/Command.ts"
 import * as CommandCodec from "../../src/command/CommandCodec.ts"
+import { isConflict } from "../../src/command/retries.ts"
 import { digest } from "../../src/state/Digest.ts"
 import * as State from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"

@@ -13,7 +13,7 @@ import {
   ExplainQuery,
   ListBuilds,
   ReadCollection
-} from "../../database/DatabaseServices.ts"
+} from "../../database/DocumentServices.ts"
 import {
   Aggregate,
   Aggregate2,

@@ -12,9 +12,13 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
 import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
 import type { Documents, WatchSpec } from "../../database/Documents.ts"
-import { graceMsOf } from "../../database/internal/freshness.ts"
 import type { OpenChanges } from "../../database/internal/liveQuery.ts"
-import { makeToEvents, progressMs, startWatch } from "../../database/internal/watchStart.ts"
+import {
+  graceMsOf,
+  makeToEvents,
+  progressMs,
+  startWatch
+} from "../../database/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { serviceFor as watchServiceFor } from "../../database/WatchService.ts"

@@ -10,7 +10,8 @@ import type { Fields } from "@distri/store/value/Value"
 import type { ReadError } from "../DatabaseError.ts"
 import type { ReadOptions } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
-import { reject, type Reads } from "./reads.ts"
+import type { Reads } from "./reads.ts"
+import { refuseRead } from "./refusals.ts"
 
 /**
  * Every aggregation first runs with this memory limit, concurrently with others. If it exceeds the limit, it
@@ -45,7 +46,7 @@ export const make = (
         observe(actionOf(grouping), state, request, () => group(state, query, grouping, maxBytes))
       )
       if (result._tag === "Grouped") return { groups: result.groups, version: state.index }
-      return result._tag === "MemoryExceeded" ? undefined : yield* reject(result)
+      return result._tag === "MemoryExceeded" ? undefined : yield* refuseRead(result)
     })
     return (
       (yield* attempt(false, firstAttemptMaxBytes)) ??
@@ -65,7 +66,7 @@ export const make = (
     parsed._tag === "Grouping"
       ? // A local read is enough for a retry, because the first attempt has waited for the consistency.
         groupIn((isRetry) => stateFor(isRetry ? { consistency: "local" } : options), query, parsed)
-      : reject(parsed)
+      : refuseRead(parsed)
 
   return {
     groupAt: (state, query, grouping) =>

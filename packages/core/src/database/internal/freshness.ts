@@ -11,12 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
-import { millisOf } from "../../millisOf.ts"
-import type { OutageOptions } from "../Documents.ts"
 import type { ReadConsistency } from "./readConsistency.ts"
-
-/** Converts the option `outageTimeout`. */
-export const graceMsOf = ({ outageTimeout = Infinity }: OutageOptions) => millisOf(outageTimeout)
 
 /** Fails once this node has counted as behind for `graceMs`. Never succeeds. */
 export type FailWhenBehind = (graceMs: number) => Effect.Effect<never, Unavailable>

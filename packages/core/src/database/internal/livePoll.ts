@@ -15,7 +15,7 @@ import * as Work from "@distri/store/Work"
 import type { Page, PageOptions } from "../Documents.ts"
 import type { WatchedChange } from "../WatchPoll.ts"
 import type { Source } from "./liveQuery.ts"
-import { reject } from "./reads.ts"
+import { refuseRead } from "./refusals.ts"
 import { capWaitMs } from "./watch.ts"
 
 export interface Options extends PageOptions {
@@ -31,7 +31,7 @@ export const livePoll = Effect.fnUntraced(function* (
   { etag: knownEtag, waitMs = Infinity, ...options }: Options
 ) {
   const prepared = prepare(query)
-  if (prepared._tag !== "Prepared") return yield* reject(prepared)
+  if (prepared._tag !== "Prepared") return yield* refuseRead(prepared)
   const { project = (document) => document, sort } = prepared
   // Read whole documents and project them here, because `touchesPage` needs the sort fields of the last one.
   const { projection: _, ...unprojected } = query

@@ -24,10 +24,10 @@ import type { WatchError } from "../DatabaseError.ts"
 import type { Documents, Found, ReadOptions } from "../Documents.ts"
 import type { LiveError, LiveResult, Queries } from "../Queries.ts"
 import { waitMaxMs, type WatchedChange, type WatchPoll, type WatchReply } from "../WatchPoll.ts"
-import { graceMsOf } from "./freshness.ts"
 import type { Pacer } from "./pacer.ts"
-import { reject } from "./reads.ts"
+import { refuseRead } from "./refusals.ts"
 import type { Watches } from "./watch.ts"
+import { graceMsOf } from "./watchStart.ts"
 
 /**
  * Watches a query's matches for changes after `version`. Each call of the returned function continues after
@@ -72,7 +72,7 @@ export const make =
   (query, { limit, outageTimeout, skip = 0, ...options } = {}) =>
     Stream.suspend(() => {
       const prepared = checkSkipAndLimit(skip, limit) ?? prepare(query)
-      if (prepared._tag !== "Prepared") return Stream.fromEffect(reject(prepared))
+      if (prepared._tag !== "Prepared") return Stream.fromEffect(refuseRead(prepared))
       if (skip + (limit ?? 1) > documentsMax) return Stream.fail(tooLargeError())
       // Without a limit, one more than the maximum reveals a result that is too large.
       const resultSize = limit === undefined ? documentsMax + 1 : skip + limit

@@ -11,14 +11,13 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Result from "effect/Result"
-import * as Schema from "effect/Schema"
-import { findStoredResult, transientRefusals } from "@distri/store/apply/deduplication"
+import { findStoredResult } from "@distri/store/apply/deduplication"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
 import { commandMaxBytes } from "@distri/store/command/Limits"
-import { Refusal, type Refused } from "@distri/store/command/Refusal"
 import type { Result as StoreResult, Written } from "@distri/store/command/Result"
+import { transientRefusals } from "@distri/store/command/retries"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
@@ -32,6 +31,7 @@ import {
 import type { WriteError } from "../DatabaseError.ts"
 import { limitError, type Limits, isExemptFromLimits } from "./limits.ts"
 import type { Pacer } from "./pacer.ts"
+import { reject } from "./refusals.ts"
 import type { Replica } from "./replica.ts"
 import {
   type Caller,
@@ -251,9 +251,6 @@ const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
     ? Result.succeed(decoded.command)
     : reject({ _tag: "InvalidCommand", path: "", issue: decoded.issue })
 }
-
-const toRefusal = Schema.decodeSync(Refusal)
-export const reject = (refused: Refused) => Result.fail(toRefusal(refused))
 
 /** Converts the store's result into the caller's. `mayBeDuplicate`: an earlier attempt may be in the log. */
 const toResult = (

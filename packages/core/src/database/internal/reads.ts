@@ -4,10 +4,9 @@ import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { pageDefault, pageMaxBytes } from "@distri/store/command/Limits"
-import { ReadRefusal, type ReadRefused } from "@distri/store/command/Refusal"
+import type { ReadRefused } from "@distri/store/command/Refusal"
 import * as Count from "@distri/store/query/count"
 import { get } from "@distri/store/query/locate"
 import * as Prepared from "@distri/store/query/Prepared"
@@ -22,6 +21,7 @@ import { CursorElsewhere, CursorExpired, type ReadError } from "../DatabaseError
 import type { Found, PageOptions, ReadOptions, Documents } from "../Documents.ts"
 import * as Pacer from "./pacer.ts"
 import * as ReadConsistency from "./readConsistency.ts"
+import { refuseRead } from "./refusals.ts"
 import type { Replica } from "./replica.ts"
 import type { Observe } from "./slowQueries.ts"
 import * as SnapshotCursors from "./snapshotCursors.ts"
@@ -85,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
     const cursor =
       cursorText === undefined ? undefined : SnapshotCursors.decode(cluster, cursorText)
     if (cursorText !== undefined && cursor === undefined)
-      return yield* reject({ _tag: "CursorInvalid" })
+      return yield* refuseRead({ _tag: "CursorInvalid" })
     const state = yield* cursor?.pin === undefined ? stateFor(options) : getPinnedState(cursor.pin)
     // Compiling a long `$in` costs as much as reading its page, so the page and its total share that.
     const compiled = options.total === true ? yield* prepare(query) : query
@@ -155,7 +155,7 @@ const lookUp = (
   id: string
 ): Effect.Effect<Option.Option<Found>, ReadError> => {
   const result = get(state, collection, id)
-  if (result._tag !== "Got") return reject(result)
+  if (result._tag !== "Got") return refuseRead(result)
   if (result.stored === undefined) return Effect.succeedNone
   const { document, rev } = result.stored
   return Effect.succeed(Option.some({ document, rev }))
@@ -171,7 +171,7 @@ const lookUpAll = (
   let bytes = 0
   for (const id of ids) {
     const result = get(state, collection, id)
-    if (result._tag !== "Got") return reject(result)
+    if (result._tag !== "Got") return refuseRead(result)
     const { stored } = result
     bytes += stored?.bytes ?? 0
     if (bytes > pageMaxBytes && all.length > 0) break
@@ -186,13 +186,13 @@ const makeScans = (pacer: Pacer.Pacer, observe: Observe) => {
     work: () => Work.Work<A | ReadRefused>
   ): Effect.Effect<A, ReadError> =>
     Effect.flatMap(pacer.run(work), (result) =>
-      isReadResult<A>(result) ? Effect.succeed(result) : reject(result as ReadRefused)
+      isReadResult<A>(result) ? Effect.succeed(result) : refuseRead(result as ReadRefused)
     )
   return {
     prepare: (query: Query) =>
       Effect.flatMap(
         pacer.run(() => Prepared.prepare(query)),
-        (result) => (result._tag === "Prepared" ? Effect.succeed(result) : reject(result))
+        (result) => (result._tag === "Prepared" ? Effect.succeed(result) : refuseRead(result))
       ),
     pageIn: (state: State, query: Query, compiled: Compiled, options: Reader.ReadOptions) => {
       const request = options.skip === undefined ? query : { ...query, skip: options.skip }
@@ -227,7 +227,3 @@ type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 
 const isReadResult = <A extends ReadResult>(result: A | ReadRefused): result is A =>
   result._tag === "Page" || result._tag === "Counted" || result._tag === "Explanation"
-
-const toRefusal = Schema.decodeSync(ReadRefusal)
-/** Fails with the error class that corresponds to the store's plain refusal. */
-export const reject = (refused: ReadRefused) => Effect.fail(toRefusal(refused))

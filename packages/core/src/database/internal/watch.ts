@@ -37,7 +37,7 @@ import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
 import type { AppliedState } from "./replica.ts"
-import { makeToEvents, progressMs, startWatch } from "./watchStart.ts"
+import { graceMsOf, makeToEvents, progressMs, startWatch } from "./watchStart.ts"
 
 export interface Options {
   readonly changes: Changes
@@ -102,12 +102,12 @@ export const make = Effect.fnUntraced(function* (
 
   const follow = (spec: WatchSpec, after: WatchPoll["after"]) =>
     Effect.map(
-      open(spec.collection, spec.filter, after, chunkEventsMax, Freshness.graceMsOf(spec)),
+      open(spec.collection, spec.filter, after, chunkEventsMax, graceMsOf(spec)),
       (watch) => {
         const resumedFrom = typeof after === "string" ? watch.position : undefined
         const waitMs = spec.progress === true ? progressMs : Infinity
         const toEvents = makeToEvents(spec, after)
-        const nextChunk = awaitEvents(watch, waitMs, Freshness.graceMsOf(spec)).pipe(
+        const nextChunk = awaitEvents(watch, waitMs, graceMsOf(spec)).pipe(
           Effect.mapError((error) =>
             // `ResumeExpired` is for the token that the caller passed. If a later position was evicted, the
             // consumer fell behind.

@@ -8,8 +8,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { pageMax } from "@distri/store/command/Limits"
+import { millisOf } from "../../millisOf.ts"
 import { CursorExpired, type ReadError, type WatchError } from "../DatabaseError.ts"
 import type { ChangeEvent, Documents, Page, ResumeToken, WatchSpec } from "../Documents.ts"
+import type { OutageOptions } from "../Documents.ts"
 import type { WatchPoll, WatchReply } from "../WatchPoll.ts"
 
 export interface SnapshotPage extends Page {
@@ -117,3 +119,6 @@ const queryErrorTags: ReadonlySet<string> = new Set<ReadError["_tag"]>([
   "CursorInvalid",
   "CursorElsewhere"
 ])
+
+/** Converts the option `outageTimeout`. */
+export const graceMsOf = ({ outageTimeout = Infinity }: OutageOptions) => millisOf(outageTimeout)

@@ -4,18 +4,7 @@ import * as Result from "effect/Result"
 import type { UserOperation as Operation } from "@distri/store/command/Command"
 import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
 import type { Database } from "../Database.ts"
-import { WriteError } from "../DatabaseError.ts"
 import { redirectAmbiguous, redirectUnavailable } from "./redirect.ts"
-
-/** A command in the log has at most 900 KiB, so the node rejects a body over 1 MiB without decoding it. */
-const bodyBytesMax = 1024 * 1024
-
-export const writeOptions = {
-  error: WriteError,
-  access: "database",
-  repeat: "keyed",
-  bodyBytesMax
-} as const
 
 /**
  * The idempotency key as the caller sent it. The server may have prefixed `idempotencyKey` with the caller's

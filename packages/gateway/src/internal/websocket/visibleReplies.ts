@@ -1,7 +1,7 @@
 /** Removes the hidden fields (`collections/rules.ts`) from the replies that a page gets from the database. */
-import type { Preview } from "@distri/store/apply/preview"
 import type { Read, UserOperation } from "@distri/store/command/Command"
 import type { Found, Written } from "@distri/store/command/Result"
+import type { Preview } from "@distri/store/command/Result"
 import type { Aggregation } from "@distri/store/query/Aggregation"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

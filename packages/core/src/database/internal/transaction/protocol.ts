@@ -2,9 +2,9 @@
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { Preview } from "@distri/store/apply/preview"
 import { Read, UserOperation } from "@distri/store/command/Command"
 import * as Language from "@distri/store/command/Language"
+import { Preview } from "@distri/store/command/Result"
 import type { WriteError } from "../../DatabaseError.ts"
 import type { Documents } from "../../Documents.ts"
 
