@@ -21,6 +21,8 @@ import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 import { isExpired } from "./expiry.ts"
 
+export { conflict, isConflict } from "../command/retries.ts"
+
 /** If the read only counts, `matches` is empty and `hash` is the count itself. @category models */
 export interface ReadResult {
   readonly _tag: "ReadResult"

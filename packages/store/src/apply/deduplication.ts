@@ -18,6 +18,8 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import type { Draft } from "./Draft.ts"
 
+export { transientRefusals } from "../command/retries.ts"
+
 type KeySender = Extract<Sender, { readonly _tag: "Key" }>
 type SessionSender = Extract<Sender, { readonly _tag: "Session" }>
 

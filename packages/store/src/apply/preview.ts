@@ -16,6 +16,8 @@ import { applyOperation } from "./apply.ts"
 import { hashOfWrites, runRead } from "./conflicts.ts"
 import * as Draft from "./Draft.ts"
 
+export { Preview } from "../command/Result.ts"
+
 /** @category models */
 
 /** The update operator `currentDate` writes `nowMs`. The log time stays that of `state`. @category getters */

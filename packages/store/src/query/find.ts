@@ -18,6 +18,8 @@ import { isWorthSeeking, seek, withFallbackIfDue } from "./sizes.ts"
 import * as Sort from "./Sort.ts"
 import { TopK } from "./TopK.ts"
 
+export { parseFilter, parseSort } from "./parse.ts"
+
 /**
  * Returns the first `limit` documents that match and have not expired at `time`, in sort order. With `after`,
  * it starts after that position.
