@@ -4,7 +4,7 @@
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { databaseKindOf } from "../database/serviceNames.ts"
+import { databaseKindOf } from "../database/protocol/serviceNames.ts"
 import { Detailed as DetailedStatsSchema, Stats } from "./Stats.ts"
 import * as Service from "../rpc/Service.ts"
 

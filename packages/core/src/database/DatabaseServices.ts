@@ -1,4 +1,4 @@
-/** The group of all RPC services of the database, with their handlers. Clients import only the definitions. */
+/** The group of all RPC services of the database, with their handlers. Clients import only `protocol/`. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -6,7 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Found } from "@distri/store/command/Result"
 import { Database } from "./Database.ts"
-import { DatabaseServicesV2 } from "./DatabaseServicesV2.ts"
+import { DatabaseServicesV2 } from "./protocol/DatabaseServicesV2.ts"
 import {
   AddDocument,
   CountDocuments,
@@ -23,20 +23,20 @@ import {
   OpenSession,
   ReadCollection,
   UpdateDocument
-} from "./DocumentServices.ts"
-import { makeHandlersV2 } from "./internal/handlersV2.ts"
-import { makeHandlers as makeQueryHandlers } from "./internal/queryHandlers.ts"
+} from "./protocol/DocumentServices.ts"
+import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
+import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../rpc/Access.ts"
 import * as JsonApi from "./internal/jsonApi.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
-import { QueryServices } from "./QueryServices.ts"
+import { QueryServices } from "./protocol/QueryServices.ts"
 import { Watch } from "./WatchService.ts"
 
-export * from "./DocumentServices.ts"
-export { isWrite } from "./serviceNames.ts"
+export * from "./protocol/DocumentServices.ts"
+export { isWrite } from "./protocol/serviceNames.ts"
 
 /**
  * @category protocols

@@ -1,146 +1,56 @@
-/**
- * Defines the RPC services for queries. They are part of `DatabaseServices`.
- *
- * An untyped caller names the service, passes the collection as the only parameter, and sends the other
- * fields of the payload as JSON: `sendDataWithParams(json, "distri/Aggregate", ["orders"])`. Each service's
- * `bytes` codec handles such calls. Typed calls use `packed`, a binary encoding that keeps dates and bytes.
- *
- * A node of an earlier release does not offer these services, so a client routes around that node (QA10). For
- * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
- * offer it.
- */
-import * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Schema from "effect/Schema"
-import { FieldsSchema } from "@distri/store/command/Command"
-import { Aggregation } from "@distri/store/query/Aggregation"
-import { Explained, Query } from "@distri/store/query/Query"
-import { LogIndex } from "@distri/store/value/LogIndex"
-import * as Service from "../rpc/Service.ts"
-import { ReadError, WatchError } from "./DatabaseError.ts"
-import * as JsonApi from "./internal/jsonApi.ts"
+/** The handlers of `protocol/QueryServices.ts`. */
+import * as Effect from "effect/Effect"
+import type { Payload } from "../rpc/Service.ts"
+import type { Database } from "./Database.ts"
 import {
-  consistencyFields,
-  pageFields,
-  PageReply,
-  readServiceOptions
-} from "./internal/readSchemas.ts"
-import { packed } from "./Packed.ts"
-import { Watch2, WatchText } from "./WatchService.ts"
+  type Aggregate,
+  type Distinct,
+  type Explain,
+  type Find,
+  QueryServices
+} from "./protocol/QueryServices.ts"
+import type { WatchPoll } from "./WatchPoll.ts"
+import { livePoll } from "./internal/livePoll.ts"
+import { localChanges } from "./internal/liveQuery.ts"
+import * as Pacer from "./internal/pacer.ts"
+import { pickDefined } from "./internal/pickDefined.ts"
+import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
 
-const { collection, filter, limit, skip } = Aggregation.fields
+export * from "./protocol/QueryServices.ts"
 
-const FindRequest = Schema.Struct({
-  ...Query.fields,
-  ...pageFields,
-  skip,
-  total: Schema.optionalKey(Schema.Boolean)
-})
-
-const findOptions = {
-  ...readServiceOptions,
-  payload: packed(FindRequest),
-  success: packed(PageReply),
-  bytes: { decode: JsonApi.decodeCollectionRequest(FindRequest), encode: JsonApi.encodePage }
-}
-
-/** Reads one page of a query. An untyped caller gets `{documents, next?, total?, version}`. @category protocols */
-export class Find extends Service.make("distri/Find", findOptions) {}
-/** @category protocols */
-export class Find2 extends Service.make("distri/Find2", findOptions) {}
-
-const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
-
-const explainOptions = {
-  ...readServiceOptions,
-  payload: packed(ExplainRequest),
-  success: Explained,
-  bytes: { decode: JsonApi.decodeCollectionRequest(ExplainRequest) }
-}
-
-/** Reports the plan of a query and its cost. @category protocols */
-export class Explain extends Service.make("distri/Explain", explainOptions) {}
-/** @category protocols */
-export class Explain2 extends Service.make("distri/Explain2", explainOptions) {}
-
-const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
-
-const aggregateOptions = {
-  ...readServiceOptions,
-  payload: packed(AggregateRequest),
-  success: packed(Schema.Struct({ groups: Schema.Array(FieldsSchema), version: LogIndex })),
-  bytes: { decode: JsonApi.decodeCollectionRequest(AggregateRequest), encode: JsonApi.encodeReply }
-}
-
-/** Groups documents and computes fields for each group (see `Queries.aggregate`). @category protocols */
-export class Aggregate extends Service.make("distri/Aggregate", aggregateOptions) {}
-/** @category protocols */
-export class Aggregate2 extends Service.make("distri/Aggregate2", aggregateOptions) {}
-
-const DistinctRequest = Schema.Struct({
-  collection,
-  path: Schema.String,
-  filter,
-  skip,
-  limit,
-  ...consistencyFields
-})
-
-const distinctOptions = {
-  ...readServiceOptions,
-  payload: packed(DistinctRequest),
-  success: packed(Schema.Struct({ values: Schema.Array(Schema.Any) })),
-  bytes: { decode: JsonApi.decodeCollectionRequest(DistinctRequest), encode: JsonApi.encodeReply }
-}
-
-/** Lists the distinct values at `path` (see `Queries.distinct`). @category protocols */
-export class Distinct extends Service.make("distri/Distinct", distinctOptions) {}
-/** @category protocols */
-export class Distinct2 extends Service.make("distri/Distinct2", distinctOptions) {}
-
-const LiveRequest = Schema.Struct({
-  ...Query.fields,
-  skip,
-  limit: pageFields.limit,
-  etag: Schema.optionalKey(Schema.String),
-  waitMs: Schema.optionalKey(Schema.Natural),
-  ...consistencyFields
-})
-
-/**
- * A live query for untyped callers. Replies with one page and its `etag`. A request with that `etag` is a
- * long poll: it returns when the page has changed, or after `waitMs` (default and at most 20 s). `more` tells
- * whether further documents match.
- *
- * @category protocols
- */
-export class LiveQuery extends Service.make("distri/LiveQuery", {
-  ...readServiceOptions,
-  payload: packed(LiveRequest),
-  success: packed(
-    Schema.Struct({
-      documents: Schema.Array(FieldsSchema),
-      more: Schema.Boolean,
-      version: LogIndex,
-      etag: Schema.String
+/** Makes the handlers. A request is one flat object, so most pass it twice: as the query and as options. */
+export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]) =>
+  Effect.map(Pacer.make, (pacer) => {
+    const source = { read: documents.read, openChanges: localChanges(pollWatch), pacer }
+    const find = (request: Payload<typeof Find>) =>
+      serveRead(({ timeout }) => documents.read(request, { ...request, timeout }))
+    const explain = (request: Payload<typeof Explain>) =>
+      serveRead(({ timeout }) => documents.explain(request, { ...request, timeout }))
+    const aggregate = (request: Payload<typeof Aggregate>) =>
+      serveRead(({ timeout }) => documents.aggregate(request, { ...request, timeout }))
+    const distinct = ({ collection, filter, path, ...options }: Payload<typeof Distinct>) =>
+      Effect.map(
+        serveRead(({ timeout }) =>
+          documents.distinct(collection, path, filter, { ...options, timeout })
+        ),
+        (values) => ({ values })
+      )
+    const watch = (request: WatchPoll) =>
+      Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
+    return QueryServices.of({
+      "distri/Find": find,
+      "distri/Find2": find,
+      "distri/Explain": explain,
+      "distri/Explain2": explain,
+      "distri/Aggregate": aggregate,
+      "distri/Aggregate2": aggregate,
+      "distri/Distinct": distinct,
+      "distri/Distinct2": distinct,
+      "distri/Watch": watch,
+      "distri/Watch2": watch,
+      "distri/LiveQuery": ({ collection, filter, projection, sort, ...options }) => {
+        const query = { collection, ...pickDefined({ filter, projection, sort }) }
+        return serveRead(({ timeout }) => livePoll(source, query, { ...options, timeout }))
+      }
     })
-  ),
-  error: Schema.Union([ReadError, WatchError]),
-  concurrency: 10_000,
-  waits: true,
-  bytes: { decode: JsonApi.decodeCollectionRequest(LiveRequest), encode: JsonApi.encodeReply }
-}) {}
-
-/** @category protocols */
-export class QueryServices extends RpcGroup.make(
-  Find,
-  Explain,
-  Aggregate,
-  Distinct,
-  LiveQuery,
-  WatchText,
-  Find2,
-  Explain2,
-  Aggregate2,
-  Distinct2,
-  Watch2
-) {}
+  })

@@ -1,6 +1,6 @@
 /**
  * Defines the long-polling RPC services for remote watches. Their handlers are in `DatabaseServices.ts` and
- * `internal/queryHandlers.ts`.
+ * `QueryServices.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
-import { databaseKindOf } from "../../src/database/serviceNames.ts"
+import { databaseKindOf } from "../../src/database/protocol/serviceNames.ts"
 import * as Service from "../../src/rpc/Service.ts"
 
 it("knows the kind of each service of the database by its name", () => {

@@ -13,7 +13,7 @@ import {
   ExplainQuery,
   ListBuilds,
   ReadCollection
-} from "../../database/DocumentServices.ts"
+} from "../../database/protocol/DocumentServices.ts"
 import {
   Aggregate,
   Aggregate2,
@@ -21,7 +21,7 @@ import {
   Explain2,
   Find,
   Find2
-} from "../../database/QueryServices.ts"
+} from "../../database/protocol/QueryServices.ts"
 import { pickDefined } from "../../database/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
 import type * as Service from "../../rpc/Service.ts"

@@ -4,7 +4,12 @@ import type { Documents } from "../../database/Documents.ts"
 import * as LiveQuery from "../../database/internal/liveQuery.ts"
 import * as Pacer from "../../database/internal/pacer.ts"
 import type { Queries } from "../../database/Queries.ts"
-import { Aggregate, Aggregate2, Distinct, Distinct2 } from "../../database/QueryServices.ts"
+import {
+  Aggregate,
+  Aggregate2,
+  Distinct,
+  Distinct2
+} from "../../database/protocol/QueryServices.ts"
 import { pickDefined } from "../../database/internal/pickDefined.ts"
 import type { CallError } from "../CallError.ts"
 import { encodeConsistency } from "./readBatcher.ts"

@@ -19,7 +19,7 @@ import type { Written } from "@distri/store/command/Result"
 import { isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
 import type { WriteError } from "../../database/DatabaseError.ts"
-import { Execute, ExecuteAll, OpenSession } from "../../database/DocumentServices.ts"
+import { Execute, ExecuteAll, OpenSession } from "../../database/protocol/DocumentServices.ts"
 import {
   describeOutdated,
   languageOfNode,
@@ -27,7 +27,7 @@ import {
   Reserve,
   servicesByLanguage,
   servicesOf
-} from "../../database/DatabaseServicesV2.ts"
+} from "../../database/protocol/DatabaseServicesV2.ts"
 import type { WriteOptions } from "../../database/Documents.ts"
 import { requiredLanguage, upgradeNeeded } from "../../database/internal/language.ts"
 import { refuse } from "../../database/internal/refusals.ts"

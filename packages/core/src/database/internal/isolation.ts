@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Documents } from "../Documents.ts"
 import type { Queries } from "../Queries.ts"
-import { isWrite } from "../serviceNames.ts"
+import { isWrite } from "../protocol/serviceNames.ts"
 
 export type Kind = "query" | "mutation" | "transaction"
 
