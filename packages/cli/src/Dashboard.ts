@@ -11,7 +11,7 @@ import { booleanFlag, textFlag } from "./Flags.ts"
 import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
-export const listenFlag = textFlag(
+const listenFlag = textFlag(
   "listen",
   "HOST:PORT",
   "Where the dashboard listens. Default 127.0.0.1:7300"
@@ -21,7 +21,7 @@ export const listenFlag = textFlag(
  * Serves the page until the scope closes, and returns its URL. Imports the dashboard lazily, so that other
  * commands start faster.
  */
-export const serveDashboard = (options: DashboardOptions) =>
+export const serveDashboard = (options: DashboardOptions, flag = "--listen") =>
   Effect.gen(function* () {
     const { Dashboard } = yield* Effect.promise(() => import("@distri/dashboard"))
     return Context.get(yield* Layer.build(Dashboard.layer(options)), Dashboard).url
@@ -29,7 +29,7 @@ export const serveDashboard = (options: DashboardOptions) =>
     Effect.catchTag("ListenFailed", ({ address, message, reason }) =>
       failCommand(
         reason === "AddressInUse"
-          ? `${address} is in use; give the dashboard another address with --listen`
+          ? `${address} is in use; give the dashboard another address with ${flag}`
           : message
       )
     )

@@ -21,6 +21,8 @@ interface Options {
   readonly main: string
   readonly addresses: ReadonlyArray<Address.Address>
   readonly dataFolder: string
+  /** Variables beside those that place each node. */
+  readonly env?: NodeJS.ProcessEnv
   readonly scope: Scope.Scope
   readonly awaitReady: (address: Address.Address) => Effect.Effect<unknown>
   readonly log: (source: string, line: string) => void
@@ -74,6 +76,8 @@ export class LocalCloud {
   restart(node: LocalNode): Effect.Effect<unknown> {
     const { addresses, dataFolder, log, main, scope } = this.#options
     const env = {
+      ...this.#options.env,
+      DISTRI_ROLE: "node",
       DISTRI_NODES: addresses.join(","),
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,

@@ -19,16 +19,28 @@ const manifests = ["package.json", "node_modules/.package-lock.json", "node_modu
 const envFiles = [".env", ".env.local"]
 const outputLinesMax = 30
 
+interface Message {
+  readonly file?: string
+  readonly version: string
+  readonly ready?: string
+  readonly serves?: boolean
+}
+
 export class ProgramProcess {
   readonly #child: ChildProcess
   readonly #versionByFile = new Map(
     [...manifests, ...envFiles].map((file) => [file, versionOf(file)])
   )
   readonly #exit = Deferred.makeUnsafe<number | string>()
+  readonly #ready = Deferred.makeUnsafe<string>()
   readonly #lastLines: Array<string> = []
 
   /** The exit status, the signal that ended the process, or the error message if it could not be spawned. */
   readonly exited = Deferred.await(this.#exit)
+  /** What a gateway reports when it listens, which is its URL, or the page's builder after its first build. */
+  readonly ready = Deferred.await(this.#ready)
+  /** Whether the program has imported `distri/serve`, and so has a gateway. */
+  serves = false
 
   constructor(
     args: ReadonlyArray<string>,
@@ -42,8 +54,10 @@ export class ProgramProcess {
     this.#child = child
     const end = (status: number | string) => Deferred.doneUnsafe(this.#exit, Effect.succeed(status))
     // The program can send messages of its own on the same channel.
-    child.on("message", (message: { file?: string; version: string } | null) => {
+    child.on("message", (message: Message | null) => {
       if (message?.file) this.#versionByFile.set(message.file, message.version)
+      if (message?.ready) Deferred.doneUnsafe(this.#ready, Effect.succeed(message.ready))
+      this.serves ||= message?.serves === true
     })
     child.on("error", ({ message }) => end(message))
     child.on("close", (status, signal) => end(status ?? signal!))
@@ -66,6 +80,10 @@ export class ProgramProcess {
       "--eval",
       `${exit}; import ${JSON.stringify(pathToFileURL(main))}`
     ])
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid
   }
 
   /** The last lines that the process has printed. */

@@ -1,7 +1,7 @@
 /**
  * Preloaded (`--import`) into each process that `distri dev` supervises. Tells the supervisor which files to
- * watch (the program's imports and env files), simulates network partitions on request, and exits with the
- * supervisor.
+ * watch (the program's imports and env files) and whether the program uses `distri/serve`, simulates network
+ * partitions on request, and exits with the supervisor.
  */
 import { subscribe } from "node:diagnostics_channel"
 import { enableCompileCache, registerHooks, syncBuiltinESMExports } from "node:module"
@@ -24,6 +24,7 @@ const reportFiles = () => {
       if (/^(\.|file:)/.test(specifier)) report(URL.parse(specifier, context.parentURL)?.href)
       const resolved = next(specifier, context)
       report(resolved.url)
+      if (/\/cli\/(src|dist)\/serve\.[jt]s$/.test(resolved.url)) process.send!({ serves: true })
       return resolved
     }
   })

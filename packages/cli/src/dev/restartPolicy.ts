@@ -1,4 +1,4 @@
-/** Decides which nodes `distri dev` restarts next (DA7). */
+/** Decides what `distri dev` restarts next (DA7). */
 import type { ProcessState } from "@distri/dashboard/Supervisor"
 
 /**
@@ -15,3 +15,13 @@ export const nextRestarts = <Node extends { readonly state: ProcessState }>(
   const next = nodes.find((node) => node.state === "running" && isOutdated(node))
   return next ? [next] : []
 }
+
+/** A gateway that serves restarts after the nodes, which by then offer the services that it will call. */
+export const isGatewaysTurn = (
+  gateway: { readonly isServing: boolean },
+  nodes: ReadonlyArray<{ readonly state: ProcessState }>,
+  nodesToRestart: ReadonlyArray<unknown>
+): boolean =>
+  !gateway.isServing ||
+  (nodesToRestart.length === 0 &&
+    !nodes.some(({ state }) => state === "starting" || state === "failed"))

@@ -1,0 +1,62 @@
+/** Chooses the addresses of the nodes of `distri dev`. */
+import { Address, Transport } from "@distri/core"
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import { AddressFlag } from "../Connection.ts"
+import { failCommand } from "../Program.ts"
+
+export const nodesMax = 50
+
+export const requireLoopback = (address: Address.Address) =>
+  Address.isLoopback(address)
+    ? Effect.succeed(address)
+    : failCommand(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
+
+/**
+ * One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. Port 0
+ * stands for any free ports, which also replace a busy default if `mayMove`.
+ */
+export const chooseAddresses = Effect.fnUntraced(function* (
+  count: number | undefined,
+  { mayMove }: { readonly mayMove: boolean }
+) {
+  if ((yield* Transport).isProven)
+    return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
+  const flag = yield* AddressFlag
+  const given = yield* Effect.fromResult(Address.list(flag ?? "127.0.0.1:7400"))
+  yield* Effect.forEach(given, requireLoopback)
+  const nodeCount = count ?? (given.length > 1 ? given.length : 3)
+  if (nodeCount > nodesMax)
+    return yield* failCommand(`--nodes takes at most ${nodesMax}, because each is a process`)
+  // Below the ports that systems give to outgoing connections, so that none is taken while its node restarts.
+  const anyPorts = Random.nextIntBetween(20_000, 30_000).pipe(
+    Effect.flatMap((port) => probe([Address.withPort(given[0]!, port)], nodeCount)),
+    Effect.retry({ times: 20 })
+  )
+  if (given.some((address) => Address.parts(address).port === 0)) return yield* anyPorts
+  const moves = () => mayMove && flag === undefined
+  return yield* Effect.catchIf(probe(given, nodeCount), moves, () => anyPorts)
+})
+
+const probe = Effect.fnUntraced(function* (given: ReadonlyArray<Address.Address>, count: number) {
+  const transport = yield* Transport
+  const last = given.at(-1)!
+  const { port } = Address.parts(last)
+  if (port + count > 65_536)
+    return yield* failCommand(`--address needs a port of at most ${65_536 - count}`)
+  const addresses = Array.from(
+    { length: count },
+    (_, index) => given[index] ?? Address.withPort(last, port + index - given.length + 1)
+  )
+  for (const address of addresses) {
+    const probePort = Effect.scoped(transport.listen(address))
+    yield* Effect.catchTag(probePort, "ListenFailed", ({ message, reason }) =>
+      failCommand(
+        reason === "AddressInUse"
+          ? `${address} is in use; stop that program, or choose other ports: --address 127.0.0.1:8400`
+          : message
+      )
+    )
+  }
+  return addresses
+})

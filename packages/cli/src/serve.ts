@@ -1,0 +1,88 @@
+/**
+ * Runs a program that has a node and a gateway, in production and under `distri dev`.
+ *
+ * ```ts
+ * serve({ node: app, gateway: ({ listen }) => Gateway.layer({ listen, services: Api }) })
+ * ```
+ */
+import { Address, Client, CloudNode } from "@distri/core"
+import * as Options from "@distri/core/Options"
+import { Gateway } from "@distri/gateway"
+import { DistriNode } from "@distri/node"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+
+type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
+type Platform = Layer.Success<typeof DistriNode.layer>
+
+/** @category models */
+export interface ServeOptions {
+  /** The node's layer, for the settings of `DistriNode.settings`. */
+  readonly node: (settings: DistriNode.Settings) => Layer.Layer<CloudNode, unknown, Platform>
+  /** The gateway's layer, without a client. It may run in a process that has no node. */
+  readonly gateway: (settings: {
+    readonly listen: string
+  }) => Layer.Layer<Gateway, unknown, ClientOrNode | Platform>
+}
+
+/**
+ * Runs the node, and the gateway in its process, as the main program. On SIGTERM the gateway drains, and then
+ * the node. Reads the variables of `DistriNode.settings` and `DistriNode.layer`, and:
+ *
+ * - `DISTRI_HTTP`: where the gateway listens. Default `0.0.0.0:8080`, or `127.0.0.1:8080` if all of
+ *   `DISTRI_NODES` are loopback addresses.
+ * - `DISTRI_ROLE`: `node` or `gateway` runs only that part. A gateway alone is a client of `DISTRI_NODES`.
+ *
+ * @category running
+ */
+export const serve = (options: ServeOptions): void => {
+  checkOptions(options)
+  if (options?.node === undefined || options.gateway === undefined)
+    throw new TypeError("serve takes two functions that return layers: serve({ node, gateway })")
+  DistriNode.runMain(Effect.provide(run(options), DistriNode.layer))
+}
+
+const checkOptions = Options.checker<ServeOptions>(
+  "serve",
+  { node: Options.callback, gateway: Options.callback },
+  { strict: true, synonyms: { app: "node" } }
+)
+
+const run = Effect.fnUntraced(function* (options: ServeOptions) {
+  const role = process.env.DISTRI_ROLE || "both"
+  if (!["both", "gateway", "node"].includes(role))
+    return yield* refusal("DISTRI_ROLE", `"${role}" is no role; write node or gateway, or unset it`)
+  const { seeds } = DistriNode.clientSettings()
+  const gateway = startGateway(options, yield* gatewayAddress(seeds))
+  if (role === "gateway")
+    return yield* Effect.andThen(gateway, Effect.never).pipe(
+      Effect.scoped,
+      Effect.provide(Client.layer({ seeds }))
+    )
+  const node = options.node(yield* Effect.promise(DistriNode.settings))
+  const halted = CloudNode.use((running) => running.halted)
+  const beside = role === "node" ? Effect.void : gateway
+  return yield* Effect.andThen(beside, halted).pipe(Effect.scoped, Effect.provide(node))
+})
+
+const startGateway = Effect.fnUntraced(function* ({ gateway }: ServeOptions, listen: string) {
+  const { url } = Context.get(yield* Layer.build(gateway({ listen })), Gateway)
+  // `distri dev` offers the gateway at another address.
+  if (process.env.DISTRI_UNDER_DEV) process.send?.({ ready: url })
+  else yield* Effect.logInfo(`the gateway listens on ${url}`)
+})
+
+const gatewayAddress = (seeds: ReadonlyArray<string>) => {
+  const isLocal = seeds.every((seed) => Address.isLoopback(seed as Address.Address))
+  const address = process.env.DISTRI_HTTP || `${isLocal ? "127.0.0.1" : "0.0.0.0"}:8080`
+  return Effect.mapError(Effect.fromResult(Address.parse(address)), ({ message }) =>
+    refusal("DISTRI_HTTP", message)
+  )
+}
+
+/** Without a stack, since the message says what to do. */
+const refusal = (variable: string, issue: string) => {
+  const error = new DistriNode.SettingRefused({ variable, issue })
+  return Object.assign(error, { stack: error.message })
+}
