@@ -1,4 +1,4 @@
-/** The API over HTTP, on one node. `newman.ts` runs the official suite on three. */
+/** The API over HTTP, on one node. `pnpm check-conduit` runs the official suite on three. */
 import { assert, it } from "@effect/vitest"
 import { Validator } from "@seriousme/openapi-schema-validator"
 import { Gateway } from "distri/gateway"

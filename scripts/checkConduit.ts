@@ -12,7 +12,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { answerHelp } from "../../../scripts/help.ts"
+import { answerHelp } from "./help.ts"
 
 answerHelp()
 
