@@ -5,6 +5,8 @@ import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as Schema from "effect/Schema"
+import type { IncomingMessage } from "node:http"
+import type { Duplex } from "node:stream"
 
 /** A logged-in user. Idempotency keys are scoped by `id`. Extend it with your own fields. @category models */
 export interface User {
@@ -144,4 +146,34 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
   readonly stopDelay?: Duration.Input | undefined
   /** How long running requests may take to finish when the gateway stops. Default 20 s. */
   readonly drainTimeout?: Duration.Input
+}
+
+/** The options of a gateway in another server, which has the socket. @category models */
+export type MountOptions<U extends User = User, E = never, R = never, RoutesR = never> = Omit<
+  GatewayOptions<U, E, R, RoutesR>,
+  "listen" | "tls" | "keepAliveTimeout" | "stopDelay"
+>
+
+/** The cloud of a mounted gateway. @category models */
+export interface CloudOptions {
+  /** Default: `DISTRI_NODES`. */
+  readonly seeds?: ReadonlyArray<string> | undefined
+  /** The path of a key file, or its contents. Default: `DISTRI_KEY`. */
+  readonly key?: string | undefined
+  /** Connects only to a cloud with this name. Default: any. */
+  readonly cluster?: string | undefined
+}
+
+/** A gateway without a socket of its own. Its functions need no `this`. @category models */
+export interface GatewayHandler {
+  /** Answers a request. An abort of its signal, or a cancellation of the response's body, interrupts it. */
+  readonly fetch: (request: Request) => Promise<Response>
+  /** Serves the WebSocket, as a listener for the event `upgrade` of a server of `node:http`. */
+  readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Uint8Array) => void
+}
+
+/** @category models */
+export interface MountedGateway extends GatewayHandler, AsyncDisposable {
+  /** Ends the streams, finishes the running requests, and disconnects. Later requests get status 503. */
+  readonly close: () => Promise<void>
 }

@@ -4,9 +4,11 @@ export * as Jwt from "./Jwt.ts"
 export type {
   Credentials,
   ErrorFormat,
+  GatewayHandler,
   GatewayLimits,
   GatewayOptions,
   Issue,
+  MountedGateway,
   Permission,
   ProblemDetails,
   User

@@ -11,14 +11,16 @@ import {
   startGateway,
   startNode,
   Sum,
-  test
+  test,
+  testBoth
 } from "./support.ts"
 
 const notes = "/collections/notes"
 const upgrade = { connection: "upgrade", upgrade: "websocket" }
 
-test("[GW1] a request needs an exposed name, a login and a permission", function* () {
+testBoth("[GW1] a request needs an exposed name, a login and a permission", function* (how) {
   const { refuses, send } = yield* start({
+    ...how,
     ...byToken,
     authorize: ({ id }, { action, payload }) =>
       id === "admin" || id.includes(action) || JSON.stringify(payload) === `{"item":"${id}"}`
@@ -102,9 +104,13 @@ test("[GW1] a user that can only add documents cannot reserve them against other
   assert.deepStrictEqual(reserved, [[], ["notes/"]])
 })
 
-test("[GW4] other hosts and origins are refused unless they are listed", function* () {
+testBoth("[GW4] other hosts and origins are refused unless they are listed", function* (how) {
   const app = "https://app.example"
-  const { refuses, send, url } = yield* start({ hosts: ["API.example"], origins: [`${app}/`] })
+  const { refuses, send, url } = yield* start({
+    ...how,
+    hosts: ["API.example"],
+    origins: [`${app}/`]
+  })
   for (const [line, headers] of [
     [`GET ${notes}`, {}],
     ["GET /docs", {}],

@@ -4,7 +4,7 @@ import { Effect, Fiber } from "effect"
 import { once } from "node:events"
 import { toProblem } from "../src/internal/http/problem.ts"
 import { UnsentResponses } from "../src/internal/http/resources.ts"
-import { eventually, Notes, poll, start, test } from "./support.ts"
+import { eventually, Notes, poll, start, test, testBoth } from "./support.ts"
 
 const notes = "/collections/notes"
 const changes = `GET ${notes}/changes`
@@ -98,20 +98,26 @@ it("Retry-After has the wait that an overloaded node asks for", () => {
   assert.deepStrictEqual([status, headers["retry-after"]], [503, "5"])
 })
 
-test("[GW7] streams over the limit are refused, the others get each change, and closed ones make room", function* () {
-  const { client, events, open, refuses, send } = yield* start({ limits: { streamsMax: 100 } })
-  yield* Effect.scoped(
-    Effect.gen(function* () {
-      const streams = yield* Effect.replicateEffect(events(changes), 100, { concurrency: 50 })
-      yield* refuses(503, "streamsMax", changes)
-      assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
-      yield* client.collection(Notes).add({ _id: "a", text: "" })
-      for (const next of streams)
-        yield* Effect.repeat(next, { until: ({ data }) => data?.id === "a" })
+testBoth(
+  "[GW7] streams over the limit are refused, the others get each change, and closed ones make room",
+  function* (how) {
+    const { client, events, open, refuses, send } = yield* start({
+      ...how,
+      limits: { streamsMax: 100 }
     })
-  )
-  yield* poll(Effect.scoped(open(changes)), ({ statusCode }) => statusCode === 200)
-})
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        const streams = yield* Effect.replicateEffect(events(changes), 100, { concurrency: 50 })
+        yield* refuses(503, "streamsMax", changes)
+        assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
+        yield* client.collection(Notes).add({ _id: "a", text: "" })
+        for (const next of streams)
+          yield* Effect.repeat(next, { until: ({ data }) => data?.id === "a" })
+      })
+    )
+    yield* poll(Effect.scoped(open(changes)), ({ statusCode }) => statusCode === 200)
+  }
+)
 
 test("[GW7] requests and their bodies are limited in total, also on one pipelined connection", function* () {
   const origin = "https://app.example"
@@ -136,11 +142,14 @@ test("[GW7] requests and their bodies are limited in total, also on one pipeline
   assert.strictEqual((yield* send("POST /call/Echo", "0123456789")).status, 200)
 })
 
-test("[GW7] a client that stops reading is disconnected, and its stream ends on the node", function* () {
-  const { handlers, open } = yield* start({ shorten: "30 seconds" })
-  yield* open("POST /call/Flood", "", { "request-timeout": "10m" })
-  yield* eventually(() => handlers.running === 0)
-})
+testBoth(
+  "[GW7] a client that stops reading is disconnected, and its stream ends on the node",
+  function* (how) {
+    const { handlers, open } = yield* start({ ...how, shorten: "30 seconds" })
+    yield* open("POST /call/Flood", "", { "request-timeout": "10m" })
+    yield* eventually(() => handlers.running === 0)
+  }
+)
 
 it("[GW7] over the limit of unsent bytes, the clients that have waited longest are disconnected", () => {
   const unsent = new UnsentResponses(100)

@@ -1,47 +1,50 @@
 import { assert } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { Notes, start, startGateway, test } from "./support.ts"
+import { Notes, start, startGateway, test, testBoth } from "./support.ts"
 
 const notes = "/collections/notes"
 
-test("a document is added, read, updated, replaced and deleted, guarded by its ETag", function* () {
-  const { refuses, send } = yield* start()
-  const added = yield* send(`POST ${notes}`, { text: "a" })
-  const { etag, location } = added.headers
-  const _id = added.json.id
-  const read = yield* send(`GET ${location}`)
-  assert.deepStrictEqual(
-    [added.status, read.headers.etag, read.json],
-    [201, etag, { _id, text: "a", stars: 0 }]
-  )
-  yield* refuses(409, "DuplicateKey", `POST ${notes}`, read.json)
+testBoth(
+  "a document is added, read, updated, replaced and deleted, guarded by its ETag",
+  function* (how) {
+    const { refuses, send } = yield* start(how)
+    const added = yield* send(`POST ${notes}`, { text: "a" })
+    const { etag, location } = added.headers
+    const _id = added.json.id
+    const read = yield* send(`GET ${location}`)
+    assert.deepStrictEqual(
+      [added.status, read.headers.etag, read.json],
+      [201, etag, { _id, text: "a", stars: 0 }]
+    )
+    yield* refuses(409, "DuplicateKey", `POST ${notes}`, read.json)
 
-  const updated = yield* send(`PATCH ${location}`, { inc: { stars: 2 } }, { "if-match": etag })
-  assert.strictEqual((yield* send(`GET ${location}`)).json.stars, 2)
-  for (const [method, body] of [
-    ["PATCH", { inc: { stars: 1 } }],
-    ["PUT", { text: "b" }],
-    ["DELETE"]
-  ])
-    yield* refuses(412, "RevisionMismatch", `${method} ${location}`, body, { "if-match": etag })
-  yield* send(
-    `PUT ${location}`,
-    { text: "b" },
-    { "if-match": `W/${updated.headers.etag!.slice(0, -1)}-gzip"` }
-  )
-  assert.deepStrictEqual((yield* send(`GET ${location}`)).json, { _id, text: "b", stars: 0 })
+    const updated = yield* send(`PATCH ${location}`, { inc: { stars: 2 } }, { "if-match": etag })
+    assert.strictEqual((yield* send(`GET ${location}`)).json.stars, 2)
+    for (const [method, body] of [
+      ["PATCH", { inc: { stars: 1 } }],
+      ["PUT", { text: "b" }],
+      ["DELETE"]
+    ])
+      yield* refuses(412, "RevisionMismatch", `${method} ${location}`, body, { "if-match": etag })
+    yield* send(
+      `PUT ${location}`,
+      { text: "b" },
+      { "if-match": `W/${updated.headers.etag!.slice(0, -1)}-gzip"` }
+    )
+    assert.deepStrictEqual((yield* send(`GET ${location}`)).json, { _id, text: "b", stars: 0 })
 
-  assert.strictEqual((yield* send(`DELETE ${location}`)).status, 200)
-  yield* refuses(412, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
-  yield* refuses(404, "DocumentNotFound", `GET ${location}`)
-  for (const expected of [
-    [201, 1],
-    [200, 0]
-  ]) {
-    const { json, status } = yield* send(`PUT ${location}`, { text: "c" })
-    assert.deepStrictEqual([status, json.modified], expected)
+    assert.strictEqual((yield* send(`DELETE ${location}`)).status, 200)
+    yield* refuses(412, "DocumentNotFound", `PUT ${location}`, { text: "c" }, { "if-match": "*" })
+    yield* refuses(404, "DocumentNotFound", `GET ${location}`)
+    for (const expected of [
+      [201, 1],
+      [200, 0]
+    ]) {
+      const { json, status } = yield* send(`PUT ${location}`, { text: "c" })
+      assert.deepStrictEqual([status, json.modified], expected)
+    }
   }
-})
+)
 
 test("an update takes the database's operators, a guard and `returning`", function* () {
   const { refuses, send } = yield* start()

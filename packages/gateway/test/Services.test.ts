@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
-import { eventually, start, test } from "./support.ts"
+import { eventually, start, test, testBoth } from "./support.ts"
 
 test("a service takes and returns JSON, bytes or nothing, as it is defined", function* () {
   const { handlers, send } = yield* start()
@@ -27,36 +27,42 @@ test("a service takes and returns JSON, bytes or nothing, as it is defined", fun
   assert.strictEqual((yield* send("POST /call/Hold")).status, 204)
 })
 
-test("[GW2] a typed error has its status and its fields, and a defect keeps its cause", function* () {
-  const { refuses, send } = yield* start()
-  assert.deepInclude((yield* send("POST /call/Buy", { item: "lamp" })).json, {
-    status: 422,
-    code: "SoldOut",
-    error: { _tag: "SoldOut", item: "lamp" }
-  })
-  yield* refuses(402, "pay first", "POST /call/Buy", { item: "gold" })
-  yield* refuses(500, "its log has the cause", "POST /call/Buy", { item: "bug" })
-  yield* refuses(502, "no node offers it", "POST /call/Absent")
-  yield* refuses(501, "WebSocket", "POST /call/Sum")
-})
+testBoth(
+  "[GW2] a typed error has its status and its fields, and a defect keeps its cause",
+  function* (how) {
+    const { refuses, send } = yield* start(how)
+    assert.deepInclude((yield* send("POST /call/Buy", { item: "lamp" })).json, {
+      status: 422,
+      code: "SoldOut",
+      error: { _tag: "SoldOut", item: "lamp" }
+    })
+    yield* refuses(402, "pay first", "POST /call/Buy", { item: "gold" })
+    yield* refuses(500, "its log has the cause", "POST /call/Buy", { item: "bug" })
+    yield* refuses(502, "no node offers it", "POST /call/Absent")
+    yield* refuses(501, "WebSocket", "POST /call/Sum")
+  }
+)
 
-test("the handler gets the deadline of the header, and is interrupted when the client leaves", function* () {
-  const { handlers, refuses, send } = yield* start()
-  for (const timeout of ["300", "300s", "5m", "300000ms"])
-    assert.closeTo(
-      (yield* send("POST /call/Inspect", "", { "request-timeout": timeout })).json.leftMs,
-      270_000,
-      31_000
-    )
-  const held = yield* Effect.forkChild(send("POST /call/Hold", "", { "request-timeout": "10m" }))
-  yield* eventually(() => handlers.running === 1)
-  yield* Fiber.interrupt(held)
-  yield* eventually(() => handlers.running === 0)
-  yield* refuses(504, "DeadlineExceeded", "POST /call/Hold", "", { "request-timeout": "50ms" })
-})
+testBoth(
+  "the handler gets the deadline of the header, and is interrupted when the client leaves",
+  function* (how) {
+    const { handlers, refuses, send } = yield* start(how)
+    for (const timeout of ["300", "300s", "5m", "300000ms"])
+      assert.closeTo(
+        (yield* send("POST /call/Inspect", "", { "request-timeout": timeout })).json.leftMs,
+        270_000,
+        31_000
+      )
+    const held = yield* Effect.forkChild(send("POST /call/Hold", "", { "request-timeout": "10m" }))
+    yield* eventually(() => handlers.running === 1)
+    yield* Fiber.interrupt(held)
+    yield* eventually(() => handlers.running === 0)
+    yield* refuses(504, "DeadlineExceeded", "POST /call/Hold", "", { "request-timeout": "50ms" })
+  }
+)
 
-test("a stream of items ends with an event that tells success from failure", function* () {
-  const { send } = yield* start()
+testBoth("a stream of items ends with an event that tells success from failure", function* (how) {
+  const { send } = yield* start(how)
   assert.strictEqual(
     (yield* send("POST /call/Count", 2)).text,
     "data: 1\n\ndata: 2\n\nevent: end\ndata: null\n\n"
@@ -67,8 +73,9 @@ test("a stream of items ends with an event that tells success from failure", fun
   )
 })
 
-test("the program's own routes serve the other paths, behind the same checks", function* () {
+testBoth("the program's own routes serve the other paths, behind the same checks", function* (how) {
   const { refuses, send } = yield* start({
+    ...how,
     routes: HttpRouter.add("POST", "/login", HttpServerResponse.text("welcome")),
     limits: { bodyBytesMax: 3 }
   })
@@ -78,16 +85,22 @@ test("the program's own routes serve the other paths, behind the same checks", f
   yield* refuses(403, "origins", "POST /login", "", { origin: "https://other.example" })
 })
 
-test("[GW9] a gateway that stops answers its running requests, and ends its streams", function* () {
-  const { events, handlers, send, stop } = yield* start()
-  const next = yield* events("GET /collections/notes/changes")
-  yield* next
-  const held = yield* Effect.forkChild(send("POST /call/Hold"))
-  yield* eventually(() => handlers.running === 1)
-  const stopping = yield* Effect.forkChild(stop)
-  assert.include((yield* next).data.detail, "shutting down")
-  yield* handlers.gate.open
-  const { headers, status } = yield* Fiber.join(held)
-  assert.deepStrictEqual([status, headers.connection], [204, "close"])
-  yield* Fiber.join(stopping)
-})
+testBoth(
+  "[GW9] a gateway that stops answers its running requests, and ends its streams",
+  function* (how) {
+    const { events, handlers, send, stop } = yield* start(how)
+    const next = yield* events("GET /collections/notes/changes")
+    yield* next
+    const held = yield* Effect.forkChild(send("POST /call/Hold"))
+    yield* eventually(() => handlers.running === 1)
+    const stopping = yield* Effect.forkChild(stop)
+    assert.include((yield* next).data.detail, "shutting down")
+    yield* handlers.gate.open
+    const { headers, status } = yield* Fiber.join(held)
+    assert.deepStrictEqual(
+      [status, headers.connection],
+      [204, how.isMounted ? "keep-alive" : "close"]
+    )
+    yield* Fiber.join(stopping)
+  }
+)

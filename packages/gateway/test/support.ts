@@ -10,6 +10,7 @@ import {
   timeLeft
 } from "@distri/core"
 import { assert, it } from "@effect/vitest"
+import { getRequestListener } from "@hono/node-server"
 import {
   Clock,
   Context,
@@ -28,6 +29,7 @@ import {
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import type { HttpRouter } from "effect/http/HttpRouter"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { Hono } from "hono"
 import * as http from "node:http"
 import * as net from "node:net"
 import { createInterface } from "node:readline"
@@ -160,13 +162,15 @@ type Wait = `${number} ${Duration.Unit}`
 
 /** The gateway's waits of the lengths in `shorten` take 10 ms. Those of `hold.time` last until `hold.until`. */
 type Options = GatewayOptions<User, never, never, HttpRouter> & {
+  /** Mounts the gateway in Hono. */
+  readonly isMounted?: boolean
   readonly shorten?: Wait | ReadonlyArray<Wait>
   readonly hold?: { readonly time: Duration.Input; readonly until: Effect.Effect<void> }
 }
 
 export const startGateway = Effect.fnUntraced(function* (
   client: Client["Service"],
-  { hold, shorten = [], ...options }: Options = {}
+  { hold, isMounted, shorten = [], ...options }: Options = {}
 ) {
   const real = yield* Clock.Clock
   const shortened = [shorten].flat().map((time) => Duration.toMillis(time))
@@ -177,16 +181,39 @@ export const startGateway = Effect.fnUntraced(function* (
         : real.sleep(shortened.includes(Duration.toMillis(time)) ? Duration.millis(10) : time)
   })
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const layer = Gateway.layer({
-    listen: "127.0.0.1:0",
-    services: Exposed.add(Absent),
-    collections: [Notes],
-    stopDelay: 0,
-    ...options
-  }).pipe(Layer.provide([Layer.succeed(Client, client), Layer.succeed(Clock.Clock, clock)]))
+  const all = { services: Exposed.add(Absent), collections: [Notes], ...options }
+  const gateway = isMounted
+    ? Layer.effect(Gateway, serveInHono(all, yield* Effect.scope))
+    : Gateway.layer({ listen: "127.0.0.1:0", stopDelay: 0, ...all })
+  const layer = Layer.provide(gateway, [
+    Layer.succeed(Client, client),
+    Layer.succeed(Clock.Clock, clock)
+  ])
   const { url } = Context.get(yield* Layer.buildWithScope(layer, scope), Gateway)
   return { url, stop: Scope.close(scope, Exit.void), ...clientsOf(url) }
 })
+
+const serveInHono = Effect.fnUntraced(function* (options: Options, serverScope: Scope.Scope) {
+  const gateway = yield* Gateway.handler({ authenticate: "anyone", ...options })
+  const app = new Hono().all("/*", (c) => gateway.fetch(c.req.raw))
+  const server = http.createServer(getRequestListener(app.fetch, { overrideGlobalObjects: false }))
+  server.on("upgrade", gateway.upgrade)
+  yield* Scope.addFinalizer(
+    serverScope,
+    Effect.sync(() => server.close().closeAllConnections())
+  )
+  yield* Effect.callback((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void)))
+  return { url: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}` }
+})
+
+/** Runs a test with a gateway that listens, and with one that is mounted in Hono. */
+export const testBoth = (
+  name: string,
+  body: (how: { isMounted: boolean }) => ReturnType<Parameters<typeof test>[1]>
+) => {
+  test(name, () => body({ isMounted: false }))
+  test(`[GW30] mounted: ${name}`, () => body({ isMounted: true }))
+}
 
 export const start = Effect.fnUntraced(function* (options?: Options) {
   const node = yield* startNode

@@ -27,6 +27,22 @@ export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
   }
 })
 
+const socketOptions = ["listen", "tls", "keepAliveTimeout", "stopDelay"] as const
+
+/** Checks the options of a gateway in another server, which may be reachable from anywhere (GW31). */
+export const checkMounted = (options: GatewayOptions): void => {
+  Settings.checkOptions(options)
+  for (const name of socketOptions)
+    if (options[name] !== undefined)
+      throw new TypeError(
+        `a mounted gateway has no option "${name}", since it has no socket; set that on the server in which it is mounted`
+      )
+  if (options.authenticate === undefined)
+    throw new TypeError(
+      `a mounted gateway cannot know who reaches its server; give it the option authenticate (a function, or "anyone")`
+    )
+}
+
 const warnOfNoLogin = Effect.logWarning(
   `everyone who reaches the proxy of this gateway can use it without a login; give it the option authenticate (a function, or "anyone")`
 )

@@ -1,10 +1,10 @@
 /** One HTTP request and its response: writes the reply, within the gateway's limits. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { IncomingMessage, ServerResponse } from "node:http"
+import type { IncomingHttpHeaders } from "node:http"
 import { anonymous, untilRevoked } from "../auth.ts"
 import { type ErrorResponse, type Headers, Problem } from "./problem.ts"
-import { RequestBody } from "./requestBody.ts"
+import type { RequestBody } from "./requestBody.ts"
 import { failAtLimit, type Resources } from "./resources.ts"
 
 export const jsonType = "application/json"
@@ -27,9 +27,31 @@ const heartbeatInterval = "15 seconds"
 
 const shuttingDown = new Problem(503, "the gateway is shutting down; connect again")
 
-export class Exchange {
-  readonly request: IncomingMessage
-  readonly response: ServerResponse
+/** What the routes use of an `IncomingMessage`. */
+export interface RequestHead {
+  readonly method?: string | undefined
+  readonly url?: string | undefined
+  readonly headers: IncomingHttpHeaders
+  /** Whether the server in which the gateway is mounted got the request over HTTPS. */
+  readonly isHttps?: boolean
+}
+
+/** What the routes use of a `ServerResponse`. */
+export interface ResponseWriter {
+  readonly headersSent: boolean
+  readonly statusCode: number
+  /** The bytes that wait for the client. */
+  readonly writableLength: number
+  setHeader(name: string, value: string): void
+  writeHead(status: number, fields: Array<string>): this
+  write(data: string | Uint8Array, onTaken?: () => void): void
+  end(data?: string | Uint8Array): void
+}
+
+/** `nodeExchange.ts` puts it on a socket, and `webExchange.ts` on the Fetch API. */
+export abstract class Exchange {
+  readonly request: RequestHead
+  readonly response: ResponseWriter
   readonly body: RequestBody
   /** The path and the query string (with its `?`) as they were sent, still percent-encoded. */
   readonly path: string
@@ -48,8 +70,9 @@ export class Exchange {
   #streamType: string | undefined
 
   constructor(
-    request: IncomingMessage,
-    response: ServerResponse,
+    request: RequestHead,
+    response: ResponseWriter,
+    body: RequestBody,
     resources: Resources,
     basePath: string
   ) {
@@ -58,11 +81,14 @@ export class Exchange {
     this.basePath = basePath
     this.request = request
     this.response = response
-    this.body = new RequestBody(request, response, resources)
+    this.body = body
     this.path = queryStart < 0 ? url : url.slice(0, queryStart)
     this.search = queryStart < 0 ? "" : url.slice(queryStart)
     this.#resources = resources
   }
+
+  /** Breaks off the response, which interrupts the request. */
+  abstract disconnect(): void
 
   header(name: string): string | undefined {
     return this.request.headers[name] as string | undefined
@@ -110,7 +136,7 @@ export class Exchange {
     return Effect.sync(() => {
       if (this.#streamType === eventsType && this.response.writableLength === 0)
         this.response.end(event(json, { name: "problem" }))
-      else this.request.socket.destroy()
+      else this.disconnect()
     })
   }
 
@@ -155,7 +181,7 @@ export class Exchange {
     )
   }
 
-  #writeHead(status: number, fields: Array<string>, headers?: Headers): ServerResponse {
+  #writeHead(status: number, fields: Array<string>, headers?: Headers): ResponseWriter {
     fields.push("x-content-type-options", "nosniff")
     // A proxy that compresses a stream would hold its items back.
     if (this.#streamType !== undefined)
@@ -172,7 +198,7 @@ export class Exchange {
    */
   #write(data: string | Uint8Array): Effect.Effect<void> {
     const bytes = typeof data === "string" ? Buffer.from(data) : data
-    const unsent = { bytes: bytes.length, disconnect: () => void this.request.socket.destroy() }
+    const unsent = { bytes: bytes.length, disconnect: () => this.disconnect() }
     const onStall = () => Effect.andThen(Effect.sync(unsent.disconnect), Effect.never)
     const writeFrom = (at: number): Effect.Effect<void> =>
       Effect.callback<void>((resume) => {

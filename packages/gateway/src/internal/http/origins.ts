@@ -28,7 +28,7 @@ export const checkOrigin = (
   if (origins.size > 0) response.setHeader("vary", "origin")
   // Even without `tls`, the gateway's own origin may be https: a proxy can terminate TLS in front of it.
   if (origin === undefined || origin === `https://${host}`) return undefined
-  if (tls === undefined && origin === `http://${host}`) return undefined
+  if (tls === undefined && !request.isHttps && origin === `http://${host}`) return undefined
   if (!origins.has(origin))
     return new Problem(
       403,

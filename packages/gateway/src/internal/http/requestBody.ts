@@ -1,63 +1,51 @@
 /** Reads the body of one HTTP request, within the gateway's limits. */
 import { Lease } from "@distri/core/rpc/codec/DecodeBudget"
 import * as Effect from "effect/Effect"
-import type { IncomingMessage, ServerResponse } from "node:http"
+import type { IncomingHttpHeaders } from "node:http"
 import { Problem } from "./problem.ts"
 import { failAtLimit, type Resources } from "./resources.ts"
 
-/** How long a client may pause in sending a body that has already been refused. */
-const discardIdleMs = 2000
-
-export class RequestBody {
-  readonly #request: IncomingMessage
-  readonly #response: ServerResponse
+export abstract class RequestBody {
+  readonly #headers: IncomingHttpHeaders
   readonly #resources: Resources
   #bytes = 0
   #lease: Lease | undefined
-  /** A client that sent `Expect: 100-continue` waits for that status before it sends the body. */
-  #isWithheld: boolean
 
-  constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
-    this.#request = request
-    this.#response = response
+  constructor(headers: IncomingHttpHeaders, resources: Resources) {
+    this.#headers = headers
     this.#resources = resources
-    this.#isWithheld = request.headers.expect !== undefined
-    response.prependListener("finish", () => this.#closeAfterBody())
   }
 
-  /**
-   * Reads the whole request body, which counts towards `bufferBytesMax` until `release` is called. If the
-   * body exceeds a limit, Node.js discards the rest of it.
-   */
+  /** Passes on the next chunks, until the body ends or `onChunk` returns false. The client then has to wait. */
+  protected abstract receive(onChunk: (chunk: Uint8Array) => boolean, onEnd: () => void): void
+
+  /** Reads the whole request body, which counts towards `bufferBytesMax` until `release` is called. */
   read(): Effect.Effect<Uint8Array, Problem> {
-    const request = this.#request
-    const response = this.#response
+    const { bodyBytesMax } = this.#resources.limits
+    if (this.#isEncoded()) return failEncoded
+    if (Number(this.#headers["content-length"]) > bodyBytesMax) return failTooLarge(bodyBytesMax)
+    return Effect.callback((resume) => {
+      const chunks: Array<Uint8Array> = []
+      this.receive(
+        (chunk) => {
+          collect(chunks, chunk)
+          const refusal = this.hold(chunk.length)
+          if (refusal !== undefined) resume(refusal)
+          return refusal === undefined
+        },
+        () => resume(Effect.succeed(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+      )
+    })
+  }
+
+  /** Counts `bytes` towards the limits until `release` is called. Returns the refusal, if they exceed one. */
+  hold(bytes: number): Effect.Effect<never, Problem> | undefined {
     const resources = this.#resources
     const { bodyBytesMax, bufferBytesMax } = resources.limits
-    if ((request.headers["content-encoding"] ?? "identity") !== "identity")
-      return Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
-    if (Number(request.headers["content-length"]) > bodyBytesMax) return failTooLarge(bodyBytesMax)
-    return Effect.callback((resume) => {
-      const chunks: Array<Buffer> = []
-      const onEnd = () =>
-        resume(Effect.succeed(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
-      const onData = (chunk: Buffer) => {
-        if (request.socket.destroyed) return
-        chunks.push(chunk)
-        // Merge the chunks, because even a one-byte chunk has about 100 bytes of overhead.
-        if (chunks.length > 1024) chunks.push(Buffer.concat(chunks.splice(0)))
-        this.#bytes += chunk.length
-        resources.bodyBytes += chunk.length
-        if (this.#bytes <= bodyBytesMax && resources.bodyBytes <= bufferBytesMax) return
-        request.off("data", onData).off("end", onEnd)
-        resume(
-          this.#bytes > bodyBytesMax ? failTooLarge(bodyBytesMax) : failAtLimit("bufferBytesMax")
-        )
-      }
-      request.on("data", onData).on("end", onEnd)
-      if (this.#isWithheld) response.writeContinue()
-      this.#isWithheld = false
-    })
+    this.#bytes += bytes
+    resources.bodyBytes += bytes
+    if (this.#bytes > bodyBytesMax) return failTooLarge(bodyBytesMax)
+    return resources.bodyBytes > bufferBytesMax ? failAtLimit("bufferBytesMax") : undefined
   }
 
   /** Runs the decoder of the body. Its value counts towards the gateway's budget until `release` is called. */
@@ -76,24 +64,21 @@ export class RequestBody {
     this.#lease?.release()
   }
 
-  /**
-   * After the last response of a connection, Node.js closes the socket at once, with `destroySoon`. If the body
-   * is still arriving, that resets the connection, and a client that writes before it reads, such as nginx, never
-   * sees the response. So the rest is discarded first, within the server's time limit for a request.
-   */
-  #closeAfterBody(): void {
-    const request = this.#request
-    const { socket } = request
-    if (request.complete || this.#isWithheld) return
-    const close = socket.destroySoon
-    socket.destroySoon = () => {
-      if (request.complete) return close.call(socket)
-      socket.setTimeout(discardIdleMs, () => socket.destroy())
-      request.once("end", () => close.call(socket)).resume()
-    }
-    request.once("end", () => (socket.destroySoon = close))
+  #isEncoded(): boolean {
+    return (this.#headers["content-encoding"] ?? "identity") !== "identity"
   }
 }
+
+/** Adds `chunk` to `chunks`. Merges them at times, because even a one-byte chunk takes about 100 bytes. */
+export const collect = (chunks: Array<Uint8Array>, chunk: Uint8Array): void => {
+  if (chunks.push(chunk) > 1024) chunks.push(Buffer.concat(chunks.splice(0)))
+}
+
+/** The time in which a request has to arrive. */
+export const requestTimeoutMs = 60_000
+export const requestTimedOut = new Problem(408, "the request did not arrive in time")
+
+const failEncoded = Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
 
 const noMemory = new Problem(
   503,

@@ -7,6 +7,8 @@ import { Problem } from "./problem.ts"
 
 export interface Resources {
   readonly limits: GatewayLimits
+  /** The requests in progress. */
+  requests: number
   /** The body bytes received so far, summed over all requests in progress. */
   bodyBytes: number
   readonly unsent: UnsentResponses
@@ -20,6 +22,7 @@ export interface Resources {
 
 export const makeResources = (limits: GatewayLimits): Resources => ({
   limits,
+  requests: 0,
   bodyBytes: 0,
   unsent: new UnsentResponses(limits.bufferBytesMax),
   streams: Semaphore.makeUnsafe(limits.streamsMax),

@@ -10,14 +10,15 @@ import type { AddressInfo, Socket } from "node:net"
 import { path as webSocketPath } from "../websocket/wire.ts"
 import { type Deployment, localTarget } from "./deployment.ts"
 import type { Dispatch } from "./dispatcher.ts"
-import { Exchange } from "./exchange.ts"
+import { NodeExchange } from "./nodeExchange.ts"
 import { badRequest, Problem, problemMediaType } from "./problem.ts"
+import { requestTimedOut, requestTimeoutMs } from "./requestBody.ts"
 import type { Resources } from "./resources.ts"
 import { stop } from "./stop.ts"
 
 const serverOptions = {
   headersTimeout: 20_000,
-  requestTimeout: 60_000,
+  requestTimeout: requestTimeoutMs,
   connectionsCheckingInterval: 5000,
   // The dispatcher checks the Host header, except for health probes.
   requireHostHeader: false
@@ -38,17 +39,16 @@ const createServer = ({ basePath, keepAliveTimeout, limits, tls }: Deployment) =
   return server
 }
 
-/** Returns the gateway's URL. Drains when the scope closes. */
-export const listen = Effect.fnUntraced(function* (
+/** The listeners for the events of a server. A mounted gateway offers `upgrade` to that of its program. */
+export const makeListeners = Effect.fnUntraced(function* (
   settings: Deployment,
   resources: Resources,
   dispatch: Dispatch
 ) {
-  const { address, basePath, limits, tls } = settings
+  const { basePath, limits } = settings
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   /** The running requests. They are tracked by socket, because a pipelined response has no `close` event. */
   const fibersBySocket = new Map<Socket, Array<Fiber.Fiber<void>>>()
-  let runningCount = 0
 
   const trackSocket = (socket: Socket) => {
     const fibers: Array<Fiber.Fiber<void>> = []
@@ -65,40 +65,49 @@ export const listen = Effect.fnUntraced(function* (
     // This also covers the application's own routes, whose responses `Exchange` does not write.
     if (resources.draining.isOpen()) response.shouldKeepAlive = false
     request.url = localTarget(request.url ?? "", basePath)
-    const exchange = new Exchange(request, response, resources, basePath)
-    runningCount++
-    const isOverLimit = runningCount > limits.requestsMax
+    const exchange = new NodeExchange(request, response, resources, basePath)
+    const isOverLimit = ++resources.requests > limits.requestsMax
     const fiber = fork(dispatch(exchange, isOverLimit))
     fibers.push(fiber)
     fiber.addObserver(() => {
-      runningCount--
+      resources.requests--
       fibers.splice(fibers.indexOf(fiber), 1)
       exchange.body.release()
     })
   }
-
-  const server = createServer(settings)
-  // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
-  server.on("request", serve).on("checkContinue", serve)
-  server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
-  server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
-  server.on("upgrade", (request, _, bytesAfterHeaders) => {
+  const upgrade = (request: http.IncomingMessage, bytesAfterHeaders: Uint8Array) => {
     const { socket } = request
     socket.on("error", () => socket.destroy())
     // Node.js before 22.21 ignores `shouldUpgradeCallback`.
     if (!isWebSocket(request, basePath))
       return reject(socket, badRequest("leave out the Upgrade header"))
     socket.unshift(bytesAfterHeaders)
-    const response = responseToUpgrade(request)
+    const response = socket.destroyed ? undefined : responseToUpgrade(request)
     if (response === undefined) socket.destroy()
     else serve(request, response)
-  })
+  }
+  const closeSockets = () => fibersBySocket.forEach((_, socket) => socket.destroy())
+  return { serve, upgrade, closeSockets }
+})
 
-  const drain = Effect.andThen(
-    stop(server, settings, resources, () => runningCount),
-    // The server does not close upgraded sockets.
-    Effect.sync(() => fibersBySocket.forEach((_, socket) => socket.destroy()))
-  )
+/** Returns the gateway's URL. Drains when the scope closes. */
+export const listen = Effect.fnUntraced(function* (
+  settings: Deployment,
+  resources: Resources,
+  dispatch: Dispatch
+) {
+  const { address, tls } = settings
+  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const { closeSockets, serve, upgrade } = yield* makeListeners(settings, resources, dispatch)
+  const server = createServer(settings)
+  // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
+  server.on("request", serve).on("checkContinue", serve)
+  server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
+  server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
+  server.on("upgrade", (request, _, bytesAfterHeaders) => upgrade(request, bytesAfterHeaders))
+
+  // The server does not close upgraded sockets.
+  const drain = Effect.andThen(stop(server, settings, resources), Effect.sync(closeSockets))
   const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
   server.on("error", (error) =>
     fork(Effect.logError("the gateway could not accept a connection", error))
@@ -142,7 +151,7 @@ const parserProblem = ({ code, message }: NodeJS.ErrnoException) => {
       `the URL and the headers exceed ${http.maxHeaderSize} bytes together; send a long filter from a client, or as the payload of a query`
     )
   return code === "ERR_HTTP_REQUEST_TIMEOUT"
-    ? new Problem(408, "the request did not arrive in time")
+    ? requestTimedOut
     : badRequest(`this is not a valid HTTP request (${message}); percent-encode the URL`)
 }
 

@@ -17,10 +17,10 @@ const idleGrace = "1 second"
 
 export const stop = Effect.fnUntraced(function* (
   server: http.Server,
-  { drainTimeout, stopDelay }: Deployment,
-  resources: Resources,
-  runningCount: () => number
+  settings: Deployment,
+  resources: Resources
 ) {
+  const { stopDelay } = settings
   resources.isStopping = true
   if (!Duration.isZero(stopDelay))
     yield* Effect.logInfo(
@@ -29,28 +29,36 @@ export const stop = Effect.fnUntraced(function* (
   yield* Effect.sleep(stopDelay)
   const allClosed = yield* stopListening(server)
   yield* resources.draining.open
-  yield* Effect.timeoutOption(allClosed, idleGrace).pipe(
+  yield* finishRequests(settings, resources, Effect.timeoutOption(allClosed, idleGrace))
+  // Node.js passes the last responses to their sockets at the end of this tick.
+  yield* Effect.yieldNow
+  server.close()
+  server.closeAllConnections()
+})
+
+/** Waits for `lastArrival`, and then until no request runs, within `drainTimeout`. */
+export const finishRequests = (
+  { drainTimeout }: Deployment,
+  resources: Resources,
+  lastArrival: Effect.Effect<unknown> = Effect.void
+): Effect.Effect<unknown> =>
+  lastArrival.pipe(
     Effect.andThen(
-      Effect.repeat(Effect.sync(runningCount), {
-        until: (count) => count === 0,
+      Effect.repeat(Effect.void, {
+        until: () => resources.requests === 0,
         schedule: Schedule.spaced("10 millis")
       })
     ),
     Effect.timeoutOrElse({
       duration: drainTimeout,
       orElse: () =>
-        runningCount() === 0
+        resources.requests === 0
           ? Effect.void
           : Effect.logWarning(
-              `the gateway interrupted ${runningCount()} requests at its drainTimeout`
+              `the gateway interrupted ${resources.requests} requests at its drainTimeout`
             )
     })
   )
-  // Node.js passes the last responses to their sockets at the end of this tick.
-  yield* Effect.yieldNow
-  server.close()
-  server.closeAllConnections()
-})
 
 /** Bounds the wait for an empty queue of connections. */
 const turnsMax = 1000

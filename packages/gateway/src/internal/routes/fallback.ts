@@ -1,16 +1,21 @@
 /** Serves the application's routes (`GatewayOptions.routes`) with Effect's HTTP server. */
+import type { Client } from "@distri/core/client/Client"
 import type { layerHttpServices } from "@effect/platform-node/NodeHttpServer"
 import * as ByteSize from "effect/ByteSize"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { MaxBodySize } from "effect/http/HttpIncomingMessage"
+import * as HttpEffect from "effect/http/HttpEffect"
 import * as HttpRouter from "effect/http/HttpRouter"
-import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import { fromWeb, HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import { notFound } from "../http/dispatcher.ts"
 import type { Exchange } from "../http/exchange.ts"
+import type { NodeExchange } from "../http/nodeExchange.ts"
 import type { Problem } from "../http/problem.ts"
 import { failTooLarge } from "../http/requestBody.ts"
+import { WebExchange } from "../http/webExchange.ts"
 import { importCommonJs } from "../importCommonJs.ts"
 import type { Settings } from "../settings.ts"
 
@@ -19,6 +24,16 @@ export type Requirements<R> = Exclude<
   HttpRouter.Request.Without<R> | HttpRouter.Request.Only<"Requires" | "GlobalRequires", R>,
   HttpRouter.HttpRouter | Layer.Success<typeof layerHttpServices>
 >
+
+/** What the gateway provides to a layer of routes. */
+export type Provided =
+  | HttpRouter.HttpRouter
+  | Layer.Success<typeof layerHttpServices>
+  | HttpRouter.Request<"Error" | "GlobalError", unknown>
+  | HttpRouter.Request<
+      "Requires" | "GlobalRequires",
+      Client | Layer.Success<typeof layerHttpServices>
+    >
 
 /** Builds `routes`, and returns a handler that serves one request and ends when its response closes. */
 export const make = Effect.fnUntraced(function* (
@@ -45,13 +60,29 @@ export const make = Effect.fnUntraced(function* (
     Effect.provide(platform)
   )
   const handle = yield* NodeHttpServer.makeHandler(app, { scope: yield* Effect.scope })
-  return ({ request, response }: Exchange): Effect.Effect<void, Problem> =>
-    Number(request.headers["content-length"]) > bodyBytesMax
-      ? failTooLarge(bodyBytesMax)
-      : Effect.callback((resume) => {
-          // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
-          if (request.headers.expect !== undefined) response.writeContinue()
-          response.once("close", () => resume(Effect.void))
-          handle(request, response)
-        })
+  const serveSocket = ({ request, response }: NodeExchange) =>
+    Effect.callback<void>((resume) => {
+      // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
+      if (request.headers.expect !== undefined) response.writeContinue()
+      response.once("close", () => resume(Effect.void))
+      handle(request, response)
+    })
+  const serveWeb = ({ request, response, source }: WebExchange) =>
+    HttpEffect.toHandled(app, ({ method }, result) =>
+      Effect.contextWith((context: Context.Context<never>) =>
+        response.relay(
+          HttpServerResponse.toWeb(result, { withoutBody: method === "HEAD", context })
+        )
+      ).pipe(Effect.interruptible)
+    ).pipe(
+      Effect.provideService(HttpServerRequest, fromWeb(source).modify({ url: request.url! })),
+      // It has answered the failure already.
+      Effect.ignoreCause
+    )
+  return (exchange: Exchange): Effect.Effect<void, Problem> => {
+    if (Number(exchange.header("content-length")) > bodyBytesMax) return failTooLarge(bodyBytesMax)
+    return exchange instanceof WebExchange
+      ? serveWeb(exchange)
+      : serveSocket(exchange as NodeExchange)
+  }
 })

@@ -21,7 +21,7 @@ import type { Socket } from "node:net"
 import type { WebSocket, WebSocketServer } from "ws"
 import type { User } from "../../GatewayOptions.ts"
 import { selectHeaders } from "../auth.ts"
-import type { Exchange } from "../http/exchange.ts"
+import { NodeExchange } from "../http/nodeExchange.ts"
 import { badRequest, Problem } from "../http/problem.ts"
 import type { Resources } from "../http/resources.ts"
 import type { Route } from "../http/route.ts"
@@ -41,7 +41,8 @@ export const webSocketRoute = Effect.fnUntraced(function* (
 ) {
   /** The login of each connection, by connection id. `accept` puts the id into the proof, for the handlers. */
   const logins = new Map<string, Login>()
-  const upgrader = yield* makeUpgrader
+  // Loaded by the first WebSocket, so that a gateway without one can start in the simulator.
+  const upgrader = Effect.uninterruptible(yield* Effect.cached(makeUpgrader))
   const scope = yield* Effect.scope
   const { contextOf, server } = yield* startServer(settings, pages, logins, draining.await)
   // During a drain, clients disconnect after their last reply. Any that remain are disconnected 1 s later.
@@ -51,7 +52,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
   )
   let nextConnectionId = 0
 
-  const serve = Effect.fnUntraced(function* (exchange: Exchange, user: User) {
+  const serve = Effect.fnUntraced(function* (exchange: NodeExchange, user: User) {
     const { headers } = exchange.request
     const id = nextConnectionId++
     const login = new Login(user, selectHeaders(settings.forwardHeaders, headers))
@@ -69,7 +70,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
    * A browser script cannot read the status of a failed upgrade, so the handshake carries the reason. The
    * client may be slow to close. So this is forked, and counts neither as a stream nor as a request.
    */
-  const refuse = (exchange: Exchange, { detail: reason, status }: Problem) =>
+  const refuse = (exchange: NodeExchange, { detail: reason, status }: Problem) =>
     accept(upgrader, exchange, "").pipe(
       Effect.flatMap(({ connection }) =>
         Handshake.reject(connection, { reason, passes: status !== 401 })
@@ -81,7 +82,7 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     )
 
   const handle: Route["handle"] = (exchange) =>
-    (exchange.request as { readonly upgrade?: boolean }).upgrade
+    exchange instanceof NodeExchange && (exchange.request as { readonly upgrade?: boolean }).upgrade
       ? Effect.matchEffect(
           settings.auth.authenticate(exchange.request.headers, settings.auth.hasGuests),
           {
@@ -98,7 +99,7 @@ const refusalTimeout = "5 seconds"
 
 const upgradeRequired = new Problem(
   426,
-  `${path} is a WebSocket; connect with GatewayClient.layer, and let proxies pass the Upgrade header`,
+  `${path} is a WebSocket; connect with GatewayClient.layer, and let proxies pass the Upgrade header; a mounted gateway needs server.on("upgrade", gateway.upgrade)`,
   { headers: { upgrade: "websocket" } }
 )
 
@@ -160,10 +161,11 @@ const makeUpgrader = Effect.map(
 
 /** Completes the upgrade. An invalid one closes the socket, which interrupts the request. */
 const accept = Effect.fnUntraced(function* (
-  upgrader: WebSocketServer,
-  { request, response }: Exchange,
+  getUpgrader: Effect.Effect<WebSocketServer>,
+  { request, response }: NodeExchange,
   id: string
 ) {
+  const upgrader = yield* getUpgrader
   const { socket } = request
   let opened: WebSocket
   let onToken: ((answer: string) => void) | undefined
