@@ -1,0 +1,4 @@
+/** The public API of `@distri/react`. */
+export { type Live, skip, useConnection, useLive } from "./Live.ts"
+export { type MutationOptions, type MutationState, useMutation } from "./Mutation.ts"
+export { DistriProvider, type ProviderProps } from "./Provider.ts"

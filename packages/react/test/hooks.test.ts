@@ -1,0 +1,148 @@
+/** The hooks in React's own renderer, with a real gateway. The components render nothing, and so need no DOM. */
+import { CloudNode, NotAuthorized, Query } from "@distri/core"
+import { Gateway } from "@distri/gateway"
+import { assert, it } from "@effect/vitest"
+import { Effect, Latch, Layer, Schema } from "effect"
+import { createElement as h, StrictMode, useEffect } from "react"
+import { createRoot } from "react-dom/client"
+import { renderToString } from "react-dom/server"
+import { Platform } from "../../gateway/test/support.ts"
+import { Add, Api, makeHandlers, Mine, TooMuch } from "../../promises/test/support.ts"
+import { DistriProvider, skip, useConnection, useLive, useMutation } from "../src/index.ts"
+
+class Double extends Query.make("Double", {
+  payload: Schema.Struct({ n: Schema.Int }),
+  success: Schema.Int
+}) {}
+
+const useCounter = () => ({
+  live: useLive(Mine),
+  connection: useConnection(),
+  ...useMutation(Add, { optimistic: ({ by }, update) => update(Mine, (count) => count + by) })
+})
+
+const test = (name: string, body: (page: Page) => Promise<void>) =>
+  it.live(name, () =>
+    Effect.flatMap(start, (page) => Effect.promise(() => body(page))).pipe(
+      Effect.scoped,
+      Effect.provide(Platform)
+    )
+  )
+
+test("[UI1] shows a write at once, and undoes a refused one", async ({ render }) => {
+  const { renders, until } = render("ada", useCounter)
+  const { mutate } = await until(({ live }) => live.value === 0)
+  assert.strictEqual(await mutate({ by: 1 }), "ada")
+  await until(({ pending }) => !pending)
+  void mutate({ by: 10 })
+  const last = await until(({ error }) => error !== undefined)
+  assert.instanceOf(last.error, TooMuch)
+  assert.deepInclude(last, { mutate, pending: false, connection: "connected" })
+  assert.deepStrictEqual(changes(renders.map(({ live }) => live.value)), [undefined, 0, 1, 11, 1])
+})
+
+test("[UI3] shows nothing of the former login", async ({ render }) => {
+  const { mutate } = await render("ada", useCounter).until(({ live }) => live.value === 0)
+  const calls = Promise.allSettled([mutate({ by: 2 }), mutate({ by: 3 }), mutate({ by: 10 })])
+  const bob = render("bob", useCounter)
+  await Promise.all([calls, bob.until(({ live }) => live.value === 0)])
+  for (const { error, live, pending } of bob.renders)
+    assert.deepStrictEqual([live.value ?? 0, pending, error], [0, false, undefined])
+  const nobody = render(undefined, useCounter)
+  const { live } = await nobody.until(({ live }) => live.status === "failure")
+  assert.instanceOf(live.error, NotAuthorized)
+  assert.deepStrictEqual(changes(nobody.renders.map(({ live }) => live.value)), [undefined])
+  // Her writes have outlasted her login.
+  await render("ada", useCounter).until(({ live }) => live.value === 5)
+})
+
+test("shares a subscription between equal payloads, and ends it with the last", async (page) => {
+  const double = (n: number | undefined) =>
+    page.render("ada", () => [1, 2].map(() => useLive(Double, n === undefined ? skip : { n })))
+  await double(1).until((both) => both.every(({ value }) => value === 2))
+  await double(1).until(() => true)
+  const next = double(2)
+  await next.until((both) => both.every(({ value }) => value === 4))
+  assert.strictEqual(next.renders[0]![0]!.status, "loading")
+  await double(undefined).until(([live]) => live!.status === "skipped")
+  await double(1).until(([live]) => live!.value === 2)
+  assert.deepStrictEqual(page.asked, [{ n: 1 }, { n: 2 }, { n: 1 }])
+  await double(0.5).until(([live]) => live!.error?._tag === "InvalidPayload")
+})
+
+const Counter = () => {
+  const { connection, live, pending } = useCounter()
+  return `${connection} ${live.status} ${pending}`
+}
+
+it("renders on a server", () => {
+  assert.strictEqual(renderToString(h(DistriProvider, {}, h(Counter))), "connecting loading false")
+  assert.throws(() => renderToString(h(Counter)), "useLive needs a <DistriProvider>")
+})
+
+type Page = Effect.Success<typeof start>
+
+const start = Effect.gen(function* () {
+  const asked: Array<unknown> = []
+  const listen = "127.0.0.1:0"
+  const services = Api.add(Double)
+  const servers = Gateway.layer({
+    listen,
+    services,
+    stopDelay: 0,
+    authenticate: ({ token }) => Effect.succeed(token ? { id: token } : undefined),
+    authorize: (_, request) => (request.action === "call" && asked.push(request.payload), true)
+  }).pipe(
+    Layer.provide(CloudNode.layer(services, { listen })),
+    Layer.provide([makeHandlers().layer, Double.toLayer(({ n }) => Effect.succeed(2 * n))])
+  )
+  const { url } = yield* Effect.provide(Gateway, yield* Layer.build(servers))
+  const root = yield* makeRoot
+
+  /** Renders the same component each time, so that it keeps its state. */
+  const render = <A>(token: string | undefined, use: () => A) => {
+    const renders: Array<A> = []
+    const hasRendered = Latch.makeUnsafe(false)
+    const onRender = (result: unknown) => {
+      renders.push(result as A)
+      hasRendered.openUnsafe()
+    }
+    root.render(h(StrictMode, null, h(DistriProvider, { url, token }, h(Probe, { use, onRender }))))
+    const until = async (holds: (result: A) => boolean) => {
+      while (renders.length === 0 || !holds(renders.at(-1)!)) {
+        hasRendered.closeUnsafe()
+        await Effect.runPromise(hasRendered.await)
+      }
+      return renders.at(-1)!
+    }
+    return { renders, until }
+  }
+  return { asked, render }
+})
+
+const Probe = ({ onRender, use }: { use: () => unknown; onRender: (result: unknown) => void }) => {
+  const result = use()
+  useEffect(() => onRender(result))
+  return null
+}
+
+/** With what React asks of a window and a container while it renders no element. */
+const makeRoot = Effect.acquireRelease(
+  Effect.sync(() => {
+    Object.assign(globalThis, { window: { HTMLIFrameElement: Function } })
+    return createRoot({
+      nodeType: 1,
+      tagName: "DIV",
+      ownerDocument: null,
+      addEventListener: () => {}
+    } as never)
+  }),
+  (root) =>
+    Effect.sync(() => root.unmount()).pipe(
+      Effect.andThen(Effect.yieldNow),
+      Effect.map(() => Reflect.deleteProperty(globalThis, "window"))
+    )
+)
+
+const changes = <A>(all: ReadonlyArray<A>) =>
+  all.filter((each, at) => at === 0 || each !== all[at - 1])
