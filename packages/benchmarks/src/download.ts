@@ -1,0 +1,58 @@
+/**
+ * What Distri and Effect add to a web page: its JavaScript as vite builds it, without React and without the
+ * page's own code.
+ *
+ *   node packages/benchmarks/src/download.ts examples/conduit/page/index.html
+ */
+import { dirname, resolve } from "node:path"
+import { gzipSync } from "node:zlib"
+import { build, type Rolldown } from "vite"
+
+export interface Download {
+  /** Gzipped. Includes the chunks that the page would load only on demand. */
+  readonly bytes: number
+  /** The files that have code in the page, with its length before minifying. */
+  readonly modules: ReadonlyMap<string, number>
+}
+
+const library = /\/(node_modules|packages)\//
+
+/** `entry` is an HTML file or a module. */
+export const measureDownload = async (entry: string): Promise<Download> => {
+  const input = resolve(entry)
+  const { output } = (await build({
+    configFile: false,
+    logLevel: "silent",
+    root: dirname(input),
+    // Under a test runner, `NODE_ENV` would make this a build for development.
+    define: { "process.env.NODE_ENV": '"production"' },
+    build: {
+      write: false,
+      rolldownOptions: {
+        input,
+        external: /^react(-dom)?($|\/)/,
+        output: { codeSplitting: { groups: [{ name: "libraries", test: library }] } }
+      }
+    }
+  })) as Rolldown.RolldownOutput
+  const chunk = output.find(({ name }) => name === "libraries") as Rolldown.OutputChunk
+  const modules = Object.entries(chunk.modules)
+    .map(([file, { renderedLength }]) => [file, renderedLength] as const)
+    .filter(([, length]) => length > 0)
+  return { bytes: gzipSync(chunk.code).length, modules: new Map(modules) }
+}
+
+if (import.meta.main) {
+  const { bytes, modules } = await measureDownload(
+    process.argv[2] ?? "examples/conduit/page/index.html"
+  )
+  const largest = Array.from(modules)
+    .toSorted(([, a], [, b]) => b - a)
+    .slice(0, 40)
+  const lines = largest.map(
+    ([file, length]) => `${String(length).padStart(7)}  ${file.split(library).at(-1)}`
+  )
+  process.stdout.write(
+    `${(bytes / 1000).toFixed(1)} kB gzipped. The largest modules, before minifying:\n${lines.join("\n")}\n`
+  )
+}
