@@ -1,56 +1,26 @@
 /**
- * A client for web pages: it loads the code for collections and transactions when they are first used.
- *
- * **Gotchas**
- *
- * A bundle that has the class `Client` has that code anyway. Loading waits for a promise, so the simulator
- * cannot run `database`.
+ * A client for web pages, which calls services by type and follows queries. It lacks the other members of
+ * `Client`, whose code would add half to what a page downloads: the database, calls by name, and stats.
  */
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Semaphore from "effect/Semaphore"
 import type { InvalidAddress } from "../transport/Address.ts"
 import type { Transport } from "../transport/Transport.ts"
-import { CloudUnreachable } from "./CallError.ts"
 import * as Members from "./internal/members.ts"
 
-interface Loader {
-  /** The members of `Client` that use the database. After a failure, the next use tries to load them again. */
-  readonly database: Effect.Effect<Members.DatabaseMembers, CloudUnreachable>
-}
-
 /** @category services */
-export class LightClient extends Context.Service<LightClient, Members.CallMembers & Loader>()(
+export class LightClient extends Context.Service<LightClient, Members.LightMembers>()(
   "@distri/core/client/LightClient"
 ) {
   /** As `Client.layer`. */
   static readonly layer = (
     options: Members.Options
   ): Layer.Layer<LightClient, InvalidAddress, Transport | SecureRandom.SecureRandom> =>
-    Members.layer((make) => Layer.effect(LightClient, make), options, makeLoader)
+    Members.layer(
+      (make) => Layer.effect(LightClient, make),
+      options,
+      () => Effect.succeed({})
+    )
 }
-
-const load = Effect.tryPromise({
-  try: () => import("./internal/loadedDatabase.ts"),
-  catch: (error) =>
-    new CloudUnreachable({
-      service: "the database",
-      tried: [{ node: "this page", why: `could not load its code (${error}); reload the page` }]
-    })
-})
-
-const makeLoader: Members.MakeDatabase<Loader> = (call, callDetailed) =>
-  Effect.map(Effect.context<Effect.Services<ReturnType<typeof makeLoader>>>(), (context) => {
-    const once = Semaphore.makeUnsafe(1)
-    let members: Members.DatabaseMembers | undefined
-    const build = Effect.gen(function* () {
-      const { makeDatabase } = yield* load
-      // In the client's context and scope, so that the members keep nothing of their first caller.
-      return (members ??= yield* Effect.setContext(makeDatabase(call, callDetailed), context))
-    })
-    return {
-      database: Effect.suspend(() => (members ? Effect.succeed(members) : once.withPermit(build)))
-    }
-  })

@@ -9,7 +9,6 @@ import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Tracing from "./Tracing.ts"
@@ -315,10 +314,9 @@ const make = ({
     node,
     protocol,
     filtersServices,
-    awaitIdle: Effect.sync(() => pending.size === 0).pipe(
-      Effect.repeat({ until: (isIdle) => isIdle, schedule: Schedule.spaced("10 millis") }),
-      Effect.asVoid
-    ),
+    awaitIdle: Effect.gen(function* () {
+      while (pending.size > 0) yield* Effect.sleep("10 millis")
+    }),
     closed: Deferred.await(closed),
     send: (request) => (Deferred.isDoneUnsafe(closed) ? undefined : pending.add(request)),
     cancel: (id) => {

@@ -5,7 +5,10 @@
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Metric from "effect/Metric"
+import { boundaries } from "./durationBuckets.ts"
 import * as Histogram from "./pure/Histogram.ts"
+
+export { boundaries }
 
 /** Registers one series. Exporters take its unit from the attribute `unit`. */
 type Register<A> = (
@@ -26,12 +29,6 @@ export interface Instruments {
   /** A histogram that is read in milliseconds, and exported in seconds. */
   readonly duration: Register<Histogram.Histogram>
 }
-
-/** The upper bounds of the duration buckets, in seconds. OpenTelemetry's defaults only start at 5 ms. */
-export const boundaries = [
-  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
-  25
-]
 
 /** Every series gets the attribute `distri.node`, and is removed when the scope closes. */
 export const make = Effect.fnUntraced(function* (node: string) {

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Metric from "effect/Metric"
 import * as Tracer from "effect/Tracer"
-import { boundaries as durationBuckets } from "../../rpc/Instruments.ts"
+import { boundaries as durationBuckets } from "../../rpc/durationBuckets.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import type { CallError } from "../CallError.ts"
 

@@ -7,38 +7,39 @@ import { tracedDocuments } from "../../database/internal/tracedDocuments.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"
-import type { DatabaseMembers, MakeDatabase } from "./members.ts"
+import type { FullClient } from "../Client.ts"
 import * as RemoteDocuments from "./remoteDocuments.ts"
 import * as RemoteQueries from "./remoteQueries.ts"
 import * as RemoteWatch from "./remoteWatch.ts"
 import * as RemoteWrites from "./remoteWrites.ts"
 
-export const makeDatabase: MakeDatabase<DatabaseMembers> = Effect.fnUntraced(
-  function* (call, callDetailed) {
-    const pool = yield* ConnectionPool
-    const table = yield* NodeTable
-    const isKnownAddress = (address: string) =>
-      Effect.map(pool.addresses, (known: ReadonlySet<string>) => known.has(address))
-    const remoteDocuments = yield* RemoteDocuments.make(call, isKnownAddress)
-    const { execute, transaction } = yield* RemoteWrites.make(call, callDetailed)
-    const documents = tracedDocuments(
-      checkedDocuments(
-        guardReads<CallError>({
-          ...remoteDocuments,
-          execute,
-          ...(yield* RemoteQueries.make(
-            call,
-            remoteDocuments.read,
-            RemoteWatch.openChanges(call, table)
-          )),
-          watch: RemoteWatch.watch(call, remoteDocuments.read, table)
-        })
-      )
+export const makeDatabase = Effect.fnUntraced(function* (
+  call: RemoteDocuments.Call,
+  callDetailed: RemoteDocuments.CallDetailed
+) {
+  const pool = yield* ConnectionPool
+  const table = yield* NodeTable
+  const isKnownAddress = (address: string) =>
+    Effect.map(pool.addresses, (known: ReadonlySet<string>) => known.has(address))
+  const remoteDocuments = yield* RemoteDocuments.make(call, isKnownAddress)
+  const { execute, transaction } = yield* RemoteWrites.make(call, callDetailed)
+  const documents = tracedDocuments(
+    checkedDocuments(
+      guardReads<CallError>({
+        ...remoteDocuments,
+        execute,
+        ...(yield* RemoteQueries.make(
+          call,
+          remoteDocuments.read,
+          RemoteWatch.openChanges(call, table)
+        )),
+        watch: RemoteWatch.watch(call, remoteDocuments.read, table)
+      })
     )
-    return {
-      documents,
-      transaction,
-      collection: (collection) => Collection.over(documents, collection)
-    } satisfies DatabaseMembers
-  }
-)
+  )
+  return {
+    documents,
+    transaction,
+    collection: (collection) => Collection.over(documents, collection)
+  } satisfies Partial<FullClient>
+})

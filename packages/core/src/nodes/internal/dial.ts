@@ -1,4 +1,5 @@
 /** Opens the connections of a ConnectionPool, feeds their reports to the NodeTable, and closes them. */
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -15,9 +16,14 @@ import { CurrentDenyList, nodeEntry as denyListEntry } from "../../rpc/DenyList.
 import type { Hello } from "../../rpc/Handshake.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
-import { NameRegistry } from "../NameRegistry.ts"
+import type { NameRegistry } from "../NameRegistry.ts"
 import { NodeTable } from "../NodeTable.ts"
 import { type AddressBook, backoffError, type Entry } from "./addressBook.ts"
+
+/** The key of `NameRegistry`. The class would bring its layer into every client, and only a node has one. */
+const Names = Context.Service<NameRegistry, NameRegistry["Service"]>(
+  "@distri/core/nodes/Names" satisfies typeof NameRegistry.key
+)
 
 /** How long a dial waits for the node's first report before it returns the connection anyway. */
 const firstReportTimeout = "5 seconds"
@@ -158,7 +164,7 @@ const makeOpen = Effect.fnUntraced(function* (
 ) {
   const table = yield* NodeTable
   /** Detects two processes with the same node name. Undefined in a client. */
-  const nameRegistry = Option.getOrUndefined(yield* Effect.serviceOption(NameRegistry))
+  const nameRegistry = Option.getOrUndefined(yield* Effect.serviceOption(Names))
   const transport = yield* Transport
   const denyList = yield* CurrentDenyList
   const scope = yield* Effect.scope

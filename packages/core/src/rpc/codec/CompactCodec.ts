@@ -43,10 +43,12 @@ export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
 // Produces the same bytes as `toCodec`, but skips redundant validation. It is internal to Effect, so another
-// release may lack it.
-const { toCodecDirect } = SchemaBinary as unknown as {
-  readonly toCodecDirect?: (schema: Schema.Top) => UntypedCodec<Uint8Array>
-}
+// release may lack it. Destructuring would keep the whole module in a bundle.
+const toCodecDirect = (
+  SchemaBinary as unknown as {
+    readonly toCodecDirect?: (schema: Schema.Top) => UntypedCodec<Uint8Array>
+  }
+).toCodecDirect
 
 /**
  * The default mode of Effect's `SchemaBinary`.

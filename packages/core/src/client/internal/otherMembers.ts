@@ -1,0 +1,66 @@
+/** The members that a `Client` has beyond those of a `LightClient`. */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { StatsService } from "../../cloud/PublicServices.ts"
+import type { Stats } from "../../cloud/Stats.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import * as Address from "../../transport/Address.ts"
+import type { CallError } from "../CallError.ts"
+import type { FullClient } from "../Client.ts"
+import * as ByName from "./byName.ts"
+import type { Internals, LightMembers } from "./members.ts"
+import { makeDatabase } from "./remoteDatabase.ts"
+
+export const makeOthers = Effect.fnUntraced(function* ({
+  call,
+  callDetailed,
+  nodeRegistered,
+  runCall
+}: Internals) {
+  const pool = yield* ConnectionPool
+  const statsOf = (address: Address.Address) =>
+    Effect.result(call(StatsService, undefined, { node: address, timeout: "5 seconds" }))
+
+  const members: Omit<FullClient, keyof LightMembers> = {
+    ...(yield* makeDatabase(call, callDetailed)),
+    ...ByName.make(runCall),
+    collectStats: Effect.flatMap(pool.addresses, (addresses) =>
+      Effect.forEach(
+        addresses,
+        (address) => Effect.map(statsOf(address), (stats) => ({ address, stats })),
+        { concurrency: "unbounded" }
+      )
+    ).pipe(Effect.map((results) => deduplicateByNode(results, pool.nodeAt))),
+    registerNode: (address) =>
+      Address.checked(address).pipe(
+        Effect.flatMap(pool.register),
+        Effect.andThen(nodeRegistered.open)
+      )
+  }
+  return members
+})
+
+interface StatsResult {
+  readonly address: string
+  readonly stats: Result.Result<Stats, CallError>
+}
+
+/**
+ * Keeps one result per node, since a node may be known under several addresses, some of them outdated.
+ * Prefers a success, and among successes the address that the node advertises.
+ */
+const deduplicateByNode = (
+  results: ReadonlyArray<StatsResult>,
+  nodeAt: ConnectionPool["Service"]["nodeAt"]
+): ReadonlyMap<string, StatsResult["stats"]> => {
+  const rank = ({ address, stats }: StatsResult) =>
+    Result.isFailure(stats) ? 0 : stats.success.address === address ? 2 : 1
+  const best = new Map<string, StatsResult>()
+  for (const result of results) {
+    const { address, stats } = result
+    const node = Result.isSuccess(stats) ? stats.success.node : (nodeAt(address) ?? address)
+    const other = best.get(node)
+    if (other === undefined || rank(result) > rank(other)) best.set(node, result)
+  }
+  return new Map(Array.from(best.values(), ({ address, stats }) => [address, stats]))
+}
