@@ -1,6 +1,6 @@
 /** Gives a `Client` the members of a `Cloud`. */
 import type { CallOptions as ClientOptions, SendOptions } from "@distri/core/client/Client"
-import type { LightClient } from "@distri/core/client/LightClient"
+import type { LazyClient } from "@distri/core/client/LazyClient"
 import * as Options from "@distri/core/Options"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
 import * as Parts from "@distri/core/rpc/codec/Parts"
@@ -17,7 +17,7 @@ import { checkAbortable, makeDatabase } from "./database.ts"
 import type { Runner } from "./runner.ts"
 
 interface Setup {
-  readonly client: LightClient["Service"]
+  readonly client: LazyClient["Service"]
   readonly runner: Runner
   readonly isGateway: boolean
   readonly actor?: { readonly kind: User.Any; readonly user: unknown }

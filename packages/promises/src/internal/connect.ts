@@ -1,7 +1,7 @@
 /** Chooses the client for the options of `connect`, and builds it. */
 import type { Client, FullClient } from "@distri/core/client/Client"
 import { clientKey } from "@distri/core/client/clientKey"
-import { LightClient } from "@distri/core/client/LightClient"
+import { LazyClient } from "@distri/core/client/LazyClient"
 import * as Options from "@distri/core/Options"
 import * as GatewayTransport from "@distri/gateway/GatewayTransport"
 import * as Context from "effect/Context"
@@ -53,8 +53,8 @@ export const connectWith = async (
   const { layer, token, url } = given
   if (url !== undefined)
     return open(
-      GatewayTransport.connect(LightClient.layer, { url, token }),
-      LightClient,
+      GatewayTransport.connect(LazyClient.layer, { url, token }),
+      LazyClient,
       /* isGateway */ true
     )
   if (token !== undefined) throw new TypeError("a token is for a gateway; give connect its url too")
@@ -69,7 +69,7 @@ const fullClient = Effect.map(Context.Service<Client, FullClient>(clientKey), (c
 
 const open = async <I>(
   layer: Layer.Layer<I, unknown>,
-  getClient: Effect.Effect<LightClient["Service"], never, I>,
+  getClient: Effect.Effect<LazyClient["Service"], never, I>,
   isGateway: boolean
 ) => {
   const scope = Scope.makeUnsafe()

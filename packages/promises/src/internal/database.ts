@@ -1,5 +1,5 @@
 /** Gives the collections, documents and transactions of a `Client` the methods of `CloudDatabase.ts`. */
-import type { LightClient } from "@distri/core/client/LightClient"
+import type { LazyClient } from "@distri/core/client/LazyClient"
 import type { Transaction } from "@distri/core/database/Transaction"
 import * as Options from "@distri/core/Options"
 import * as Effect from "effect/Effect"
@@ -21,7 +21,7 @@ export const checkAbortable = (options: Abortable | undefined) => {
 }
 
 export const makeDatabase = (
-  { database }: LightClient["Service"],
+  { database }: LazyClient["Service"],
   runner: Runner
 ): Pick<Cloud, "collection" | "documents" | "transaction"> => ({
   collection: (definition) => {

@@ -30,6 +30,8 @@ export type LightMembers = Pick<
   "call" | "stream" | "upload" | "nodes" | keyof LiveQueries
 >
 
+export type DatabaseMembers = Pick<FullClient, "documents" | "transaction" | "collection">
+
 /** What the other members are made of. */
 export interface Internals {
   readonly runCall: RunCall

@@ -1,4 +1,4 @@
-/** The members that a `Client` has beyond those of a `LightClient`. */
+/** The members that a `Client` has beyond those of a `LightClient`, except for the database. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { StatsService } from "../../cloud/PublicServices.ts"
@@ -8,12 +8,12 @@ import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { FullClient } from "../Client.ts"
 import * as ByName from "./byName.ts"
-import type { Internals, LightMembers } from "./members.ts"
-import { makeDatabase } from "./remoteDatabase.ts"
+import type { DatabaseMembers, Internals, LightMembers } from "./members.ts"
+
+export type OtherMembers = Omit<FullClient, keyof LightMembers | keyof DatabaseMembers>
 
 export const makeOthers = Effect.fnUntraced(function* ({
   call,
-  callDetailed,
   nodeRegistered,
   runCall
 }: Internals) {
@@ -21,8 +21,7 @@ export const makeOthers = Effect.fnUntraced(function* ({
   const statsOf = (address: Address.Address) =>
     Effect.result(call(StatsService, undefined, { node: address, timeout: "5 seconds" }))
 
-  const members: Omit<FullClient, keyof LightMembers> = {
-    ...(yield* makeDatabase(call, callDetailed)),
+  const members: OtherMembers = {
     ...ByName.make(runCall),
     collectStats: Effect.flatMap(pool.addresses, (addresses) =>
       Effect.forEach(

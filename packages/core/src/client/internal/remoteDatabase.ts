@@ -7,16 +7,16 @@ import { tracedDocuments } from "../../database/internal/tracedDocuments.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"
-import type { FullClient } from "../Client.ts"
+import type { DatabaseMembers, MakeOthers } from "./members.ts"
 import * as RemoteDocuments from "./remoteDocuments.ts"
 import * as RemoteQueries from "./remoteQueries.ts"
 import * as RemoteWatch from "./remoteWatch.ts"
 import * as RemoteWrites from "./remoteWrites.ts"
 
-export const makeDatabase = Effect.fnUntraced(function* (
-  call: RemoteDocuments.Call,
-  callDetailed: RemoteDocuments.CallDetailed
-) {
+export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(function* ({
+  call,
+  callDetailed
+}) {
   const pool = yield* ConnectionPool
   const table = yield* NodeTable
   const isKnownAddress = (address: string) =>
@@ -41,5 +41,5 @@ export const makeDatabase = Effect.fnUntraced(function* (
     documents,
     transaction,
     collection: (collection) => Collection.over(documents, collection)
-  } satisfies Partial<FullClient>
+  } satisfies DatabaseMembers
 })

@@ -1,0 +1,2 @@
+/** What `LazyClient` loads. Bundlers warn of a module that is imported both statically and dynamically. */
+export { makeDatabase } from "./remoteDatabase.ts"
