@@ -38,9 +38,13 @@ const ended = once(dev, "close")
 
 let leaderPid = 0
 const started = new Promise<string>((resolve, reject) => {
-  void ended.then(() => reject(new Error("the cloud ended before it served")))
+  const lines: Array<string> = []
+  const giveUp = () => reject(new Error(`the cloud does not serve:\n${lines.join("\n")}`))
+  void ended.then(giveUp)
+  setTimeout(giveUp, 120_000).unref()
   createInterface(dev.stdout).on("line", (line) => {
-    const { gateway, leader, pid } = JSON.parse(line)
+    const { gateway, leader, pid, text } = JSON.parse(line)
+    lines.push(text)
     if (leader !== undefined) leaderPid = pid
     if (gateway !== undefined) resolve(gateway)
   })
