@@ -15,7 +15,9 @@ import { millisOf } from "../../millisOf.ts"
 import type { OpenStream, Reply } from "../../rpc/ClientConnection.ts"
 import type { Decoder } from "../../rpc/Duplex.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
+import * as Files from "../../rpc/files.ts"
 import { isTraced } from "../../rpc/internal/rpcFeatures.ts"
+import type { BodyTooLarge } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
@@ -126,7 +128,7 @@ export const prepare = (
   payload: unknown,
   timeout: StreamingCall["timeout"],
   send: (fields: unknown, onOpen: (stream: OpenStream) => void) => ReturnType<StreamingCall["open"]>
-): Effect.Effect<StreamingCall, InvalidPayload> =>
+): Effect.Effect<StreamingCall, InvalidPayload | BodyTooLarge> =>
   Effect.map(split(method, service, payload), ({ fields, input }): StreamingCall => ({
     service: service._tag,
     isTraced: isTraced(service, "client"),
@@ -141,12 +143,13 @@ const split = Effect.fnUntraced(function* (
   service: Service.Any,
   payload: unknown
 ) {
-  const { inputField, streamKind, input: itemSchema } = Parts.of(service)
+  const { file, inputField, streamKind, input: itemSchema } = Parts.of(service)
   if (method !== methodFor(streamKind))
     throw new TypeError(
       `${service._tag} has ${Parts.describeStreamKind(streamKind)}: use ${methodFor(streamKind)}(...) to call it`
     )
   if (itemSchema === undefined) return { fields: payload, input: undefined }
+  if (file !== undefined) return yield* Files.split(service._tag, file, payload)
   if (inputField === undefined) {
     // The payload itself is the stream.
     if (Stream.isStream(payload)) return { fields: undefined, input: payload }

@@ -51,7 +51,7 @@ export const reasonMaxLength = 2000
 export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => BodyCodec) => {
   if (hasMisplacedStream(service))
     throw new TypeError(
-      `${service._tag} has a stream in an unsupported position. A service takes one stream: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
+      `${service._tag} has a stream in an unsupported position. A service takes one stream or file: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
     )
   // These two are built eagerly, so that a schema that cannot be serialized fails at startup.
   const codecs: Partial<Record<Target["mode"], BodyCodec>> = {

@@ -5,6 +5,7 @@ import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { Duplex, Encoder } from "../Duplex.ts"
 import * as Parts from "../codec/Parts.ts"
+import * as Files from "../files.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
 import { type BodyCodec, WrappedRpcError } from "./serverCodecs.ts"
@@ -41,17 +42,11 @@ export const run = Effect.fnUntraced(function* (
   const inputFailure = yield* Deferred.make<never, WrappedRpcError>()
   const interruptHandler = (failure: WrappedRpcError) =>
     Effect.andThen(Deferred.fail(inputFailure, failure), Effect.never)
-  const incoming =
-    decoder &&
-    duplex
-      .read(decoder, inputChunkSize)
-      .pipe(Stream.catch((error) => Stream.fromEffect(interruptHandler(error))))
-  const { inputField } = Parts.of(service)
-  // The input stream is either the whole payload or the payload's field `inputField`.
-  const payload =
-    inputField === undefined
-      ? (incoming ?? payloadWithoutStream)
-      : { ...(payloadWithoutStream as {}), [inputField]: incoming }
+  const orInterrupt = <A>(items: Stream.Stream<A, WrappedRpcError>) =>
+    items.pipe(Stream.catch((error) => Stream.fromEffect(interruptHandler(error))))
+  const payload = decoder
+    ? withInput(service, payloadWithoutStream, duplex.read(decoder, inputChunkSize), orInterrupt)
+    : payloadWithoutStream
 
   const runHandler = Effect.gen(function* () {
     const result = yield* handle(payload)
@@ -74,6 +69,23 @@ export const run = Effect.fnUntraced(function* (
   })
   return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(inputFailure)])
 })
+
+/** The input stream is the whole payload, one of its fields, or the bytes of its file. */
+const withInput = (
+  service: Service.Any,
+  fields: unknown,
+  items: Stream.Stream<unknown, WrappedRpcError>,
+  orInterrupt: <A>(items: Stream.Stream<A, WrappedRpcError>) => Stream.Stream<A>
+) => {
+  const { file, inputField } = Parts.of(service)
+  if (file !== undefined) {
+    const bytes = items as Stream.Stream<Uint8Array, WrappedRpcError>
+    const limited = Files.limited(bytes, file, (error) => new WrappedRpcError(error))
+    return Files.join(file, fields, orInterrupt(limited))
+  }
+  const input = orInterrupt(items)
+  return inputField === undefined ? input : { ...(fields as {}), [inputField]: input }
+}
 
 /** As in Effect's `RpcServer`, a handler may return a stream or a queue. */
 const streamOf = ({ _tag }: Service.Any, result: unknown): Stream.Stream<unknown, unknown> => {

@@ -85,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
  * A route without `permissions` is public, and its handler gets no payload.
  */
 const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
-  const { admitsGuests, decode, handle, permissions } = route
+  const { admitsGuests, decode, handle, permissions, receive } = route
   if (permissions === undefined) return handle(exchange, undefined)
   const { headers } = exchange.request
   return Effect.flatMap(auth.authenticate(headers, admitsGuests), (user) => {
@@ -93,7 +93,7 @@ const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
       ? Effect.flatMap(exchange.body.read(), (body) =>
           isForm(exchange) ? Effect.fail(formRefused) : exchange.body.decode(decode(body, exchange))
         )
-      : Effect.void
+      : (receive?.(exchange) ?? Effect.void)
     return Effect.flatMap(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
@@ -118,7 +118,7 @@ const isForm = (exchange: Exchange) => /^multipart\//i.test(exchange.header("con
 
 const formRefused = new Problem(
   415,
-  'the gateway takes no multipart form; send JSON, or the file itself as the body: fetch(url, { method: "POST", body: file }), or curl --data-binary @file'
+  'this route takes no multipart form, since its payload has no Service.file(); send JSON, or the file itself as the body: fetch(url, { method: "POST", body: file }), or curl --data-binary @file'
 )
 
 export const notFound = (path: string) =>

@@ -142,19 +142,20 @@ export abstract class Exchange {
 
   /**
    * Sends `items` as fast as the client reads them. The status is sent with the first item or heartbeat, so
-   * a stream that fails before then still gets an error status.
+   * a stream that fails before then still gets an error status. `headers` runs at that time.
    */
   sendStream<E>(
     type: string,
-    items: Stream.Stream<string | Uint8Array, E>
+    items: Stream.Stream<string | Uint8Array, E>,
+    headers: () => Headers = () => ({ "content-type": type })
   ): Effect.Effect<void, E | Problem> {
     const { response } = this
     this.#streamType = type
     const ensureHead = () =>
       response.headersSent
         ? response
-        : // The last header tells nginx not to buffer the stream.
-          this.#writeHead(200, ["content-type", type, "x-accel-buffering", "no"])
+        : // This header tells nginx not to buffer the stream.
+          this.#writeHead(200, ["x-accel-buffering", "no"], headers())
     // A response to HEAD has no body, but the first item still decides its status.
     const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
     const sendAll = Stream.runForEachArray(source, (batch) => {

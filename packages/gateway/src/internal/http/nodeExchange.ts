@@ -1,6 +1,9 @@
 /** An exchange on a socket of `node:http`. */
+import type * as Effect from "effect/Effect"
 import type { IncomingMessage, ServerResponse } from "node:http"
+import type { Socket } from "node:net"
 import { Exchange } from "./exchange.ts"
+import type { Problem } from "./problem.ts"
 import { RequestBody } from "./requestBody.ts"
 import type { Resources } from "./resources.ts"
 
@@ -22,6 +25,13 @@ export class NodeExchange extends Exchange {
   }
 }
 
+/** The latest upload on each socket. */
+const uploads = new WeakMap<Socket, NodeBody>()
+
+/** Whether the request that has reached the server's time limit is an upload, which may go on (GW32). */
+export const isUploading = (socket: Socket): boolean =>
+  uploads.get(socket)?.outlastsTimeLimit() === true
+
 /** How long a client may pause in sending a body that has already been refused. */
 const discardIdleMs = 2000
 
@@ -30,6 +40,8 @@ class NodeBody extends RequestBody {
   readonly #response: ServerResponse
   /** A client that sent `Expect: 100-continue` waits for that status before it sends the body. */
   #isWithheld: boolean
+  #isReading = false
+  #isOverdue = false
 
   constructor(request: IncomingMessage, response: ServerResponse, resources: Resources) {
     super(request.headers, resources)
@@ -39,16 +51,42 @@ class NodeBody extends RequestBody {
     response.prependListener("finish", () => this.#closeAfterBody())
   }
 
+  override next(): Effect.Effect<Uint8Array | undefined, Problem> {
+    uploads.set(this.#request.socket, this)
+    return super.next()
+  }
+
   protected override receive(onChunk: (chunk: Uint8Array) => boolean, onEnd: () => void): void {
     const request = this.#request
+    if (request.readableEnded) return onEnd()
     const onData = (chunk: Buffer) => {
-      // Without a listener, Node.js discards the rest.
-      if (!request.socket.destroyed && !onChunk(chunk))
-        request.off("data", onData).off("end", onEnd)
+      if (request.socket.destroyed || onChunk(chunk)) return
+      request.off("data", onData).off("end", onEnd)
+      // `onChunk` may have asked for the next chunk already, or ended the request.
+      if (this.#isReading && request.listenerCount("data") === 0) request.pause()
     }
-    request.on("data", onData).on("end", onEnd)
+    this.#isReading = true
+    request.on("data", onData).on("end", onEnd).resume()
     if (this.#isWithheld) this.#response.writeContinue()
     this.#isWithheld = false
+  }
+
+  /** Whether the body is still being read. If so, the server's time limit no longer bounds its discarding. */
+  outlastsTimeLimit(): boolean {
+    return (this.#isOverdue = this.#isReading && !this.#request.complete)
+  }
+
+  /** Discards what is left of the body. */
+  override release(): void {
+    super.release()
+    const request = this.#request
+    const { socket } = request
+    if (!this.#isReading || request.readableEnded) return
+    this.#isReading = false
+    request.removeAllListeners("data").resume()
+    if (!this.#isOverdue || socket.destroyed) return
+    const timer = setTimeout(() => socket.destroy(), discardIdleMs).unref()
+    request.once("end", () => clearTimeout(timer))
   }
 
   /**

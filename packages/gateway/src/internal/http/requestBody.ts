@@ -38,6 +38,29 @@ export abstract class RequestBody {
     })
   }
 
+  /**
+   * Reads the next chunk of an upload, or `undefined` at its end. The chunk counts towards no limit. From now
+   * on, only the pauses of the client are limited, and not the time of the whole request.
+   */
+  next(): Effect.Effect<Uint8Array | undefined, Problem> {
+    if (this.#isEncoded()) return failEncoded
+    return Effect.callback<Uint8Array | undefined>((resume) =>
+      this.receive(
+        (chunk) => {
+          // An empty chunk is no sign of progress.
+          if (chunk.length > 0) resume(Effect.succeed(chunk))
+          return chunk.length === 0
+        },
+        () => resume(Effect.succeed(undefined))
+      )
+    ).pipe(Effect.timeoutOrElse({ duration: "30 seconds", orElse: () => Effect.fail(stalled) }))
+  }
+
+  /** The most that `hold` accepts. */
+  get bytesMax(): number {
+    return this.#resources.limits.bodyBytesMax
+  }
+
   /** Counts `bytes` towards the limits until `release` is called. Returns the refusal, if they exceed one. */
   hold(bytes: number): Effect.Effect<never, Problem> | undefined {
     const resources = this.#resources
@@ -77,6 +100,8 @@ export const collect = (chunks: Array<Uint8Array>, chunk: Uint8Array): void => {
 /** The time in which a request has to arrive. */
 export const requestTimeoutMs = 60_000
 export const requestTimedOut = new Problem(408, "the request did not arrive in time")
+
+const stalled = new Problem(408, "no part of the upload arrived for 30 s; send it again")
 
 const failEncoded = Effect.fail(new Problem(415, "send the body without a Content-Encoding"))
 

@@ -21,6 +21,8 @@ export interface Route {
   readonly hasEvents?: boolean
   /** Decodes the request's body for `handle`. The body is read only if the route also has `permissions`. */
   readonly decode?: (body: Uint8Array, exchange: Exchange) => Effect.Effect<unknown, Failure>
+  /** In place of `decode`, for a body that `handle` gets as a stream. It reads the body itself. */
+  readonly receive?: (exchange: Exchange) => Effect.Effect<unknown, Failure>
   /** Handles the request of `exchange` and writes its response. */
   readonly handle: (exchange: Exchange, body: unknown) => Effect.Effect<void, Failure>
 }
@@ -41,6 +43,8 @@ export interface Operation {
   readonly required?: ReadonlyArray<string>
   readonly headers?: ParameterSchemas
   readonly body?: Content | undefined
+  /** What a request may send in place of `body`. */
+  readonly otherBody?: Content | undefined
   /** Keyed by HTTP status. `undefined` means no body. */
   readonly responses: Readonly<Record<number, Content | undefined>>
 }

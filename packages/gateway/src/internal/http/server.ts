@@ -10,7 +10,7 @@ import type { AddressInfo, Socket } from "node:net"
 import { path as webSocketPath } from "../websocket/wire.ts"
 import { type Deployment, localTarget } from "./deployment.ts"
 import type { Dispatch } from "./dispatcher.ts"
-import { NodeExchange } from "./nodeExchange.ts"
+import { isUploading, NodeExchange } from "./nodeExchange.ts"
 import { badRequest, Problem, problemMediaType } from "./problem.ts"
 import { requestTimedOut, requestTimeoutMs } from "./requestBody.ts"
 import type { Resources } from "./resources.ts"
@@ -103,7 +103,11 @@ export const listen = Effect.fnUntraced(function* (
   // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
   server.on("request", serve).on("checkContinue", serve)
   server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
-  server.on("clientError", (error, socket) => reject(socket as Socket, parserProblem(error)))
+  server.on("clientError", (error, socket) => {
+    const problem = parserProblem(error)
+    if (problem !== requestTimedOut || !isUploading(socket as Socket))
+      reject(socket as Socket, problem)
+  })
   server.on("upgrade", (request, _, bytesAfterHeaders) => upgrade(request, bytesAfterHeaders))
 
   // The server does not close upgraded sockets.

@@ -14,8 +14,9 @@ import type { ApiRoute, Operation, Route } from "../http/route.ts"
 import { shapeOf } from "../http/router.ts"
 import * as UrlFields from "../http/urlFields.ts"
 import type { Deployment } from "../http/deployment.ts"
-import { invalidPayload, payloadDecoder } from "./payload.ts"
+import { emptyObject, payloadDecoder, urlDecoder } from "./payload.ts"
 import { serviceRoute, statusOf } from "./services.ts"
+import { describeUpload, fieldsBesideFile, uploadReceiver } from "./upload.ts"
 
 export const declaredRoutes = (
   client: Client["Service"],
@@ -24,18 +25,25 @@ export const declaredRoutes = (
   services.flatMap((service) => {
     const { http } = Service.optionsOf(service)
     if (http === undefined) return []
-    const { output, payload, success } = Parts.of(service)
-    const fields = JsonCodec.isVoid(payload) ? new Map() : UrlFields.fieldsOf(payload)
+    const { file, output, payload, success } = Parts.of(service)
+    const fields = file
+      ? fieldsBesideFile(service)
+      : JsonCodec.isVoid(payload)
+        ? new Map()
+        : UrlFields.fieldsOf(payload)
     const issue = findIssue(service, http, fields, basePath)
     if (issue !== undefined) throw new TypeError(`${titleOf(service._tag, http)} ${issue}`)
     const call = serviceRoute(client, service, forwardHeaders, statusOf((output ?? success).ast))
     return {
       ...call,
       ...http,
-      ...(fields && { decode: decoderOf(service, http, fields) }),
+      ...(file
+        ? { receive: uploadReceiver(service, file, http) }
+        : fields && { decode: decoderOf(service, http, fields) }),
       operation: {
         ...call.operation,
         ...(fields && describeFields(http, fields, call.operation)),
+        ...(file && describeUpload(service, file, http)),
         id: service._tag,
         tag: http.path.split("/").find((each) => !/^(?:api|v\d+|\{.*|)$/.test(each)) ?? "routes",
         summary: service._tag
@@ -55,12 +63,15 @@ const findIssue = (
   fields: UrlFields.Fields | undefined,
   basePath: string
 ) => {
-  const { output, success } = Parts.of(service)
+  const { file, input, output, success } = Parts.of(service)
   const status = statusOf((output ?? success).ast) ?? 200
   if (basePath !== "" && `${route.path}/`.startsWith(`${basePath}/`))
     return `repeats the option basePath, which the gateway puts before every route; remove one of the two`
   if (route.method === "GET" && Service.optionsOf(service).kind === "mutation")
     return "would let a link or a crawler write; give a mutation POST, PUT, PATCH or DELETE"
+  if (input && !file)
+    return "cannot take a Service.input, which needs the WebSocket; for an upload, use Service.file()"
+  if (file && !hasBody(route)) return "has no body for its file; give it POST, PUT or PATCH"
   if (output ? status !== 200 : !(status >= 200 && status <= 203))
     return `cannot answer with the httpApiStatus ${status}: a result has 200 to 203, and a stream 200`
   if (fields === undefined)
@@ -89,35 +100,11 @@ export const checkDistinct = (declared: ReadonlyArray<ApiRoute>, others: Readonl
     }
 }
 
-const emptyObject = new TextEncoder().encode("{}")
-
 /** `curl -d` gives JSON the type of a form, so the body itself decides. */
 const formIn = (body: Uint8Array, exchange: Exchange) => {
   if (!/^application\/x-www-form-urlencoded/i.test(exchange.header("content-type") ?? "")) return
   const text = new TextDecoder().decode(body)
   return /^\s*[[{"]/.test(text) ? undefined : text
-}
-
-/** The fields in the path and in the query string. The path wins, since it names what the request is about. */
-export const urlDecoder = (service: Service.Any, route: HttpRoute, fields: UrlFields.Fields) => {
-  const segments = route.path.split("/")
-  const places = route.parameters.map((name) => [name, segments.indexOf(`{${name}}`)] as const)
-  const invalid = ({ message, name }: { readonly name: string; readonly message: string }) =>
-    invalidPayload(service, `${name} ${message}`, [{ path: [name], message }])
-  return ({ path, search }: Exchange, form = "") => {
-    const query = `${search.slice(1)}&${form}`
-    const values = query === "&" ? Result.succeed({}) : UrlFields.fromQuery(fields, query)
-    if (Result.isFailure(values)) return Result.fail(invalid(values.failure))
-    const all: Record<string, unknown> = values.success
-    const parts = path.split("/")
-    for (const [name, index] of places) {
-      const text = Result.try(() => decodeURIComponent(parts[index]!))
-      if (Result.isFailure(text))
-        return Result.fail(invalid({ name, message: "must be percent-encoded; write % as %25" }))
-      all[name] = UrlFields.valueOf(fields.get(name)!, [text.success])
-    }
-    return Result.succeed(all)
-  }
 }
 
 const decoderOf = (service: Service.Any, route: HttpRoute, fields: UrlFields.Fields) => {

@@ -144,7 +144,8 @@ const describeOperation = (
     }))
   const jsonSchemaOf = ({ schema, type }: Content) => {
     if (!schema && type === problemMediaType) return schemas.add(ProblemDetails)
-    if (!schema) return { type: "string", ...(type === bytesType && { format: "binary" }) }
+    if (!schema)
+      return { type: "string", ...((type === bytesType || type === "*/*") && { format: "binary" }) }
     if (type !== problemMediaType) return schemas.add(schema)
     // For a problem, `schema` describes only its `error` field.
     return schemas.add(Schema.Struct({ ...problemFields, error: Schema.optionalKey(schema) }))
@@ -165,7 +166,15 @@ const describeOperation = (
       ...describeParameters("query", query),
       ...describeParameters("header", headers)
     ],
-    ...(body && { requestBody: { required: true, content: describeContent(body) } }),
+    ...(body && {
+      requestBody: {
+        required: true,
+        content: {
+          ...describeContent(body),
+          ...(operation.otherBody && describeContent(operation.otherBody))
+        }
+      }
+    }),
     responses: {
       ...Record.map(responses as Record<string, Content | undefined>, (response, status) => ({
         description: STATUS_CODES[status] ?? "Error",
