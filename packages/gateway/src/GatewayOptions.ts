@@ -66,14 +66,14 @@ export interface ErrorFormat {
 
 /** @category models */
 export interface GatewayLimits {
-  /** Bytes of one request body. Default 1 MiB. The limits of the service and the node also apply. */
+  /** Bytes of one request body, without its `Service.file`. Default 1 MiB. The limits of the service and the node also apply. */
   readonly bodyBytesMax: number
   /**
    * Bytes buffered for all clients together. Default 64 MiB, or a quarter of a smaller heap. The limit applies
    * separately to request bodies, unsent responses and WebSocket requests.
    */
   readonly bufferBytesMax: number
-  /** Open event streams and WebSockets. Default 4,000: a node allows 4,096 per connection by default. */
+  /** Open streams, uploads and WebSockets. Default 4,000: a node allows 4,096 per connection by default. */
   readonly streamsMax: number
   /** Requests in progress, including streams. Default 10,000. Twice as many connections may be open. */
   readonly requestsMax: number

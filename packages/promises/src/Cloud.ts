@@ -17,6 +17,7 @@ import type { Collection, DocumentSchema } from "@distri/core/database/Collectio
 import type { TransactionOptions } from "@distri/core/database/Transaction"
 import type * as Query from "@distri/core/functions/Query"
 import type { NodeView } from "@distri/core/nodes/NodeTable"
+import type { BlobLike, OnlyFile } from "@distri/core/rpc/files"
 import type * as Service from "@distri/core/rpc/Service"
 import type * as User from "@distri/core/rpc/User"
 import type * as Layer from "effect/Layer"
@@ -149,12 +150,18 @@ type Arguments<S extends Service.Any, Options> =
     ? [payload?: Service.Payload<S>, options?: Options]
     : [payload: WithItems<Service.Payload<S>>, options?: Options]
 
-type WithItems<Payload> = Payload extends AnyStream
+type WithItems<Payload> = Payload extends AnyStream | OnlyFile<Payload>
   ? ItemsOr<Payload>
-  : [Extract<Payload[keyof Payload], AnyStream>] extends [never]
+  : [Extract<Payload[keyof Payload], AnyStream | Service.StreamedFile>] extends [never]
     ? Payload
     : { readonly [Field in keyof Payload]: ItemsOr<Payload[Field]> }
 
-type ItemsOr<A> = A extends Stream.Stream<infer Item, unknown, unknown> ? Items<Item> : A
+type ItemsOr<A> =
+  A extends Stream.Stream<infer Item, unknown, unknown>
+    ? Items<Item>
+    : A extends Service.StreamedFile
+      ? | BlobLike
+        | { readonly name: string; readonly type: string; readonly bytes: Items<Uint8Array> }
+      : A
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>

@@ -12,7 +12,19 @@ import { Schema } from "effect"
 import { getEventListeners } from "node:events"
 import { type CloudTransaction, connect } from "../src/index.ts"
 import * as App from "./support.ts"
-import { Add, Count, Counters, Hold, Length, Me, Mine, Sum, TooMuch, Where } from "./support.ts"
+import {
+  Add,
+  Count,
+  Counters,
+  Hold,
+  Length,
+  Me,
+  Mine,
+  Save,
+  Sum,
+  TooMuch,
+  Where
+} from "./support.ts"
 
 describe("calls", () => {
   it("[PR1] resolves with the result, and rejects with the typed error itself", async () => {
@@ -71,6 +83,14 @@ describe("calls", () => {
     })()
     assert.strictEqual(await failure(cloud.call(Sum, { start: 0, numbers })), broken)
     assert.include(`${await failure(cloud.call(Length, new Uint8Array(1) as never))}`, "an array")
+  })
+
+  it("uploads a File, or a file whose bytes are an iterable", async () => {
+    await using cloud = await start()
+    const file = new File(["four"], "a.txt")
+    assert.strictEqual(await cloud.call(Save, { file }), "a.txt: four")
+    const streamed = { name: "b.txt", type: "", bytes: file.stream() }
+    assert.strictEqual(await cloud.call(Save, { file: streamed }), "b.txt: four")
   })
 
   it("follows a query", async () => {

@@ -31,6 +31,10 @@ export class Length extends Service.make("Length", {
   payload: Service.input(Schema.Uint8Array),
   success: Schema.Int
 }) {}
+export class Save extends Service.make("Save", {
+  payload: Schema.Struct({ file: Service.file() }),
+  success: Schema.String
+}) {}
 /** Fails after its items, or with 0 sends one item and then waits. */
 export class Count extends Service.make("Count", {
   payload: Schema.Int,
@@ -40,7 +44,7 @@ export class Count extends Service.make("Count", {
 }) {}
 export class Hold extends Service.make("Hold") {}
 
-export const Api = RpcGroup.make(Add, Mine, Where, Sum, Length, Count, Hold)
+export const Api = RpcGroup.make(Add, Mine, Where, Sum, Length, Save, Count, Hold)
 
 /** `Hold` and `Count` open `started` when they wait, and `stopped` when they are interrupted. */
 export const makeHandlers = () => {
@@ -56,6 +60,9 @@ export const makeHandlers = () => {
     Mine.toLayer(function* () {
       return Option.getOrUndefined(yield* db(Counters).get((yield* Me).id))?.count ?? 0
     }),
+    Save.toLayer(({ file: { bytes, name } }) =>
+      Effect.map(Stream.mkString(Stream.decodeText(bytes)), (text) => `${name}: ${text}`)
+    ),
     Where.toLayer(() => Tenant),
     Layer.succeed(Tenancy, (handler, { headers }) =>
       Effect.provideService(handler, Tenant, headers["x-tenant"] ?? "nowhere")

@@ -28,6 +28,9 @@ export interface BlobLike {
   slice(start: number, end: number): { arrayBuffer(): Promise<ArrayBuffer> }
 }
 
+/** A file, unless `P` has further fields. */
+export type OnlyFile<P> = keyof P extends keyof StreamedFile ? StreamedFile : never
+
 const checkOptions = Options.checker<{ readonly bytesMax?: number }>(
   "Service.file",
   { bytesMax: Options.positive },
@@ -110,7 +113,7 @@ export const split = (
 /** Well below the limit of an item, and that of a WebSocket's frame. */
 const sliceBytes = 256 * 1024
 
-function* slices(chunk: Uint8Array) {
+function* slices(chunk: Uint8Array): Generator<Uint8Array, void, void> {
   // The codec reports a chunk of another type.
   if (!(chunk?.length > sliceBytes)) return yield chunk
   for (let at = 0; at < chunk.length; at += sliceBytes) yield chunk.subarray(at, at + sliceBytes)

@@ -136,8 +136,9 @@ const inLowerCase = (headers: Readonly<Record<string, string>>) =>
 
 /** Replaces the iterable in the payload of a service that takes a stream. */
 const withStream = (service: Service.Any, payload: unknown): never => {
-  const { input, inputField } = Parts.of(service)
+  const { file, input, inputField } = Parts.of(service)
   if (input === undefined) return payload as never
+  if (file !== undefined) return withFile(file.field, payload) as never
   const fields = Object(payload)
   const items = inputField === undefined ? payload : fields[inputField]
   const stream = toStream(items)
@@ -146,6 +147,14 @@ const withStream = (service: Service.Any, payload: unknown): never => {
       `${service._tag} takes a stream, so ${inputField ?? "its payload"} must be an array, or another iterable or async iterable`
     )
   return (inputField === undefined ? stream : { ...fields, [inputField]: stream }) as never
+}
+
+/** The client takes a `File` as it is, and refuses what is no file. */
+const withFile = (field: string | undefined, payload: unknown): unknown => {
+  const fields = Object(payload)
+  if (field !== undefined) return { ...fields, [field]: withFile(undefined, fields[field]) }
+  const bytes = toStream(fields.bytes)
+  return bytes === undefined ? payload : { ...fields, bytes }
 }
 
 /** Bytes and strings are iterable too, but never meant as a stream. */

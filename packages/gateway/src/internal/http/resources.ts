@@ -12,7 +12,7 @@ export interface Resources {
   /** The body bytes received so far, summed over all requests in progress. */
   bodyBytes: number
   readonly unsent: UnsentResponses
-  /** One permit for each event stream or WebSocket. */
+  /** One permit for each stream, upload or WebSocket. */
   readonly streams: Semaphore.Semaphore
   /** Whether the gateway has been told to stop. It still serves until `draining` opens. */
   isStopping: boolean
