@@ -9,6 +9,7 @@ import type {
   Overloaded,
   ServiceFailed,
   ServiceNotFound,
+  TooManyCalls,
   VersionMismatch
 } from "../rpc/RpcError.ts"
 import type { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
@@ -61,7 +62,7 @@ export { ServiceError }
  * The errors of a call, by whether its handler ran:
  *
  * - Not started: `Overloaded`, `Draining`, `NotReady`, `CloudUnreachable`,
- *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`.
+ *   `NotAuthorized`, `ServiceNotFound`, `BodyTooLarge`, `InvalidPayload`, `TooManyCalls`.
  * - Ran and failed: `ServiceError` for a typed error without a schema here, `ServiceFailed` for a defect.
  * - May have run: `UnknownOutcome`.
  * - `DeadlineExceeded` and `VersionMismatch` report in `started` whether the handler may have run.
@@ -83,6 +84,7 @@ export type CallError =
   | DeadlineExceeded
   | ServiceFailed
   | InvalidPayload
+  | TooManyCalls
 
 /**
  * A stream ended early, and its handler was interrupted. A new call can resume the work on another node.

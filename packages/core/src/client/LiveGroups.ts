@@ -22,7 +22,8 @@ import { schemaMismatch } from "../rpc/codec/Compatibility.ts"
 import { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
 import { jsonText } from "../rpc/codec/jsonText.ts"
 import * as Parts from "../rpc/codec/Parts.ts"
-import { type NotAuthorized, RpcError } from "../rpc/RpcError.ts"
+import { WireError } from "../rpc/internal/wireError.ts"
+import type { NotAuthorized } from "../rpc/RpcError.ts"
 import * as Service from "../rpc/Service.ts"
 import * as Tracing from "../rpc/Tracing.ts"
 import { ServiceError } from "./CallError.ts"
@@ -186,7 +187,9 @@ export const messageOf = (
 export const decode = (query: Service.Any, answer: Answer): Result.Result<unknown, unknown> => {
   if (answer.kind === "broken") return Result.fail(answer.error)
   const { error, success } = Parts.of(query)
-  const { decode: fromText } = jsonText({ success, failure: error, refused: RpcError }[answer.kind])
+  const { decode: fromText } = jsonText(
+    { success, failure: error, refused: WireError }[answer.kind]
+  )
   // A schema's own transformation may throw.
   const tried = Result.try({ try: () => fromText(answer.json), catch: String })
   const decoded = Result.flatMap(tried, (result) => result)

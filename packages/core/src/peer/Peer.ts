@@ -307,10 +307,14 @@ const make = Effect.fnUntraced(function* (
 /** Every peer is an end user's own device, so none may vouch for another user (FN11). */
 const refuseWhatNeedsANode = (services: Iterable<Service.Any>) => {
   for (const service of services) {
-    const { kind, user } = Service.optionsOf(service)
+    const { kind, limit, user } = Service.optionsOf(service)
     if (kind !== undefined)
       throw new TypeError(
         `${service._tag} is a ${kind}, and a peer has no database; let nodes offer it`
+      )
+    if (limit !== undefined)
+      throw new TypeError(
+        `${service._tag} has a limit, which only nodes count; remove that option, and use Effect's RateLimiter in the handler`
       )
     if (user !== undefined)
       throw new TypeError(

@@ -1,6 +1,6 @@
 /**
  * The errors that a node can return for any service, and what a caller can conclude from each. Their tags
- * and fields are part of the wire format.
+ * and fields are part of the wire format (`internal/wireError.ts`).
  *
  * Most of them mean "not started": the handler did not run, or only waited or read the database (CL9), so the
  * request is safe to send to another node. The exceptions are `ServiceFailed` and errors with
@@ -187,6 +187,21 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
 }
 
 /**
+ * The call is beyond the `limit` of its service, and did not start. No other node would accept it, so the client
+ * does not retry. The limit admits another call in `retryAfterMs`.
+ *
+ * @category errors
+ */
+export class TooManyCalls extends Schema.TaggedError<TooManyCalls>()("TooManyCalls", {
+  service: Schema.String,
+  retryAfterMs: Schema.Number
+}) {
+  override get message() {
+    return `too many calls of ${this.service}; try again in ${Math.ceil(this.retryAfterMs / 1000)} s`
+  }
+}
+
+/**
  * Every error that a node can return, apart from a service's own typed errors.
  *
  * @category schemas
@@ -202,7 +217,8 @@ export const RpcError = Schema.Union([
   BodyTooLarge,
   DeadlineExceeded,
   ServiceFailed,
-  InvalidPayload
+  InvalidPayload,
+  TooManyCalls
 ])
 
 /**

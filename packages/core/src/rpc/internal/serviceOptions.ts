@@ -8,6 +8,7 @@ import type { AccessKind, Callers, Concurrency, Repeat } from "../Access.ts"
 import * as JsonCodec from "../codec/JsonCodec.ts"
 import * as Parts from "../codec/Parts.ts"
 import * as HttpRoute from "../HttpRoute.ts"
+import type { Limit } from "../Limit.ts"
 import type { Any, make } from "../Service.ts"
 import * as User from "../User.ts"
 
@@ -36,6 +37,7 @@ export interface ServiceOptions {
   readonly isUserOptional?: boolean | undefined
   /** The route at which a gateway serves it. */
   readonly http?: HttpRoute.HttpRoute | undefined
+  readonly limit?: Limit | undefined
   /** Set by `Query.make` and `Mutation.make`. */
   readonly kind?: "query" | "mutation" | undefined
 }
@@ -114,6 +116,7 @@ export const optionTable: Options.Table<MakeOptions> = {
   user: (value) =>
     User.isUser(User.requiredOf(value) ?? value) ||
     `a class such as Me, in class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}`,
+  limit: true,
   middleware: (value) =>
     (Array.isArray(value) && value.every((each) => RpcMiddleware.TypeId in Object(each))) ||
     "a list of classes of RpcMiddleware.Service: [Audit]",
@@ -152,6 +155,8 @@ export const synonyms = {
   allow: "callers",
   auth: "callers",
   authorize: "callers",
+  rateLimit: "limit",
+  throttle: "limit",
   defect: defectAdvice,
   primaryKey: `it would not prevent a second run; set repeat: "keyed", and give the call an idempotencyKey`
 }

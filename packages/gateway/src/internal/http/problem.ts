@@ -77,6 +77,7 @@ const tagsByStatus = {
   412: ["RevisionMismatch"],
   413: ["BodyTooLarge", "DocumentTooLarge", "TooLarge"],
   422: ["IdempotencyKeyReused"],
+  429: ["TooManyCalls"],
   500: ["ApplyFailed", "DocumentDecodeError", "ServiceFailed"],
   502: ["ServiceNotFound", "StreamBroken", "VersionMismatch"],
   503: [

@@ -95,6 +95,7 @@ const problemFields = {
 const ProblemDetails = Schema.Struct(problemFields).annotate({ identifier: "Problem" })
 
 const problem: Content = { type: problemMediaType }
+const retryAfter = { description: "In seconds.", schema: { type: "integer" } }
 
 const buildDocument = (routes: ReadonlyArray<ApiRoute>, options: GatewayOptions) => {
   const { authenticate, docs, errors = {} } = options
@@ -178,6 +179,7 @@ const describeOperation = (
     responses: {
       ...Record.map(responses as Record<string, Content | undefined>, (response, status) => ({
         description: STATUS_CODES[status] ?? "Error",
+        ...(status === "429" && { headers: { "Retry-After": retryAfter } }),
         ...(response && { content: describeContent(response) })
       })),
       default: { description: "Error", content: describeContent(problem) }

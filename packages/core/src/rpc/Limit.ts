@@ -1,0 +1,54 @@
+/** The option `limit` of a service. A definition only records it; the node enforces it (`cloud/internal/limiter.ts`). */
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import { millisOf } from "../millisOf.ts"
+import * as Options from "../Options.ts"
+import type { Request } from "./RequestContext.ts"
+import type { TooManyCalls } from "./RpcError.ts"
+import type * as Service from "./Service.ts"
+
+/** At most `calls` calls in any period of the length `per`, in the whole cloud. @category models */
+export interface Limit<Payload = never> {
+  readonly calls: number
+  readonly per: Duration.Input
+  /** Calls with the same key count together. Default: the user's `id`, and one key for all without a user. */
+  readonly by?: ((payload: Payload) => string | number) | undefined
+}
+
+const yearMs = 366 * 24 * 3_600_000
+
+const findIssue = Options.issueFinder<Limit>(
+  "the option limit",
+  {
+    calls: (value) => (Number.isSafeInteger(value) && Number(value) > 0) || "a whole number from 1",
+    per: (value) => {
+      const ms = Options.duration(value) === true ? millisOf(value as Duration.Input) : NaN
+      return (ms >= 1 && ms <= yearMs) || `a duration of up to a year, such as "1 minute"`
+    },
+    by: (value) => typeof value === "function" || "a function such as ({ email }) => email"
+  },
+  { strict: true, synonyms: { max: "calls", limit: "calls", window: "per", key: "by" } }
+)
+
+/** What is wrong with the option, if anything. Parsed JSON has `null` for what is not set. */
+export const issueOf = (limit: Limit | null | undefined): string | undefined => {
+  if (limit === undefined || limit === null) return undefined
+  const issue = typeof limit === "object" ? findIssue(limit) : undefined
+  return issue === undefined && !(limit.calls && limit.per)
+    ? `the option limit needs both calls and per: { calls: 5, per: "1 minute" }`
+    : issue
+}
+
+/** Counts a call of one service, or fails if it is beyond the limit. */
+export type CountCall = (
+  payload: unknown,
+  request: Request,
+  userId: string | undefined
+) => Effect.Effect<void, TooManyCalls>
+
+/** Provided by a node. @category services */
+export class Limiter extends Context.Service<
+  Limiter,
+  (service: Service.Any, limit: Limit) => CountCall
+>()("@distri/core/rpc/Limiter, which only a CloudNode has") {}
