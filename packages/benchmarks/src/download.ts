@@ -9,13 +9,20 @@ import { gzipSync } from "node:zlib"
 import { build, type Rolldown } from "vite"
 
 export interface Download {
-  /** Gzipped. Includes the chunks that the page would load only on demand. */
+  /** Gzipped. Without the chunks that the page loads only on demand. */
   readonly bytes: number
   /** The files that have code in the page, with its length before minifying. */
   readonly modules: ReadonlyMap<string, number>
 }
 
-const library = /\/(node_modules|packages)\//
+const library = /\/node_modules\/|\/packages\/(?=\w+\/src\/)/
+
+/** The page's own code gets a chunk for itself. */
+const own = {
+  name: "own",
+  test: (file: string) => !library.test(file),
+  includeDependenciesRecursively: false
+}
 
 /** `entry` is an HTML file or a module. */
 export const measureDownload = async (entry: string): Promise<Download> => {
@@ -31,15 +38,23 @@ export const measureDownload = async (entry: string): Promise<Download> => {
       rolldownOptions: {
         input,
         external: /^react(-dom)?($|\/)/,
-        output: { codeSplitting: { groups: [{ name: "libraries", test: library }] } }
+        output: { codeSplitting: { groups: [own] } }
       }
     }
   })) as Rolldown.RolldownOutput
-  const chunk = output.find(({ name }) => name === "libraries") as Rolldown.OutputChunk
-  const modules = Object.entries(chunk.modules)
+  const chunks = output.filter((each) => each.type === "chunk")
+  const loaded = new Set(chunks.filter(({ isEntry }) => isEntry))
+  for (const { imports } of loaded)
+    for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk)
+  const added = Array.from(loaded).filter(({ name }) => name !== own.name)
+  const modules = added
+    .flatMap((chunk) => Object.entries(chunk.modules))
     .map(([file, { renderedLength }]) => [file, renderedLength] as const)
     .filter(([, length]) => length > 0)
-  return { bytes: gzipSync(chunk.code).length, modules: new Map(modules) }
+  return {
+    bytes: added.reduce((sum, { code }) => sum + gzipSync(code).length, 0),
+    modules: new Map(modules)
+  }
 }
 
 if (import.meta.main) {

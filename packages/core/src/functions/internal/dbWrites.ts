@@ -1,0 +1,63 @@
+/** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
+import * as Effect from "effect/Effect"
+import type { Any, DocumentSchema } from "../../database/Collection.ts"
+import type { DocumentCodec } from "../../database/internal/documentCodec.ts"
+import * as TypedOperations from "../../database/internal/typedOperations.ts"
+import {
+  dieWith,
+  guard,
+  ofAdd,
+  ofMutation,
+  type Tables
+} from "../../database/internal/writeOptions.ts"
+import { type DbOperation, DbWrite, type DbWrites } from "../DbWrite.ts"
+
+const guardWrites = guard(
+  "a mutation's ",
+  {
+    ...(ofMutation satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>),
+    ...ofAdd,
+    addAll: {}
+  },
+  dieWith
+)
+
+export const makeWrites = (
+  definition: Any,
+  codec: DocumentCodec<DocumentSchema["Type"]>
+): DbWrites<DocumentSchema> => {
+  const operations = TypedOperations.make(definition, codec)
+  // The casts to `never` narrow the result and the errors to those that the operation can have.
+  const write = (build: Effect.Effect<DbOperation, unknown>) =>
+    Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
+      DbWrite.use((execute) => execute(definition, operation))
+    )
+  const update =
+    (method: "update" | "updateOne" | "updateAll") =>
+    (target: unknown, changes: object, options?: object) =>
+      write(operations[method](target as never, changes, options))
+  const other =
+    (method: "replace" | "delete" | "deleteOne" | "deleteAll") =>
+    (target: unknown, options?: object) =>
+      write(operations[method](target as never, options))
+  const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
+
+  return guardWrites<DbWrites<DocumentSchema>>({
+    add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
+    addAll: (documents) => {
+      const all = Array.from(documents)
+      const batch = Effect.map(Effect.forEach(all, operations.add), (adds): DbOperation => ({
+        _tag: "Batch",
+        operations: adds
+      }))
+      return Effect.as(write(batch), all.length) as never
+    },
+    update: (...args) => Effect.asVoid(updateById(...args)),
+    updateOne: update("updateOne") as never,
+    updateAll: update("updateAll") as never,
+    replace: (...args) => Effect.asVoid(replace(...args)),
+    delete: (...args) => Effect.asVoid(deleteById(...args)) as never,
+    deleteOne: other("deleteOne") as never,
+    deleteAll: other("deleteAll") as never
+  })
+}

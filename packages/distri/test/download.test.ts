@@ -1,0 +1,25 @@
+import { assert, it } from "@effect/vitest"
+import { measureDownload } from "../../benchmarks/src/download.ts"
+
+/** What only a node runs. */
+const ofNode =
+  /store\/src\/(apply|snapshot|advice)\/|raft\/src\/|core\/src\/(database\/(Database|internal\/replica)\.ts|functions\/internal\/run|rpc\/Server|log\/\w+\/)|effect\/dist\/(persistence|http)\//
+/** A live query of a collection keeps its documents in a B+tree, so this is a part of the database's client. */
+const ofDatabase = /store\/src\/(tree|query|filter|update)\/|core\/src\/client\/internal\/remote/
+
+// If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
+it.each([
+  { page: "hooks", kilobytesMax: 141, hasDatabase: false },
+  { page: "promises", kilobytesMax: 149, hasDatabase: false },
+  { page: "effect", kilobytesMax: 205, hasDatabase: true }
+])(
+  "a page with $page downloads at most $kilobytesMax kB, and no code of a node",
+  async ({ hasDatabase, kilobytesMax, page }) => {
+    const { bytes, modules } = await measureDownload(`${import.meta.dirname}/pages/${page}.ts`)
+    const matching = (pattern: RegExp) =>
+      Array.from(modules.keys()).filter((file) => pattern.test(file))
+    assert.deepStrictEqual(matching(ofNode), [])
+    assert.strictEqual(matching(ofDatabase).length > 0, hasDatabase, matching(ofDatabase).join())
+    assert.isAtMost(bytes, kilobytesMax * 1000)
+  }
+)
