@@ -70,6 +70,8 @@ test("[CL34] calls its own node without a socket, and only the leader for mutati
   assert.deepEqual(yield* call(Echo, large), large)
   assert.isEmpty(probe.dials)
 
+  // The client has no connection to the leader, and still has to know it.
+  yield* Effect.sleep("20 seconds")
   yield* call(Write, undefined)
   yield* Effect.sleep("1 second")
   assert.deepEqual(yield* places(Write), [1])

@@ -14,6 +14,7 @@ import * as Collection from "../../database/Collection.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Placement, PreferredNode } from "../../nodes/Placement.ts"
+import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
 import { Transport } from "../../transport/Transport.ts"
 import type { Client, FullClient } from "../Client.ts"
@@ -32,7 +33,7 @@ export const layer = <R>(
     Effect.gen(function* () {
       const context = yield* Effect.context<never>()
       const build = Effect.gen(function* () {
-        const parts = yield* Layer.build(Layer.fresh(partsOf(home)))
+        const parts = yield* Layer.build(partsOf(home, yield* NodeTable, { node: home.node }))
         const runCall = asNestedCall(yield* Effect.provide(makeRunCall, parts), yield* NodeTable)
         const client = yield* Effect.provide(makeClient(runCall), parts)
         const connect = Context.get(parts, ConnectionPool).connect(home.address)
@@ -59,21 +60,27 @@ export const layer = <R>(
 const toDialled = (address: Address) =>
   address.replace(/^0\.0\.0\.0:/, "127.0.0.1:").replace(/^\[::\]:/, "[::1]:") as Address
 
-const partsOf = ({ address, cluster, node, transport }: Home) =>
+/**
+ * The connections and the placement of a client in a node's process. `hello` has the node's name if the client
+ * calls as that node.
+ */
+export const partsOf = (
+  { address, cluster, node, transport }: Home,
+  table: NodeTable["Service"],
+  hello: { readonly node?: NodeId }
+) =>
   Layer.mergeAll(
-    ConnectionPool.layer({ seeds: [address], hello: { cluster, node } }),
+    ConnectionPool.layer({ seeds: [address], hello: { cluster, ...hello } }),
     Placement.layer,
-    Layer.succeed(OwnNode, node)
+    Layer.succeed(OwnNode, hello.node)
   ).pipe(
-    Layer.provideMerge(Layer.succeed(PreferredNode, { node, address })),
+    Layer.provideMerge([
+      Layer.succeed(PreferredNode, { node, address }),
+      // The node's own connections maintain its table. These only read it.
+      Layer.succeed(NodeTable, { ...table, report: ignore, broke: ignore, heard: ignore })
+    ]),
     Layer.provide(Layer.succeed(Transport, transport)),
-    // The node's own connections maintain its table. These only read it.
-    Layer.provide(
-      Layer.effect(
-        NodeTable,
-        NodeTable.useSync((table) => ({ ...table, report: ignore, broke: ignore, heard: ignore }))
-      )
-    )
+    Layer.fresh
   )
 
 const ignore = () => Effect.void

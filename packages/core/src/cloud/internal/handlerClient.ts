@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Layer from "effect/Layer"
-import type { NodeTable } from "../../nodes/NodeTable.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -24,7 +24,15 @@ export interface Home {
 }
 
 /** `CloudNode.layer` provides it, beside the services in its type. */
-export const Home = Context.Service<Home>("@distri/core/cloud/Home")
+export const Home = Context.Service<Home & { readonly table: NodeTable["Service"] }>(
+  "@distri/core/cloud/Home"
+)
+
+export const layerHome = (home: Home) =>
+  Layer.effect(
+    Home,
+    NodeTable.useSync((table) => ({ ...home, table }))
+  )
 
 type LayerFor = (
   home: Home
