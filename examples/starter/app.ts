@@ -1,29 +1,40 @@
-/** The application: a node with its handlers. `main.ts` runs it on a machine, and the tests without one. */
+/** The application: a node with its handlers, and a gateway. `main.ts` runs them, and the tests run the node. */
 import { CloudNode, type CloudNodeOptions, Collection, db } from "distri"
-import { Layer, Option, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
-import { Greet, Visits } from "./api.ts"
+import { Gateway } from "distri/gateway"
+import { Layer, Schema } from "effect"
+import { Api, Greet, Me, Visits } from "./api.ts"
+import { Accounts, login, tokens } from "./login.ts"
 
 export class Visitors extends Collection.make("visitors", {
-  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int }),
+  indexes: [{ name: "most", keys: ["visits"] }]
 }) {}
 
 // One transaction, which takes effect once, however often the client has to retry.
-const greet = Greet.toLayer(function* ({ name }) {
-  yield* db(Visitors).update(name, { inc: { visits: 1 } }, { upsert: true })
-  return `Hello, ${name}!`
+const greet = Greet.toLayer(function* () {
+  const { id } = yield* Me
+  yield* db(Visitors).update(id, { inc: { visits: 1 } }, { upsert: true })
+  return `Hello, ${id}!`
 })
 
-const visits = Visits.toLayer(function* ({ name }) {
-  const visitor = yield* db(Visitors).get(name)
-  return Option.isSome(visitor) ? visitor.value.visits : 0
+const visits = Visits.toLayer(function* () {
+  const most = yield* db(Visitors).find({ sort: [["visits", -1]], limit: 10 })
+  return most.map((visitor) => ({ name: visitor._id, visits: visitor.visits }))
 })
 
 export const app = (options: CloudNodeOptions) =>
-  CloudNode.layer(RpcGroup.make(Greet, Visits), {
+  CloudNode.layer(Api, {
     ...options,
     cluster: "my-app",
-    collections: [Visitors],
+    collections: [Accounts, Visitors],
     // Only handlers reach the documents. Without this, every client key and `distri db` read and write them all.
     database: "nodes"
-  }).pipe(Layer.provide([greet, visits]))
+  }).pipe(Layer.provide([login, greet, visits]))
+
+export const gateway = (options: { readonly listen: string }) =>
+  Gateway.layer({
+    ...options,
+    services: Api,
+    authenticate: tokens.authenticate,
+    files: `${import.meta.dirname}/page/dist`
+  })

@@ -6,7 +6,7 @@ import { basename, delimiter, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 
-const help = `Creates a Distri application: a service, a collection, a client, a test and deployment files.
+const help = `Creates a Distri application: a live page with a login, a client, tests and deployment files.
 
   create-distri [FOLDER] [--no-install]
   npx -y pnpm@12 new [FOLDER] [--no-install]    in a clone of Distri
@@ -44,13 +44,14 @@ const makeTemplate = () => {
   if (status !== 0) throw new Error("Distri could not be built; nothing was created")
 }
 
-const copyTemplate = (folder) => {
-  mkdirSync(folder, { recursive: true })
-  for (const entry of readdirSync(template, { withFileTypes: true })) {
+const copyTemplate = (source, target, name) => {
+  mkdirSync(target, { recursive: true })
+  for (const entry of readdirSync(source, { withFileTypes: true })) {
     // npm leaves .gitignore out of a package, so the template has _gitignore.
-    const [from, to] = [join(template, entry.name), join(folder, entry.name.replace(/^_/, "."))]
-    if (entry.isDirectory()) cpSync(from, to, { recursive: true })
-    else writeFileSync(to, readFileSync(from, "utf8").replaceAll("my-app", nameOf(folder)))
+    const [from, to] = [join(source, entry.name), join(target, entry.name.replace(/^_/, "."))]
+    if (entry.name === "vendor") cpSync(from, to, { recursive: true })
+    else if (entry.isDirectory()) copyTemplate(from, to, name)
+    else writeFileSync(to, readFileSync(from, "utf8").replaceAll("my-app", name))
   }
 }
 
@@ -97,13 +98,13 @@ const main = () => {
   if (existsSync(path) && readdirSync(path).some((name) => name !== ".git" && name !== ".DS_Store"))
     throw new Error(`${folder} is not empty; name a new or empty folder`)
   if (existsSync(templateMaker)) makeTemplate()
-  copyTemplate(path)
+  copyTemplate(template, path, nameOf(path))
   addNodeIfTooOld(path)
   if (!values["no-install"]) install(path)
   const steps = [
     `cd ${/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`}`,
     ...(values["no-install"] ? ["npm install"] : []),
-    "npm run dev      # three nodes and the dashboard",
+    "npm run dev      # three nodes, the page and the dashboard",
     "npm run client   # in a second terminal"
   ]
   return print(`\nCreated ${folder}. Next:\n\n  ${steps.join("\n  ")}`)

@@ -21,7 +21,7 @@ const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: tr
     prints: /Starting 3 servers[^]*rocket\.jpg.*\n.*identical[^]*All was right/
   },
   { command: / new /, prints: /its own Node\.js 24[^]*Created/ },
-  { command: /^npm run dev$/, prints: /all nodes run/, serves: true },
+  { command: /^npm run dev$/, prints: /page +\| built[^]*open http/, serves: true },
   {
     command: /^npm run client$/,
     prints: /\d\d+ succeeded, 0 failed: Hello.*has [1-9]\d* visits/,

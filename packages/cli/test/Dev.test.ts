@@ -6,78 +6,124 @@ import { Context, Effect, Fiber, Layer } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { Greet, Visits } from "../../../examples/starter/api.ts"
 import { Visitors } from "../../../examples/starter/app.ts"
 import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
+import { newFolder } from "../../node/test/peer/cloud.ts"
 import * as FreePorts from "../../node/test/torture/FreePorts.ts"
 
+const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
+
 it.live(
-  "[DA6] loses no request when the fault panel kills the leader",
+  "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
-      const { addresses, printed } = yield* startDev
+      const { addresses, printed } = yield* startDev(starter, "--dashboard=127.0.0.1:0")
       const { page, problems } = yield* openPage
-      const url = (yield* Effect.promise(() => printed("Dashboard: "))).split(" ")[1]!
-      yield* Effect.promise(() => printed("all nodes run"))
-      const { call, collection } = Context.get(
-        yield* Layer.build(Client.layer({ seeds: addresses })),
-        Client
-      )
-      // On a busy machine, the default timeout of 10 s is too short.
-      const options = { timeout: "2 minutes" } as const
-      const replies: Array<string> = []
+      const dashboard = lastWord(yield* printed("Dashboard: "))
+      const firstLeader = yield* printed("the leader is")
+      const url = lastWord(yield* printed("open http"))
+      const app = yield* Effect.promise(() => page.context().browser()!.newPage())
+      app.setDefaultTimeout(0)
+      const token = yield* post(url, "Login", account)
+      let replies = 0
       let isDone = false
-      const greet = Effect.map(call(Greet, { name: "Earth" }, options), (reply) =>
-        replies.push(reply)
-      )
-      yield* greet
+      const greet = Effect.map(post(url, "Greet", null, token), () => replies++)
       const caller = greet.pipe(Effect.delay("100 millis"), Effect.repeat({ until: () => isDone }))
       const load = yield* Effect.forkChild(Effect.replicateEffect(caller, 3, { concurrency: 3 }))
 
       yield* Effect.promise(async () => {
-        await page.goto(url)
+        await app.goto(url)
+        await app.fill("[placeholder=name]", account.name)
+        await app.fill("[placeholder=password]", account.password)
+        await app.click("button:text('Log in')")
+        await page.goto(dashboard)
         await page.waitForSelector("#verdict[data-level=ok]")
         await page.click("#faults li:has(b:text('leader')) button:text('kill')")
         await page.waitForSelector(
           "#verdict[data-level=warning] :text('No other node may be lost')"
         )
+        await app.click("button:text('Say hello')")
+        await app.waitForSelector(":text('Hello, Earth!')")
+      })
+      assert.notEqual(lastWord(yield* printed("the leader is")), lastWord(firstLeader))
+      yield* Effect.promise(async () => {
         await page.click("#faults button:text('start')")
         await page.waitForSelector("#verdict[data-level=ok]")
       })
       isDone = true
       yield* Fiber.join(load)
       assert.isEmpty(problems)
-      assert.strictEqual(yield* call(Visits, { name: "Earth" }, options), replies.length)
-      const direct = yield* Effect.flip(collection(Visitors).get("Earth", options))
-      assert.strictEqual(direct._tag, "NotAuthorized")
+      const board = [{ name: "Earth", visits: replies + 1 }]
+      assert.deepStrictEqual(yield* post(url, "Visits", null), board)
+      yield* Effect.promise(() => app.waitForSelector(`li:text-is('Earth: ${replies + 1}')`))
+      const client = Context.get(yield* Layer.build(Client.layer({ seeds: addresses })), Client)
+      const direct = client.collection(Visitors).get("Earth", { timeout: "2 minutes" })
+      assert.strictEqual((yield* Effect.flip(direct))._tag, "NotAuthorized")
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
   },
   240_000
 )
 
-const startDev = Effect.gen(function* () {
-  const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
-  const cwd = fs.mkdtempSync(join(tmpdir(), "distri-dev-"))
-  yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(cwd, { recursive: true })))
+it.live("without a gateway, --listen is the address of the dashboard", () =>
+  Effect.gen(function* () {
+    const main = join(yield* newFolder, "main.mjs")
+    fs.writeFileSync(main, "setInterval(() => {}, 1000)")
+    const { printed } = yield* startDev(main)
+    assert.notMatch(yield* printed("Dashboard: "), /:7300$/)
+  }).pipe(Effect.scoped)
+)
 
+it.live("in production, one process is the node and the gateway @long", () =>
+  Effect.gen(function* () {
+    const [address] = yield* FreePorts.find(1)
+    const { printed, stop } = yield* start([starter], {
+      NODE_ENV: "production",
+      DISTRI_NODES: address,
+      DISTRI_HTTP: "127.0.0.1:0",
+      DISTRI_SECRET: "s".repeat(32)
+    })
+    const url = lastWord(yield* printed("the gateway listens on"))
+    const token = yield* post(url, "Login", account)
+    assert.strictEqual(yield* post(url, "Greet", null, token), "Hello, Earth!")
+    assert.deepStrictEqual(yield* stop, [0, null])
+  }).pipe(Effect.scoped)
+)
+
+const account = { name: "Earth", password: "blue marble" }
+const lastWord = (line: string) => line.split(" ").at(-1)!
+
+const post = (url: string, service: string, payload: unknown, token?: unknown) =>
+  Effect.promise(async (): Promise<unknown> => {
+    // On a busy machine, the default timeout is too short.
+    const headers = {
+      "request-timeout": "120s",
+      ...(!!token && { authorization: `Bearer ${token}` })
+    }
+    const body = JSON.stringify(payload)
+    const response = await fetch(`${url}/call/${service}`, { method: "POST", headers, body })
+    if (!response.ok) assert.fail(await response.text())
+    return response.json()
+  })
+
+const startDev = Effect.fnUntraced(function* (main: string, ...flags: ReadonlyArray<string>) {
   const addresses = yield* FreePorts.find(3)
-  const args = [
-    join(import.meta.dirname, "../src/bin.ts"),
-    "dev",
-    starter,
-    `--address=${addresses}`,
-    "--listen=127.0.0.1:0"
-  ]
+  const bin = join(import.meta.dirname, "../src/bin.ts")
+  const args = [bin, "dev", main, `--address=${addresses}`, "--listen=127.0.0.1:0", ...flags]
+  return { addresses, ...(yield* start(args)) }
+})
+
+const start = Effect.fnUntraced(function* (args: ReadonlyArray<string>, env?: NodeJS.ProcessEnv) {
   const child = spawn(process.execPath, ["--no-warnings", ...args], {
-    cwd,
+    cwd: yield* newFolder,
+    env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "inherit"]
   })
   const exited = once(child, "exit")
-  yield* Effect.addFinalizer(() => Effect.promise(() => (child.kill(), exited)))
+  const stop = Effect.promise(() => (child.kill(), exited))
+  yield* Effect.addFinalizer(() => stop)
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const output: Array<string> = []
 
@@ -88,5 +134,5 @@ const startDev = Effect.gen(function* () {
     if (done || value.includes(" exited ")) assert.fail(output.join("\n"))
     return value.includes(text) ? value : printed(text)
   }
-  return { addresses, printed }
+  return { printed: (text: string) => Effect.promise(() => printed(text)), stop }
 })

@@ -7,6 +7,11 @@ spec:
   selector: { app: distri }
   ports: [{ port: 7400 }]
 ---
+apiVersion: v1
+kind: Service
+metadata: { name: web }
+spec: { selector: { app: distri }, ports: [{ port: 8080 }] }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: distri }
@@ -26,6 +31,7 @@ spec:
   template:
     metadata: { labels: { app: distri } }
     spec:
+      terminationGracePeriodSeconds: 60 # the gateway drains, and then the node
       affinity:
         podAntiAffinity: # one pod to a machine; remove it to try the cloud on fewer than three
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -55,6 +61,8 @@ spec:
               value: distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400
             - { name: DISTRI_KEY, value: /keys/cloud.key }
             - { name: DISTRI_DATA, value: /data/distri }
+            - { name: DISTRI_SECRET, valueFrom: { secretKeyRef: { name: distri, key: secret } } }
+          readinessProbe: { httpGet: { path: /health/ready, port: 8080 }, periodSeconds: 2 }
           # The disruption budget counts a new pod once it has caught up. The probe also fails while another
           # pod is down, so it must never give up: a restart would then cost the majority.
           startupProbe:
