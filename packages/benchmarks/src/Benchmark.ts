@@ -12,6 +12,8 @@
 export interface Load {
   readonly inFlight: number
   readonly durationMs: number
+  /** One of the benchmark's `tasks`, if it has any. */
+  readonly task?: string | undefined
 }
 
 /** The measurements of one run of a contender. */
@@ -61,6 +63,8 @@ export interface Benchmark {
   readonly metrics: ReadonlyArray<Metric>
   /** The values of `Load.inFlight`. Each is measured separately. */
   readonly loads: ReadonlyArray<number>
+  /** Kinds of operations. The same processes are measured on each in turn, under each load. */
+  readonly tasks?: ReadonlyArray<string>
   /** What the loads count, such as "nodes". Default: operations "in flight". */
   readonly loadLabel?: string
   /** Length of one run. Default: `--ms`. */
@@ -74,6 +78,10 @@ export interface Benchmark {
   /** Contenders by name, with the module that implements `Contender`. Distri first. */
   readonly contenders: ReadonlyArray<readonly [name: string, module: URL]>
 }
+
+/** What a benchmark measures, in order. Each has its own table. */
+export const casesOf = ({ loads, tasks }: Benchmark): ReadonlyArray<Omit<Load, "durationMs">> =>
+  (tasks ?? [undefined]).flatMap((task) => loads.map((inFlight) => ({ inFlight, task })))
 
 /** The exports of a contender's module. `serve` and `connect` each run in a process of their own. */
 export interface Contender {

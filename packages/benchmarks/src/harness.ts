@@ -8,7 +8,14 @@
 import { type ChildProcess, fork } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { Benchmark, Contender, Load, MeasuredRun, Usage } from "./Benchmark.ts"
+import {
+  type Benchmark,
+  casesOf,
+  type Contender,
+  type Load,
+  type MeasuredRun,
+  type Usage
+} from "./Benchmark.ts"
 import type { HarnessRequest, Reply } from "./contenderProcess.ts"
 
 export interface Options {
@@ -25,6 +32,7 @@ export interface Options {
 export interface Result {
   readonly contender: string
   readonly inFlight: number
+  readonly task?: string | undefined
   /** The contender's external program and its version, if it has one. */
   readonly version?: string | undefined
   readonly rounds: ReadonlyArray<MeasuredRun>
@@ -62,8 +70,8 @@ export const measure = async (
         )
       )
     }
-    for (const inFlight of benchmark.loads) {
-      const load = { inFlight, durationMs }
+    for (const each of casesOf(benchmark)) {
+      const load = { ...each, durationMs }
       // Each load needs its own warm-up: under a heavy one, code that runs once per batch stays cold.
       for (const runner of runners) {
         // Only the rounds report a contender's failure.
@@ -111,6 +119,7 @@ const runRounds = async (
       contender: name,
       version,
       inFlight: load.inFlight,
+      task: load.task,
       rounds: [] as Array<MeasuredRun>,
       error: ""
     }

@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util"
 import { bulk, largestBulk } from "./bulk/bulk.ts"
 import { cluster, workflows } from "./cluster/cluster.ts"
+import { conduit } from "./conduit/conduit.ts"
 import { contention } from "./contention/contention.ts"
 import { dashboard } from "./dashboard/dashboard.ts"
 import { database } from "./database/database.ts"
@@ -33,6 +34,7 @@ const usage = (benchmarkList: string) =>
   --clients N     clients of the benchmark idle (2500)
   --window N      seconds over which idle and idle-cloud count the processor time (20)
   --documents N   the largest collection of the benchmarks lists (1000000)
+  --articles N    articles of the benchmark conduit-routes (100000)
   --profile DIR   writes CPU profiles of Distri's client and server to DIR
   --json          every median, minimum, maximum and ratio as JSON
   --help
@@ -71,6 +73,7 @@ const parseFlags = () => {
         clients: { type: "string", default: "2500" },
         window: { type: "string", default: "20" },
         documents: { type: "string", default: "1000000" },
+        articles: { type: "string", default: "100000" },
         json: { type: "boolean", default: false },
         profile: { type: "string" },
         help: { type: "boolean", default: false }
@@ -85,7 +88,7 @@ const parseFlags = () => {
 const flags = parseFlags()
 
 const integerFlag = (
-  name: "rounds" | "ms" | "warm-up" | "clients" | "window" | "documents",
+  name: "rounds" | "ms" | "warm-up" | "clients" | "window" | "documents" | "articles",
   minimum = 1
 ): number => {
   const number = Number(flags[name])
@@ -120,6 +123,7 @@ const benchmarks = [
   ...query,
   ...functions,
   ...lists({ documents: integerFlag("documents", 1000) }),
+  ...conduit({ articles: integerFlag("articles", 1000) }),
   ...raft,
   ...contention,
   cluster,

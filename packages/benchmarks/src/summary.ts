@@ -5,13 +5,14 @@
  * A ratio is the median of the ratios of each round, not the ratio of two medians: the contenders of
  * one round ran under the same background load.
  */
-import type { Benchmark, MeasuredRun, Metric } from "./Benchmark.ts"
+import { type Benchmark, casesOf, type MeasuredRun, type Metric } from "./Benchmark.ts"
 import type { Result } from "./harness.ts"
 
 /** One metric of one contender under one load. */
 export interface Row {
   readonly benchmark: string
   readonly inFlight: number
+  readonly task?: string | undefined
   readonly contender: string
   /** The contender's external program and its version, if it has one. */
   readonly version?: string | undefined
@@ -23,15 +24,21 @@ export interface Row {
   readonly ratio?: number
 }
 
+type Case = Pick<Result, "inFlight" | "task">
+
+const isIn = (one: Case) => (other: Case) =>
+  one.inFlight === other.inFlight && one.task === other.task
+
 export const toRows = (benchmark: Benchmark, results: ReadonlyArray<Result>): ReadonlyArray<Row> =>
-  results.flatMap(({ contender, inFlight, rounds, version }) => {
+  results.flatMap(({ contender, inFlight, rounds, task, version }) => {
     // Distri is the first contender of each load.
-    const distriRuns = results.find((result) => result.inFlight === inFlight)!.rounds
+    const distriRuns = results.find(isIn({ inFlight, task }))!.rounds
     return rounds.length === 0
       ? []
       : benchmark.metrics.map((metric) => ({
           benchmark: benchmark.name,
           inFlight,
+          task,
           contender,
           version,
           metric: metric.name,
@@ -77,10 +84,8 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
     ...(metricIndex === 0 ? [range] : []),
     ...(benchmark.metrics[metricIndex]!.better === undefined ? [] : [ratio])
   ]
-  const lineOf = ({ contender, error, inFlight }: Result) => {
-    const contenderRows = rows.filter(
-      (row) => row.inFlight === inFlight && row.contender === contender
-    )
+  const lineOf = ({ contender, error, ...result }: Result) => {
+    const contenderRows = rows.filter(isIn(result)).filter((row) => row.contender === contender)
     const cells = contenderRows.flatMap(({ max, median, min, ratio = NaN }, metricIndex) =>
       metricCells(
         metricIndex,
@@ -97,9 +102,9 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
   const header = ["", ...columnTitles]
   const versions = new Set(results.flatMap(({ version }) => version ?? []))
   const preamble = versions.size === 0 ? [] : [`With ${[...versions].join(", ")}`]
-  const tables = benchmark.loads.map((inFlight) => {
-    const lines = results.filter((result) => result.inFlight === inFlight).map(lineOf)
-    const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}`
+  const tables = casesOf(benchmark).map(({ inFlight, task }) => {
+    const lines = results.filter(isIn({ inFlight, task })).map(lineOf)
+    const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}${task ? `: ${task}` : ""}`
     return `${benchmark.title}, ${load}\n\n${alignColumns([header, ...lines])}`
   })
   return [...preamble, ...tables].join("\n\n")

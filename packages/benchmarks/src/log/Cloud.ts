@@ -21,6 +21,8 @@ export interface Node {
   readonly data: string | undefined
   readonly seeds: ReadonlyArray<Address>
   readonly process: ChildProcess
+  /** The message with which it reported that it is ready. */
+  readonly greeting: string
 }
 
 /** Starts `count` nodes at once; resolves when all are ready. */
@@ -46,7 +48,7 @@ export const start = async (
 
 /** Resolves when the node reports over IPC that it is ready. To restart a node, pass it as `options`. */
 export const startNode = async (
-  options: Omit<Node, "process">,
+  options: Omit<Node, "process" | "greeting">,
   program = defaultProgram,
   nodeJsFlags: ReadonlyArray<string> = []
 ): Promise<Node> => {
@@ -64,9 +66,8 @@ export const startNode = async (
   const earlyExit = once(child, "exit").then(([status]) => {
     throw new Error(`node ${address} exited with ${status} before it was ready: ${lastOutput}`)
   })
-  const ready = once(child, "message")
-  await Promise.race([earlyExit, ready])
-  return { ...options, process: child }
+  const [greeting] = await Promise.race([earlyExit, once(child, "message")])
+  return { ...options, process: child, greeting }
 }
 
 const defaultProgram = fileURLToPath(new URL("node.ts", import.meta.url))

@@ -8,7 +8,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import { parseArgs } from "node:util"
 
-const { values: options } = parseArgs({
+export const { values: options } = parseArgs({
   options: {
     listen: { type: "string", default: "127.0.0.1:0" },
     seeds: { type: "string", multiple: true, default: [] },
@@ -20,9 +20,10 @@ const parentExited = Effect.callback<void>((resume) => {
   process.once("disconnect", () => resume(Effect.void))
 })
 
-const serveUntilStopped = Effect.gen(function* () {
+/** `greeting` tells the parent process that the node is ready. */
+export const serveUntilStopped = Effect.fnUntraced(function* (greeting = "ready") {
   const { halted } = yield* CloudNode
-  process.send?.("ready")
+  process.send?.(greeting)
   yield* Effect.raceFirst(halted, parentExited)
 })
 
@@ -35,5 +36,5 @@ export const runNode = <Rpcs extends Rpc.Any>(
     CloudNode.layer(group, { ...options, ...moreOptions }),
     Layer.merge(handlers, DistriNode.layer)
   )
-  DistriNode.runMain(Effect.provide(serveUntilStopped, node as Layer.Layer<CloudNode, unknown>))
+  DistriNode.runMain(Effect.provide(serveUntilStopped(), node as Layer.Layer<CloudNode, unknown>))
 }
