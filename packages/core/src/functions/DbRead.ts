@@ -30,6 +30,7 @@ import type {
   GroupOf
 } from "../database/TypedQueries.ts"
 import * as Options from "../Options.ts"
+import { isSuccessExit } from "../rpc/codec/bodies.ts"
 import { die } from "./internal/die.ts"
 
 /** With a cursor, `skip` is 0. */
@@ -137,8 +138,12 @@ export const makeReads = (
   codec: DocumentCodec<DocumentSchema["Type"]>
 ): DbReads<DocumentSchema> => {
   const { collection } = definition
-  const decode = (stored: Stored) =>
-    Effect.mapEager(Effect.catchEager(codec.decode(stored), Effect.die), ({ document }) => document)
+  const decode = (stored: Stored) => {
+    const decoded = codec.decode(stored)
+    return isSuccessExit(decoded)
+      ? Effect.succeed(decoded.value.document)
+      : Effect.map(Effect.orDie(decoded), ({ document }) => document)
+  }
   const get = (id: string) => {
     if (typeof id === "string") return DbRead.use((read) => read.get(definition, id))
     throw new TypeError(`an id is a string, but a read of ${collection} got ${String(id)}`)
@@ -153,7 +158,8 @@ export const makeReads = (
 
   const page = Effect.fnUntraced(function* (query: object = {}) {
     const { total: withTotal, ...read }: PageRead = readOf(collection, query, checkPage)
-    const selection = Selection.parse(read)
+    // Only the sort and the cursor. The read parses the filter.
+    const selection = Selection.parse({ ...read, filter: {} })
     if (selection._tag !== "Selection")
       return yield* "path" in selection && selection.path === "cursor"
         ? new CursorInvalid()

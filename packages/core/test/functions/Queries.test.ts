@@ -174,6 +174,15 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.deepStrictEqual(yield* call(() => Effect.all(all)), [[], 0, { documents: [] }, [], []])
   })
 
+  test("gets copies, which it may change", function* ({ client, [kind]: call }) {
+    const document = Schema.Struct({ _id: Text, tags: Schema.mutable(Schema.Array(Text)) })
+    const Notes = Collection.make("notes", { document })
+    yield* client.collection(Notes).create
+    yield* client.collection(Notes).add({ _id: "a", tags: ["x"] })
+    const pop = Effect.map(db(Notes).getOrFail("a"), ({ tags }) => tags.pop())
+    assert.deepStrictEqual(yield* call(() => Effect.all([pop, pop])), ["x", "x"])
+  })
+
   test("aggregates, and lists distinct values", function* ({ fill, [kind]: call }) {
     yield* fill(5)
     const sums = items.aggregate({ groupBy: "shelf", fields: { sum: { $sum: "count" } } })

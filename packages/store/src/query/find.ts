@@ -5,12 +5,10 @@
 import * as Limits from "../command/Limits.ts"
 import type { SortTooLarge } from "../command/Refusal.ts"
 import type * as Filter from "../filter/Filter.ts"
-import * as Matcher from "../filter/Matcher.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
-import * as Clauses from "./Clauses.ts"
-import { openMatches, type Search } from "./locate.ts"
+import { openMatches, searchOf } from "./locate.ts"
 import type { Matches } from "./Matches.ts"
 import { plan } from "./plan.ts"
 import type { Position } from "./Query.ts"
@@ -84,13 +82,6 @@ export const findPast = Work.fn(function* (
     return (yield* Work.wait(find(collection, filter, time, skip + limit, sort))).slice(skip)
   const beyond = yield* take(openMatches(search, access, sort), 1, skip)
   return beyond.length === 0 ? [] : { _tag: "SortTooLarge", max: Limits.sortMax }
-})
-
-const searchOf = (collection: Collection, filter: Filter.Expression, time: LogTime): Search => ({
-  collection,
-  clauses: Clauses.of(filter),
-  matcher: Matcher.make(filter),
-  time
 })
 
 /**

@@ -1,6 +1,7 @@
 /** Locates a query's collection in a state and starts the search in it. Also gets a document by id. */
 import type { ReadRefused } from "../command/Refusal.ts"
-import { always, type Matcher } from "../filter/Matcher.ts"
+import type { Expression } from "../filter/Filter.ts"
+import { always, make as makeMatcher, type Matcher } from "../filter/Matcher.ts"
 import type { Collection, State, Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { LogTime } from "../value/LogIndex.ts"
@@ -21,6 +22,14 @@ export interface Search {
   /** Documents that have expired by this time are skipped. */
   readonly time: LogTime
 }
+
+/** @category constructors */
+export const searchOf = (collection: Collection, filter: Expression, time: LogTime): Search => ({
+  collection,
+  clauses: Clauses.of(filter),
+  matcher: makeMatcher(filter),
+  time
+})
 
 /** A query whose collection was found. @category models */
 export interface Located {

@@ -1,9 +1,11 @@
 /** Serves the reads of a query from one state of the database, and records them for a live query. */
 import * as Effect from "effect/Effect"
 import type { Read } from "@distri/store/command/Command"
-import { count } from "@distri/store/query/count"
+import { countMatches } from "@distri/store/query/count"
+import { searchOf } from "@distri/store/query/locate"
+import { plan } from "@distri/store/query/plan"
 import * as Selection from "@distri/store/query/Selection"
-import type { State, Stored } from "@distri/store/state/State"
+import type { Collection, State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
@@ -64,7 +66,7 @@ export const readerOf = (
         readSet?.addCount(name, selection, collection, state.time)
         return collection === undefined
           ? Effect.succeed(0)
-          : pace(() => observe("count", state, read, () => countIn(state, read)))
+          : pace(() => observe("count", state, read, () => countIn(collection, selection, state)))
       }),
     group: ({ collection: name }, query, grouping) =>
       select({ collection: name, filter: query.filter ?? {} }, (selection) => {
@@ -77,12 +79,11 @@ export const readerOf = (
   }
 }
 
-const countIn = Work.fn(function* (state: State, read: Read): Work.Steps<number> {
-  const reader = count(state, { collection: read.collection, filter: read.filter })
-  if (reader._tag !== "Reader") throw new Error(`a count was refused: ${reader._tag}`)
-  for (;;) {
-    const progress = reader.next(Infinity)
-    if (progress._tag === "Counted") return progress.count
-    yield
-  }
+const countIn = Work.fn(function* (
+  collection: Collection,
+  { filter }: Selection.Selection,
+  { time }: State
+): Work.Steps<number> {
+  const search = searchOf(collection, filter, time)
+  return (yield* countMatches(search, plan(collection, search.clauses))).matched
 })
