@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { rewriteSchema, withEncoding } from "./rewriteSchema.ts"
@@ -30,6 +31,18 @@ const parseUtc = (text: string): DateTime.Utc | undefined => {
 export const parseDate = (text: string): Date | undefined => {
   const instant = parseUtc(text)
   return instant && DateTime.toDateUtc(instant)
+}
+
+const twoDigits = Array.from({ length: 100 }, (_, n) => String(n).padStart(2, "0"))
+
+/** Equals `toISOString`, which takes longer than all else in the JSON of a typical document. */
+const formatDate = (date: Date): string => {
+  const year = date.getUTCFullYear()
+  if (!(year >= 1000 && year <= 9999)) return date.toISOString()
+  const ms = date.getUTCMilliseconds()
+  const day = `${year}-${twoDigits[date.getUTCMonth() + 1]}-${twoDigits[date.getUTCDate()]}`
+  const minute = `${twoDigits[date.getUTCHours()]}:${twoDigits[date.getUTCMinutes()]}`
+  return `${day}T${minute}:${twoDigits[date.getUTCSeconds()]}.${twoDigits[Math.floor(ms / 10)]}${ms % 10}Z`
 }
 
 /** The name of a zone may follow, as in `2030-12-31T23:59:00+01:00[Europe/Berlin]`. */
@@ -58,7 +71,8 @@ const strictLink = (link: SchemaAST.Link): SchemaAST.Link => {
     },
     encode: Effect.die
   })
-  const { encode } = link.transformation as SchemaTransformation.Transformation<unknown, string>
+  const own = link.transformation as SchemaTransformation.Transformation<unknown, string>
+  const encode = parse === parseDate ? SchemaGetter.transform(formatDate as never) : own.encode
   const text = Schema.make<Schema.Top>(link.to)
   return new SchemaAST.Link(
     parse === parseZoned ? link.to : text.annotate({ format: "date-time" }).ast,

@@ -17,6 +17,8 @@ import {
 import type { Target } from "../Wire.ts"
 import { schemaMismatch } from "../codec/Compatibility.ts"
 import { Lease } from "../codec/DecodeBudget.ts"
+import * as Fingerprint from "../codec/Fingerprint.ts"
+import * as JsonResult from "../codec/JsonResult.ts"
 import * as Parts from "../codec/Parts.ts"
 import { CurrentRequest, type Request } from "../RequestContext.ts"
 import { Overloaded, type RpcError } from "../RpcError.ts"
@@ -48,7 +50,7 @@ export class WrappedRpcError {
 /** Error messages are truncated to this length, because a schema or a handler may quote the whole payload. */
 export const reasonMaxLength = 2000
 
-export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => BodyCodec) => {
+export const bodyCodecsOf = (service: Service.Any): ((target: Target) => BodyCodec) => {
   if (hasMisplacedStream(service))
     throw new TypeError(
       `${service._tag} has a stream in an unsupported position. A service takes one stream or file: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
@@ -58,8 +60,18 @@ export const bodyCodecsOf = (service: Service.Any): ((mode: Target["mode"]) => B
     typed: withinBudget(service, schemaCodec(service, "typed")),
     bytes: withinBudget(service, bytesCodec(service))
   }
-  return (mode) =>
-    (codecs[mode] ??= withinBudget(service, schemaCodec(service, mode as BodyEncoding)))
+  const fingerprint = Fingerprint.of(service)
+  let withJsonResult: BodyCodec | undefined
+  return (target) => {
+    const { mode } = target
+    const codec = (codecs[mode] ??= withinBudget(
+      service,
+      schemaCodec(service, mode as BodyEncoding)
+    ))
+    return JsonResult.isAskedBy(target, fingerprint)
+      ? (withJsonResult ??= { ...codec, success: JsonResult.encoderOf(service) })
+      : codec
+  }
 }
 
 /**

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Schema, SchemaGetter } from "effect"
+import { DateTime, Effect, Exit, Schema, SchemaGetter } from "effect"
 import { parseDate } from "../../../src/rpc/codec/isoDates.ts"
 import { fromSchemas } from "../../../src/rpc/codec/JsonCodec.ts"
 import { jsonText } from "../../../src/rpc/codec/jsonText.ts"
@@ -15,6 +15,20 @@ it.each([
 ])("[GW17] the date %s", (text, expected?: string) =>
   assert.strictEqual(parseDate(text!)?.toJSON(), expected)
 )
+
+it("a date is written as toISOString writes it", () => {
+  const edges = [
+    "0999-12-31T23:59:59.999Z",
+    "1000-01-01",
+    "9999-12-31T23:59:59.999Z",
+    "+010000-01-01"
+  ]
+  const spread = Array.from({ length: 2000 }, (_, n) => (n - 500) * 150_000_123_457)
+  for (const date of [...edges, ...spread].map((time) =>
+    DateTime.toDateUtc(DateTime.makeUnsafe(time))
+  ))
+    assert.deepInclude(jsonText(Schema.Date).encode(date), { success: `"${date.toISOString()}"` })
+})
 
 class Stay extends Schema.Class<Stay>("Stay")({ from: Schema.optionalKey(Schema.Date) }) {}
 const Tree: Schema.Codec<unknown> = Schema.Union([

@@ -1,0 +1,95 @@
+/**
+ * Lets a caller that only passes a result on as JSON, as a gateway does, get that JSON from the node. This saves
+ * two of three conversions.
+ *
+ * The request is that of the `compact` mode, with a suffix on its fingerprint. So a node refuses it before its
+ * handler runs, if it has other schemas or does not know the suffix. The caller then makes ordinary calls on that
+ * connection. The suffix is part of the wire format.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as SchemaJITCompiler from "effect/schema/SchemaJITCompiler"
+import * as SchemaAST from "effect/SchemaAST"
+import type { ClientConnection } from "../ClientConnection.ts"
+import type * as Service from "../Service.ts"
+import type { Target } from "../Wire.ts"
+import * as Fingerprint from "./Fingerprint.ts"
+import { withIsoDates } from "./isoDates.ts"
+import { lossCheckOf, noLossCheck } from "./jsonLoss.ts"
+import * as Parts from "./Parts.ts"
+import * as ServiceCodec from "./ServiceCodec.ts"
+import * as ValueLimits from "./ValueLimits.ts"
+
+/** A result as JSON in UTF-8. */
+export class JsonResult {
+  readonly bytes: Uint8Array
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+  }
+}
+
+const suffix = "+json"
+
+/** Whether a request asks for JSON, from a service with this fingerprint. */
+export const isAskedBy = (target: Target, fingerprint: string): boolean =>
+  target.mode === "compact" &&
+  target.fingerprint !== fingerprint &&
+  target.fingerprint === fingerprint + suffix
+
+const utf8 = new TextEncoder()
+
+/** The node's side: encodes a result. */
+export const encoderOf = (
+  service: Service.Any
+): ((value: unknown) => Effect.Effect<Uint8Array, unknown>) => {
+  const { success } = Parts.of(service)
+  const codec = withIsoDates(Schema.toCodecJson(success)) as unknown as Schema.Codec<unknown>
+  SchemaJITCompiler.enable(SchemaAST.flip(codec.ast))
+  const encode = Schema.encodeUnknownEffect(codec)
+  return ValueLimits.checkingInput<Uint8Array, unknown>(
+    success.ast,
+    (value) => Effect.mapEager(encode(value), (json) => utf8.encode(JSON.stringify(json))),
+    (excess) => excess
+  )
+}
+
+/**
+ * The caller's side: options with which a call succeeds with a `JsonResult` where it can, and otherwise with the
+ * result itself.
+ */
+export const callOptionsOf = (service: Service.Any): ServiceCodec.WithCodec =>
+  // Only the binary encodings turn an untyped part, which may hold a date, into JSON.
+  lossCheckOf(Parts.of(service).success) === noLossCheck
+    ? { [ServiceCodec.option]: codecOf(service) }
+    : {}
+
+const codecOf = (service: Service.Any): ServiceCodec.ServiceCodec => {
+  const ordinary = ServiceCodec.of(service)
+  const fingerprint = Fingerprint.of(service) + suffix
+  const target: Target = { service: service._tag, mode: "compact", fingerprint }
+  const refusing = new WeakSet<ClientConnection>()
+  const accepts = (connection: ClientConnection) =>
+    ordinary.acceptsCompact(connection) && !refusing.has(connection)
+  const askForJson = ({ body, codecs }: ServiceCodec.EncodedRequest) => {
+    const decode: typeof codecs.decode = (reply) =>
+      reply.head.outcome === "success"
+        ? Effect.succeed(new JsonResult(reply.body))
+        : codecs.decode(reply)
+    return { target, body, codecs: { decode } }
+  }
+  return {
+    ...ordinary,
+    acceptsCompact: accepts,
+    encode: (payload, connection) =>
+      connection === undefined || accepts(connection)
+        ? Effect.mapEager(ordinary.encode(payload), askForJson)
+        : ordinary.encode(payload, connection),
+    renegotiate: (connection, request, reply) => {
+      if (request.target !== target) return ordinary.renegotiate(connection, request, reply)
+      const { refusal } = reply.head
+      if (refusal?._tag !== "VersionMismatch" || refusal.ours !== fingerprint) return false
+      refusing.add(connection)
+      return true
+    }
+  }
+}
