@@ -57,11 +57,12 @@ export const encoderOf = (
  * The caller's side: options with which a call succeeds with a `JsonResult` where it can, and otherwise with the
  * result itself.
  */
-export const callOptionsOf = (service: Service.Any): ServiceCodec.WithCodec =>
+export const callOptionsOf = (service: Service.Any): ServiceCodec.WithCodec => {
+  const { streamKind, success } = Parts.of(service)
   // Only the binary encodings turn an untyped part, which may hold a date, into JSON.
-  lossCheckOf(Parts.of(service).success) === noLossCheck
-    ? { [ServiceCodec.option]: codecOf(service) }
-    : {}
+  const isTyped = lossCheckOf(success) === noLossCheck
+  return isTyped && streamKind === undefined ? { [ServiceCodec.option]: codecOf(service) } : {}
+}
 
 const codecOf = (service: Service.Any): ServiceCodec.ServiceCodec => {
   const ordinary = ServiceCodec.of(service)
