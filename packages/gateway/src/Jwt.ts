@@ -23,6 +23,7 @@ import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import { createHmac } from "node:crypto"
 import type { Credentials } from "./GatewayOptions.ts"
 
 /** The claims of a valid token, with `sub` as `id`, and the token itself. @category models */
@@ -97,7 +98,13 @@ export const make = (options: TokenOptions): Tokens => {
   }
 }
 
-const MacLayer = Layer.provide(Mac.layerWebCrypto, SecureRandom.layerWebCrypto)
+/** Web Crypto would send each token to another thread, which costs more than its hash. */
+const MacLayer = Layer.provide(
+  Mac.layerWebCryptoWith({
+    hmac: (hash, key, data) => createHmac(hash, key).update(data).digest()
+  }),
+  SecureRandom.layerWebCrypto
+)
 const requiredClaims = ["sub", "exp"] as const
 const secretBytesMin = 32
 
