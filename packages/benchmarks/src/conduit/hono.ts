@@ -124,7 +124,7 @@ app.post("/:slug/favorite", async (c) => {
 
 app.post("/:slug/comments", async (c) => {
   const me = await userOf(c)
-  const body = (await c.req.json()).comment?.body
+  const body = (await c.req.json<{ comment?: { body?: unknown } }>()).comment?.body
   if (typeof body !== "string" || body === "") throw new HTTPException(422)
   const [row] = await sql`
     with added as (
