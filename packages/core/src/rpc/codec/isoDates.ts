@@ -72,7 +72,7 @@ const strictLink = (link: SchemaAST.Link): SchemaAST.Link => {
     encode: Effect.die
   })
   const own = link.transformation as SchemaTransformation.Transformation<unknown, string>
-  const encode = parse === parseDate ? SchemaGetter.transform(formatDate as never) : own.encode
+  const encode = parse === parseDate ? (SchemaGetter.transform(formatDate) as never) : own.encode
   const text = Schema.make<Schema.Top>(link.to)
   return new SchemaAST.Link(
     parse === parseZoned ? link.to : text.annotate({ format: "date-time" }).ast,

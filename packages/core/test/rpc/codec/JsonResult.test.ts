@@ -15,10 +15,10 @@ class Show extends Service.make("Show", { ...definition, success: Schema.Struct(
 
 const start = Effect.gen(function* () {
   const runs: Array<string> = []
-  const handler = Show.toLayer(function* (name) {
+  const handler = Show.toLayer((name) => {
     runs.push(name)
-    if (name === "gone") return yield* new Gone()
-    return { name, at: name === "invalid" ? (0 as never) : epoch, secret: "not in the schema" }
+    const at = name === "invalid" ? (0 as never) : epoch
+    return name === "gone" ? new Gone() : Effect.succeed({ name, at, secret: "not in the schema" })
   })
   yield* CloudNode.layer(RpcGroup.make(Show), { listen: address(1) }).pipe(
     Layer.provide([handler, Logger.layer([])]),
