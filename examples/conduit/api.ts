@@ -69,7 +69,8 @@ export class Login extends Mutation.make("Login", {
   ...anyone,
   http: "POST /api/users/login",
   payload: Struct({ user: Struct({ ...credentials, email: filled(200) }) }),
-  success: Account
+  success: Account,
+  limit: { calls: 30, per: "1 minute", by: ({ user }) => user.email.toLowerCase() }
 }) {}
 export class GetUser extends Query.make("GetUser", {
   http: "GET /api/user",
@@ -161,7 +162,8 @@ export class DeleteArticle extends Mutation.make("DeleteArticle", {
 export class Favorite extends Mutation.make("Favorite", {
   ...member,
   ...article,
-  http: "POST /api/articles/:slug/favorite"
+  http: "POST /api/articles/:slug/favorite",
+  limit: { calls: 120, per: "1 minute" }
 }) {}
 export class Unfavorite extends Mutation.make("Unfavorite", {
   ...member,

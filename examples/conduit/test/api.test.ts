@@ -91,6 +91,12 @@ it("answers each mistake with its status, in RealWorld's format", async () => {
   }
 })
 
+it("admits 30 logins a minute for one email", async () => {
+  const attempt = () => guest("POST /users/login", { user: account("eve") })
+  const responses = await Promise.all(Array.from({ length: 31 }, attempt))
+  assert.strictEqual(responses.filter(({ status }) => status === 429).length, 1)
+})
+
 it("lists by tag, author, favourite and feed, page by page", async () => {
   const slugs = [(await write("A", ["list"])).slug, (await write("B", ["list"])).slug]
   await Promise.all([1, 2].map(() => bob(`POST /articles/${slugs[0]}/favorite`)))
