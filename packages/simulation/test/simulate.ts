@@ -8,6 +8,7 @@ const help = `Searches seeds for broken rules, or repeats one seed.
 
   pnpm simulate raft [options]     the consensus core
   pnpm simulate cloud [options]    whole clouds, nodes and clients
+  pnpm simulate events [options]   topics and their consumers
 
 Each says its options with --help.
 `
@@ -15,7 +16,8 @@ Each says its options with --help.
 /** Loaded lazily, so that `simulate raft` starts fast. */
 const subjects = {
   raft: () => import("./simulate/raft.ts"),
-  cloud: () => import("./simulate/cloud.ts")
+  cloud: () => import("./simulate/cloud.ts"),
+  events: () => import("./simulate/events.ts")
 }
 
 const isSubject = (name: string): name is keyof typeof subjects => Object.hasOwn(subjects, name)
@@ -39,7 +41,7 @@ const subjectOf = (name: string) =>
   isSubject(name)
     ? withoutAsyncContext<Awaited<ReturnType<(typeof subjects)[typeof name]>>>(subjects[name])
     : complain(
-        `what to simulate is "raft" or "cloud", not ${JSON.stringify(name)}; see raft --help and cloud --help`
+        `what to simulate is "raft", "cloud" or "events", not ${JSON.stringify(name)}; each has --help`
       )
 
 // A child process receives one task at a time. Sending a result requests the next task.
