@@ -26,6 +26,7 @@ import { services } from "./Services.ts"
 import { share } from "./Share.ts"
 import { nodes, stats, top } from "./Status.ts"
 import { view } from "./View.ts"
+import { consumers } from "./operator/Consumers.ts"
 import { queues } from "./operator/Queues.ts"
 import { workflows } from "./operator/Workflows.ts"
 
@@ -69,7 +70,7 @@ export const distri = Command.make("distri").pipe(
       commands: [dev, dashboard, nodes, stats, top, ready, services, call, compat]
     },
     { group: "Data", commands: [db, backup, restore, recover, engine] },
-    { group: "Work", commands: [workflows, queues] },
+    { group: "Work", commands: [workflows, queues, consumers] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),

@@ -77,11 +77,18 @@ export interface Progress {
 }
 
 /** For how long an event has waited while no node has worked on the consumer. */
-export const absentMs = ({ consumer, next }: Progress, nowMs: number): number =>
+const absentMs = ({ consumer, next }: Progress, nowMs: number): number =>
   next === undefined || consumer.isForgotten ? 0 : nowMs - Math.max(consumer.seenMs, next.atMs)
 
 export const isAbsent = (progress: Progress, nowMs: number): boolean =>
   absentMs(progress, nowMs) > minuteMs
+
+export const stateOf = (progress: Progress, nowMs: number) => {
+  if (progress.consumer.isForgotten) return "forgotten"
+  if (progress.next === undefined) return "idle"
+  if (isAbsent(progress, nowMs)) return "absent"
+  return progress.consumer.failure === null ? "running" : "failing"
+}
 
 /**
  * `watchedMs`: how long this node has itself seen the consumer absent. After a restore, a long outage or a jump of the

@@ -1,0 +1,120 @@
+/** `distri consumers`: shows and steers the consumers of topics. */
+import { Client, ServiceNotFound } from "@distri/core"
+import {
+  type ConsumerStatus,
+  ListConsumers,
+  SteerConsumer
+} from "@distri/core/cloud/ConsumerServices"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import { withClient } from "../Connection.ts"
+import { argument, booleanFlag } from "../Flags.ts"
+import {
+  type Columns,
+  describe,
+  formatDuration,
+  note,
+  notFound,
+  plural,
+  report,
+  reportAll
+} from "../Output.ts"
+import { failCommand } from "../Program.ts"
+import * as Operator from "./Operator.ts"
+
+const explainErrors = <A, E, R>(command: Effect.Effect<A, E, R>) =>
+  Operator.explainErrors(
+    Effect.tapError(command, (error) =>
+      error instanceof ServiceNotFound
+        ? failCommand("the nodes run a release of Distri that has no topics; upgrade one")
+        : Effect.void
+    )
+  )
+
+const list = Client.use(({ call }) => call(ListConsumers, undefined))
+
+/** Fails with the most similar name if the cloud has no such consumer. */
+const find = Effect.fnUntraced(function* (name: string) {
+  const all = yield* list
+  const names = all.map(({ consumer }) => consumer)
+  return all[names.indexOf(name)] ?? (yield* notFound("consumer", name, names))
+})
+
+const consumerArgument = argument("CONSUMER", "The names of the topic and the consumer: TOPIC/NAME")
+
+const skip = Command.make(
+  "skip",
+  { consumer: consumerArgument, event: argument("EVENT", "The id of its next event") },
+  Effect.fnUntraced(function* ({ consumer, event }) {
+    yield* find(consumer)
+    const request = { action: "skip", consumer, event } as const
+    yield* (yield* Client).call(SteerConsumer, request)
+    yield* report(request, `${consumer} has skipped ${event}`)
+  }, explainErrors)
+).pipe(
+  describe(
+    "Makes a consumer pass over its next event. That cannot be undone; distri consumers --json shows the event",
+    "distri consumers skip Ordered/mail 01K8Z3V5W7X9Y1A3B5C7D9E1F3-000000002s"
+  )
+)
+
+const forget = Command.make(
+  "forget",
+  {
+    consumer: consumerArgument,
+    yes: booleanFlag("yes", "Confirms that the events which wait for it may be deleted")
+  },
+  Effect.fnUntraced(function* ({ consumer, yes }) {
+    const { backlog } = yield* find(consumer)
+    if (backlog > 0 && !yes)
+      return yield* failCommand(
+        `${consumer} would miss ${plural(backlog, "event")}; confirm with --yes`
+      )
+    const request = { action: "forget", consumer } as const
+    yield* (yield* Client).call(SteerConsumer, request)
+    yield* report(request, `forgot ${consumer}`)
+  }, explainErrors)
+).pipe(
+  describe(
+    "Keeps no more events for a consumer that the program no longer has. A node that runs it undoes this",
+    "distri consumers forget Ordered/mail --yes"
+  )
+)
+
+const columns: Columns<ConsumerStatus> = {
+  CONSUMER: ({ consumer }) => consumer,
+  STATE: ({ state }) => state,
+  NODE: ({ node }) => node ?? "-",
+  HANDLED: ({ handled }) => handled,
+  BACKLOG: ({ backlog }) => backlog,
+  LAG: ({ next }) => (next === undefined ? "-" : formatDuration(next.ageMs))
+}
+
+const hintsOf = ({ consumer, failure, next, state }: ConsumerStatus) => {
+  if (state === "absent")
+    return [`No node runs ${consumer}. If none will: distri consumers forget ${consumer}`]
+  if (failure === undefined || next === undefined) return []
+  return [
+    `${consumer} has failed ${plural(failure.count, "time")}: ${failure.message}`,
+    `To pass over that event: distri consumers skip ${consumer} ${next.id}`
+  ]
+}
+
+export const consumers = Command.make(
+  "consumers",
+  {},
+  Effect.fnUntraced(function* () {
+    const all = yield* list
+    if (all.length === 0) return yield* note("there are no consumers")
+    yield* reportAll(all, columns)
+    yield* Operator.noteHints(all.flatMap(hintsOf))
+  }, explainErrors)
+).pipe(
+  describe(
+    "Shows and steers the consumers of topics. Without a subcommand, lists them; LAG is the age of the next event. If the cloud has a key, this needs the cloud key",
+    "distri consumers",
+    "distri consumers forget Ordered/mail"
+  ),
+  Command.withSubcommands([skip, forget]),
+  withClient
+)

@@ -1,0 +1,82 @@
+/** How long events are kept, and what an operator sees. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Metric from "effect/Metric"
+import { ListConsumers } from "../../src/cloud/ConsumerServices.ts"
+import * as Rules from "../../src/functions/pure/Consumer.ts"
+import { Events } from "../../src/functions/topics/storage.ts"
+import { appender, type Cloud, range, test } from "./topics.ts"
+
+const day = 24 * 60
+
+/** Lets `minutes` pass, and then a few checks. Returns the number of stored events. */
+const storedAfter = Effect.fnUntraced(function* (cloud: Cloud, minutes: number) {
+  cloud.skipMinutes(minutes)
+  yield* cloud.publish()
+  yield* Effect.sleep("31 seconds")
+  return yield* cloud.database.documents.count(Events.collection, {})
+})
+
+const gauge = (name: string) =>
+  Effect.map(Metric.snapshot, (all) => {
+    const series = all.find(
+      ({ attributes, id }) => id === name && attributes?.["distri.consumer"] === "b"
+    )
+    return series?.type === "Gauge" ? Number(series.state.value) : undefined
+  })
+
+describe("retention", () => {
+  test("[EV6] a new consumer begins with the events of the last hour", function* (cloud) {
+    yield* cloud.publish(1)
+    assert.equal(yield* storedAfter(cloud, 50), 1)
+    yield* cloud.publish(2)
+    assert.equal(yield* storedAfter(cloud, 20), 1)
+    yield* cloud.consume(appender("a"))
+    assert.deepEqual(yield* cloud.awaitList("a", 1), [2])
+    assert.equal(yield* storedAfter(cloud, 60), 0)
+  })
+
+  test("[EV6] [EV7] events wait for a consumer that is down for weeks", function* (cloud) {
+    yield* cloud.consume(appender("a"))
+    const stop = yield* cloud.consume(appender("b"))
+    yield* Effect.all([cloud.publish(0), cloud.awaitList("b", 1), stop, cloud.publish(1, 2)])
+    assert.equal(yield* storedAfter(cloud, 29 * day), 2)
+    assert.equal(yield* storedAfter(cloud, 120), 2)
+    assert.match(
+      cloud.logged.join("\n"),
+      /Warn no node runs .* 2 events.*consumers forget Numbers\/b/
+    )
+    assert.equal(yield* gauge("distri.consumer.backlog"), 2)
+    assert.isAbove((yield* gauge("distri.consumer.lag"))!, 29 * day * 60)
+    yield* cloud.consume(appender("b"))
+    assert.deepEqual(yield* cloud.awaitList("b", 3), range(3))
+  })
+
+  test("[EV7] a consumer is forgotten after 30 days, and repeats nothing if it returns", function* (cloud) {
+    const stop = yield* cloud.consume(appender("b"))
+    yield* Effect.all([cloud.publish(0), cloud.awaitList("b", 1), stop, cloud.publish(1)])
+    assert.equal(yield* storedAfter(cloud, 31 * day), 1, "the nodes have only just noticed")
+    assert.equal(yield* storedAfter(cloud, 61), 0)
+    assert.match(cloud.logged.join("\n"), /Error .*Numbers\/b .*forgotten, and misses 1 event/)
+    yield* Effect.all([cloud.publish(2), cloud.consume(appender("b"))])
+    assert.deepEqual(yield* cloud.awaitList("b", 2), [0, 2])
+    const [{ state }] = (yield* cloud.client.call(ListConsumers, undefined)) as [{ state: string }]
+    assert.equal(state, "idle")
+  })
+
+  it("[EV6] many events are kept for a minute, and none is deleted that a version lacks", () => {
+    const time = { nowMs: 10_000_000, logMs: 10_000_000 }
+    const before = (events: number, bytes: number, at = time) =>
+      Rules.deletableBeforeMs([], { events, bytes }, at)
+    assert.deepEqual([before(9, 9), before(100_001, 9), before(9, 1e8)], [6.4e6, 9.94e6, 9.94e6])
+    assert.equal(before(9, 9, { ...time, logMs: 5 }), 5)
+  })
+})
+
+test(
+  "`database: nodes` hides the consumers from clients",
+  function* ({ client }) {
+    assert.equal((yield* Effect.flip(client.call(ListConsumers, undefined)))._tag, "NotAuthorized")
+  },
+  { database: "nodes" }
+)
