@@ -4,6 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -205,6 +206,29 @@ describe("a consumer", () => {
     yield* Effect.andThen(lists.update("a", { push: { numbers: 1 } }), changed.open)
     assert.deepEqual(yield* cloud.awaitList("a", 2), [1, 2])
   })
+
+  test(
+    "[EV4] is not starved by mutations that keep changing what it reads",
+    function* ({ consume, list, run }) {
+      const increment = function* () {
+        yield* items.update("hot", { inc: { count: 1 } }, { upsert: true })
+        yield* Numbers.publish(1)
+      }
+      yield* run(increment)
+      const reader = Numbers.consume("a", (one) =>
+        Effect.andThen(items.get("hot"), append("a", one))
+      )
+      const load = Effect.forever(Effect.suspend(() => run(increment)))
+      const writers = yield* Effect.forEach(range(4), (at) =>
+        Effect.forkChild(Effect.delay(load, 3 * at))
+      )
+      yield* Effect.delay(consume(reader, 1), 100)
+      const { length } = yield* Effect.delay(list("a"), 500)
+      yield* Fiber.interruptAll(writers)
+      assert.isAbove(length, 50)
+    },
+    { size: 2 }
+  )
 
   test("writes nothing while it is idle", function* ({ awaitList, consume, database, publish }) {
     yield* Effect.all([consume(appender("a")), publish(1), awaitList("a", 1)])

@@ -32,7 +32,7 @@ interface Local extends Round.Runner {
   readonly wake: Latch.Latch
   readonly newTurn: () => Turns.Turn
   isStopping: boolean
-  /** The most events of the next round. It shrinks when runs of the handler were in vain. */
+  /** The most events of the next round. After a refusal it is 1, which finds the event that has caused it. */
   roundSize: number
 }
 
@@ -51,9 +51,9 @@ export const start = Effect.fnUntraced(function* (
   guard: Halt["Service"]["guard"]
 ) {
   const { host, name, topic } = runner
-  const newTurn = yield* Turns.make(host, host.elapsedMs, host.newId)
+  const newTurn = yield* Turns.make(host, host.elapsedMs, host.newId, "consumer")
   const id = `${topic}/${name}`
-  const local: Local = { ...runner, id, wake, newTurn, isStopping: false, roundSize: 1 }
+  const local: Local = { ...runner, id, wake, newTurn, isStopping: false, roundSize: mutationsMax }
   const registered = yield* Deferred.make<void>()
   const fiber = yield* Effect.forkScoped(guard(run(local, registered)))
   yield* Effect.addFinalizer(() => stop(local, fiber))
@@ -148,18 +148,19 @@ const work = Effect.fnUntraced(function* (local: Local) {
     if (events.length === 0) return
     host.hurry()
     const outcome = yield* Round.run(local, state, consumer, events)
-    const hasAdvanced = outcome._tag === "Advanced"
-    local.roundSize = hasAdvanced ? Math.min(2 * events.length, mutationsMax) : 1
     refusals = outcome._tag === "Refused" && events.length === 1 ? refusals + 1 : 0
     switch (outcome._tag) {
       case "Advanced":
+        local.roundSize = Math.min(2 * local.roundSize, mutationsMax)
         yield* turn.release
         turn = local.newTurn()
         break
       case "Conflicted":
         yield* turn.take(yield* turn.afterConflict(outcome.attempt))
+        yield* host.latest
         break
       case "Refused":
+        local.roundSize = 1
         if (refusals < refusalsMax) break
         return yield* recordFailure(
           local,

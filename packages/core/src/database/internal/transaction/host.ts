@@ -11,7 +11,7 @@ import * as Pacer from "../pacer.ts"
 import type { Reads } from "../reads.ts"
 import { reject } from "../refusals.ts"
 import * as SnapshotCursors from "../snapshotCursors.ts"
-import { keysOf, type TransactionHost } from "./protocol.ts"
+import { keysOf, type Reservation, type TransactionHost } from "./protocol.ts"
 import * as Reservations from "./reservations.ts"
 
 /**
@@ -27,12 +27,17 @@ export const makeSnapshots = (staleBytesMax: number) =>
 export const make = Effect.fnUntraced(function* (
   { observe, stateFor }: Pick<Reads, "observe" | "stateFor">,
   snapshots: SnapshotCursors.SnapshotCursors,
-  home: string
+  home: string,
+  onReserve: (reservation: Reservation) => void
 ): Effect.fn.Return<TransactionHost, never, Scope.Scope> {
   const pacer = yield* Pacer.make
   const reserve = yield* Reservations.make
   return {
-    reserve,
+    reserve: (reservation) =>
+      Effect.andThen(
+        Effect.sync(() => onReserve(reservation)),
+        reserve(reservation)
+      ),
     preview: Effect.fnUntraced(function* (request, timeout) {
       const { isReserved, read, snapshot, write = noWrite } = request
       // Takes no lock: only waits for the reservations of other transactions.
