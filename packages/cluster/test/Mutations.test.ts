@@ -1,5 +1,5 @@
 /** Jobs, messages and workflows that commit with a mutation. */
-import { Client, CloudNode, Mutation } from "@distri/core"
+import { Client, CloudNode, Mutation, Topic } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Cause, Clock, Context, Effect, Layer, Logger, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -89,6 +89,18 @@ test("[FN2] a job, a workflow and a message exist exactly if their mutation comm
   assert.equal(yield* cloud.run(Effect.andThen(all("a"), new Denied())), "Denied")
   assert.equal(yield* cloud.run(all("b")), "ok")
   assert.sameMembers(yield* cloud.settle, ["mail b", "order b", "note b"])
+})
+
+test("[EV3] those of a consumer exist once, although it fails at first", function* (cloud) {
+  const Ordered = Topic.make("Ordered", Schema.String)
+  let runs = 0
+  const consumer = Ordered.consume("all", function* (name) {
+    yield* all(name)
+    if (++runs === 1) yield* new Denied()
+  })
+  yield* Effect.provideContext(Layer.build(consumer), cloud.node)
+  assert.equal(yield* cloud.run(Ordered.publish("a")), "ok")
+  assert.sameMembers(yield* cloud.settle, ["mail a", "order a", "note a"])
 })
 
 test("a workflow starts once for its idempotency key", function* ({ run, settle }) {
