@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
+import { toWellFormed } from "@distri/store/value/Text"
 import type { WriteError } from "../database/DatabaseError.ts"
 import * as Rules from "../functions/pure/Consumer.ts"
 import * as Host from "../functions/topics/Host.ts"
@@ -82,7 +83,11 @@ const describe = (status: Status, nowMs: number): ConsumerStatus => {
     handled,
     backlog,
     ...(next && {
-      next: { id: next.id, ageMs: Math.max(0, nowMs - next.atMs), json: next.json.slice(0, 2000) }
+      next: {
+        id: next.id,
+        ageMs: Math.max(0, nowMs - next.atMs),
+        json: toWellFormed(next.json.slice(0, 2000))
+      }
     }),
     ...(failure && { failure })
   }

@@ -29,6 +29,9 @@ import { type EventInfo, Topics } from "./topics/Topics.ts"
 
 export type { EventInfo }
 
+/** Also of a union, such as `isOld ? Effect.void : write`. */
+type YieldedBy<Body> = Body extends Steps<infer Y, unknown> ? Y : never
+
 /** The class that `make` returns. It is never instantiated. @category models */
 export interface Topic<Name extends string, S extends Schema.Top> {
   new (_: never): {}
@@ -47,14 +50,18 @@ export interface Topic<Name extends string, S extends Schema.Top> {
    * than once for an event, so any other effect happens at least once. If it fails, or takes over a minute, it is
    * retried without end, and later events wait.
    */
-  readonly consume: <Y extends Effect.Effect<any, any, any> = never>(
+  readonly consume: <Body extends Steps<Effect.Effect<any, any, any>, unknown>>(
     name: string,
-    handler: (event: S["Type"], info: EventInfo) => Steps<Y, unknown>
+    handler: (event: S["Type"], info: EventInfo) => Body
   ) => Unless<
-    Y,
+    YieldedBy<Body>,
     Bypass,
     "a consumer reaches the database only through db",
-    Layer.Layer<never, never, Database | Exclude<Effect.Services<Y>, DbRead | DbWrite>>
+    Layer.Layer<
+      never,
+      never,
+      Database | Exclude<Effect.Services<YieldedBy<Body>>, DbRead | DbWrite>
+    >
   >
 }
 

@@ -1,5 +1,5 @@
 /** What a consumer gets, in which order, and how often its writes commit. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expectTypeOf, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -9,12 +9,18 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { consumers } from "../../src/functions/topics/storage.ts"
-import { Collection, db, Topic } from "../../src/index.ts"
+import { Collection, Database, db, Topic } from "../../src/index.ts"
+import { Gate } from "../cloud/cloud.ts"
 import { items, many } from "./mutations.ts"
 import { append, appender, Lists, Numbers, range, test, until } from "./topics.ts"
 
 const defectOf = (exit: Exit.Exit<unknown, unknown>) =>
   Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "none"
+
+function* increment() {
+  yield* items.update("hot", { inc: { count: 1 } }, { upsert: true })
+  yield* Numbers.publish(1)
+}
 
 describe("publishing", () => {
   for (const language of [2, 3])
@@ -134,7 +140,7 @@ describe("a consumer", () => {
       Numbers.consume("a", function* (number, { id }) {
         yield* append("a", number)
         if (number === 2 && attempts.push({ atMs: yield* Clock.currentTimeMillis, id }) < 7)
-          yield* Effect.fail(new Error("the mail server is down"))
+          yield* Effect.fail(new Error("the mail server is down \uD83D"))
       })
     )
     yield* cloud.publish(0, 1, 2, 3)
@@ -210,10 +216,6 @@ describe("a consumer", () => {
   test(
     "[EV4] is not starved by mutations that keep changing what it reads",
     function* ({ consume, list, run }) {
-      const increment = function* () {
-        yield* items.update("hot", { inc: { count: 1 } }, { upsert: true })
-        yield* Numbers.publish(1)
-      }
       yield* run(increment)
       const reader = Numbers.consume("a", (one) =>
         Effect.andThen(items.get("hot"), append("a", one))
@@ -243,6 +245,15 @@ describe("mistakes", () => {
     assert.include(defectOf(twice), `two consumers of Numbers that are named "a"`)
     const alone = yield* Effect.exit(Layer.build(appender("a")))
     assert.include(defectOf(alone), "provide the node to a consumer")
+  })
+
+  it("a handler's services are those of the layer, and the database is none of them", () => {
+    const needy = Numbers.consume("a", (one) => (one > 0 ? Gate : append("a", one)))
+    expectTypeOf(needy).toEqualTypeOf<Layer.Layer<never, never, Database | Gate>>()
+    const bypass = Numbers.consume("a", function* () {
+      yield* Database
+    })
+    expectTypeOf(bypass).toBeString()
   })
 
   it("a bad name, no schema, or an option", () => {

@@ -60,8 +60,7 @@ describe("retention", () => {
     assert.match(cloud.logged.join("\n"), /Error .*Numbers\/b .*forgotten, and misses 1 event/)
     yield* Effect.all([cloud.publish(2), cloud.consume(appender("b"))])
     assert.deepEqual(yield* cloud.awaitList("b", 2), [0, 2])
-    const [{ state }] = (yield* cloud.client.call(ListConsumers, undefined)) as [{ state: string }]
-    assert.equal(state, "idle")
+    assert.equal((yield* cloud.client.call(ListConsumers, undefined))[0]!.state, "idle")
   })
 
   it("[EV6] many events are kept for a minute, and none is deleted that a version lacks", () => {

@@ -13,6 +13,7 @@ import type * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
 import { mutationsMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
+import { toWellFormed } from "@distri/store/value/Text"
 import type { Halt } from "../../Halt.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import * as Turns from "../internal/turns.ts"
@@ -187,7 +188,8 @@ const recordFailure = Effect.fnUntraced(function* (
   const count = (getConsumer(host.current(), id)?.failure?.count ?? 0) + 1
   const error = Cause.squash(cause)
   const isRedirect = error instanceof Redirect
-  const message = (isRedirect ? `${host.node} is ${error.reason}` : describe(error)).slice(0, 500)
+  const reason = isRedirect ? `${host.node} is ${error.reason}` : describe(error)
+  const message = toWellFormed(reason.slice(0, 500))
   const freed = { holder: null, failure: { count, message }, seenMs: host.nowMs() }
   yield* host.write(updateConsumer(id, { if: { holder: host.node, handled } }, freed))
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
