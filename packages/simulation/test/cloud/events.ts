@@ -5,8 +5,9 @@
  * gets to a list of its own. In the end all lists must be equal: an event that is lost, out of order or written twice
  * shows as a difference.
  */
-import { Client, CloudNode, Collection, db, Mutation, Topic } from "@distri/core"
+import { Client, CloudNode, Collection, Database, db, Mutation, Topic } from "@distri/core"
 import { ListConsumers } from "@distri/core/cloud/ConsumerServices"
+import { consumers as collection } from "@distri/core/functions/topics/storage"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -42,7 +43,12 @@ const say = Say.toLayer(function* ({ names, reads }) {
   for (const name of names) yield* Effect.andThen(Said.publish(name), append("published", name))
 })
 
-const copy = Said.consume("copy", (name) => append("copy", name))
+const sometimesSlow = Effect.flatMap(Random.next, (dice) =>
+  dice < 0.04 ? Effect.sleep(dice * 40_000) : Effect.void
+)
+
+/** It reads nothing, so only the guard of its position keeps it from writing twice. */
+const copy = Said.consume("copy", (name) => Effect.andThen(sometimesSlow, append("copy", name)))
 const last = Relayed.consume("last", (name) => append("last", name))
 
 /** Reads, publishes, is sometimes slow, and fails on some events at first. */
@@ -52,11 +58,21 @@ const makeRelay = () => {
     const names = [...(yield* namesOf("relay")), name]
     yield* db(Lists).replace({ _id: "relay", names }, { upsert: true })
     yield* Relayed.publish(name)
-    const dice = yield* Random.next
-    if (dice < 0.03) yield* Effect.sleep(dice * 50_000)
-    if (dice > 0.97 && !failed.has(name)) yield* Effect.fail(failed.add(name).size)
+    yield* sometimesSlow
+    if ((yield* Random.next) < 0.03 && !failed.has(name)) yield* Effect.fail(failed.add(name).size)
   })
 }
+
+/** Takes `copy` from a holder that still works, as after a pause that outlasts the lease. Faults seldom hit that. */
+const thief = Layer.effectDiscard(
+  Effect.gen(function* () {
+    const { documents } = yield* Database
+    const set = { holder: (yield* CloudNode).node }
+    const steal = documents.execute({ _tag: "UpdateDocument", collection, id: "Said/copy", set })
+    const pause = Effect.flatMap(Random.nextIntBetween(1000, 5000), Effect.sleep)
+    yield* Effect.forkScoped(Effect.replicateEffect(Effect.andThen(pause, Effect.ignore(steal)), 4))
+  })
+)
 
 /** The wall clocks of a seed: as they are; in steps, so that many commits have one time; or fast, so that events age. */
 const wallClocks = [(ms: number) => ms, (ms: number) => ms - (ms % 3000), (ms: number) => ms * 2000]
@@ -99,7 +115,7 @@ const verify = Effect.fnUntraced(function* (acknowledged: ReadonlyArray<string>)
   const statuses = yield* Effect.repeat(consumers, {
     until: (all) => all.every(({ state }) => state === "idle"),
     schedule,
-    times: 80
+    times: 40
   })
   const lists = (yield* Client).collection(Lists)
   const read = (list: string) =>
@@ -129,10 +145,11 @@ export const eventsOptions = (
     nodes: 3,
     clients: 2,
     duration: "15 seconds",
-    livenessPhase: "3 seconds",
+    livenessPhase: "12 seconds",
+    rounds: 13,
     hardware: Sim.disksThatSyncWithin(10),
     node: ({ address, name, others }) =>
-      Layer.mergeAll(Layer.empty, ...consumersOf[name as "n1"]).pipe(
+      Layer.mergeAll(seed % 2 === 0 ? thief : Layer.empty, ...consumersOf[name as "n1"]).pipe(
         Layer.provide(
           CloudNode.layer(RpcGroup.make(Say), {
             listen: address,
