@@ -139,13 +139,15 @@ export const eventsOptions = (
   acknowledged: Array<string>
 ): Sim.Options<unknown, unknown, Disk> => {
   const relay = makeRelay()
+  const language = seed % 5 === 0 ? 2 : 3
   const consumersOf = { n1: [copy, relay], n2: [copy, relay, last], n3: [copy, last] } as const
   return {
     seed,
     nodes: 3,
     clients: 2,
     duration: "15 seconds",
-    livenessPhase: "12 seconds",
+    // In language 2, each event takes a round trip.
+    livenessPhase: language === 2 ? "30 seconds" : "12 seconds",
     rounds: 13,
     hardware: Sim.disksThatSyncWithin(10),
     node: ({ address, name, others }) =>
@@ -157,7 +159,7 @@ export const eventsOptions = (
             collections: [Lists],
             data: "/data",
             log: { segmentBytes: 64 * 1024 },
-            language: seed % 5 === 0 ? 2 : undefined
+            language
           })
         ),
         Layer.provide([say, withWallClock(seed)])
