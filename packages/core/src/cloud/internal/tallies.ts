@@ -33,7 +33,11 @@ export const make = Effect.fnUntraced(function* ({ keysMax, ...storedBounds } = 
   const stored = yield* makeStored(keysMax, storedBounds)
   const own = new RecentMap(keysMax)
   // A restarted node has a new name, since it must not replace what it has forgotten.
-  const ownName = yield* Effect.cached((yield* SecureRandom.SecureRandom).ulid)
+  const { ulid } = yield* SecureRandom.SecureRandom
+  let named: string | undefined
+  const ownName = Effect.suspend(() =>
+    named ? Effect.succeed(named) : Effect.map(ulid, (name) => (named ??= name))
+  )
 
   const decide: Decide = (key, call) =>
     Effect.map(ownName, (name) => {
