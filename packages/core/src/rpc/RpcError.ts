@@ -194,7 +194,7 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
  */
 export class TooManyCalls extends Schema.TaggedError<TooManyCalls>()("TooManyCalls", {
   service: Schema.String,
-  retryAfterMs: Schema.Number
+  retryAfterMs: Schema.Int.check(Schema.isGreaterThan(0))
 }) {
   override get message() {
     return `too many calls of ${this.service}; try again in ${Math.ceil(this.retryAfterMs / 1000)} s`

@@ -12,14 +12,18 @@ const encode = (error: RpcError): RpcError =>
   error._tag === "TooManyCalls"
     ? new NotAuthorized({
         service: error.service,
-        reason: `too many calls; try again in ${Math.ceil(error.retryAfterMs)} ms`
+        reason: `too many calls; try again in ${error.retryAfterMs} ms`
       })
     : error
 
 const decode = (error: RpcError): RpcError => {
   if (error._tag !== "NotAuthorized") return error
-  const [, ms] = /^too many calls; try again in (\d{1,15}) ms$/.exec(error.reason) ?? []
-  return ms ? new TooManyCalls({ service: error.service, retryAfterMs: Number(ms) }) : error
+  const retryAfterMs = Number(
+    /^too many calls; try again in ([1-9]\d*) ms$/.exec(error.reason)?.[1]
+  )
+  return Number.isSafeInteger(retryAfterMs)
+    ? new TooManyCalls({ service: error.service, retryAfterMs })
+    : error
 }
 
 export const WireError = Schema.Union(released).pipe(
