@@ -2,8 +2,8 @@
 import { Mutation, Query, User } from "distri"
 import { Schema, Struct as Fields } from "effect"
 import { RpcGroup } from "effect/rpc"
-
-const { Array, Boolean, Date, Int, Natural, optionalKey, String, Struct } = Schema
+// By name: a bundler keeps all of a module whose namespace is destructured.
+import { Array, Boolean, Date, Int, Natural, optionalKey, String, Struct } from "effect/Schema"
 
 const trust = ["gateway"]
 export class Me extends User.make("Me", Struct({ id: String }), { trust }) {}
