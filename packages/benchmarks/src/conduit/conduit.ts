@@ -21,6 +21,7 @@ const routes = (articles: number): Benchmark => {
     loads: [64],
     loadLabel: "connections",
     warmUpOperations: 15_000,
+    warmUpRounds: 0,
     metrics: [
       perSecond("requests/s"),
       p99,
