@@ -25,7 +25,9 @@ export const makeHandler = Effect.fnUntraced(function* (
     const exchange = new WebExchange(request, respond, resources, settings.basePath)
     const disconnect = () => exchange.disconnect()
     if (request.signal.aborted) return disconnect()
-    request.signal.addEventListener("abort", disconnect)
+    // A server cancels the body right after it aborts. If the body failed first, the server would log that.
+    const onAbort = () => queueMicrotask(disconnect)
+    request.signal.addEventListener("abort", onAbort)
     running.add(exchange)
     const isOverLimit = ++resources.requests > settings.limits.requestsMax
     const answer = resources.draining.isOpen()
@@ -34,7 +36,7 @@ export const makeHandler = Effect.fnUntraced(function* (
     fork(Effect.raceFirst(answer, exchange.response.broken.await)).addObserver(() => {
       resources.requests--
       running.delete(exchange)
-      request.signal.removeEventListener("abort", disconnect)
+      request.signal.removeEventListener("abort", onAbort)
       exchange.body.release()
       // Does nothing after a complete response.
       disconnect()
