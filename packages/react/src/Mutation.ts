@@ -34,7 +34,7 @@ export interface MutationOptions<Payload> {
 export interface MutationState<S extends Service.Any> {
   /** Calls the service. Nobody has to catch its rejection, which is also in `error`. */
   readonly mutate: (
-    payload: Service.Payload<S>,
+    payload: Service.CallerPayload<S>,
     options?: Pick<CallOptions, "timeout" | "idempotencyKey">
   ) => Promise<Service.Success<S>>
   /** Whether a call of this hook has no answer yet. */
@@ -57,10 +57,10 @@ const checkOptions = Options.checker<MutationOptions<unknown>>(
   }
 )
 
-/** Calls a mutation, or any other service without streams. @category hooks */
+/** Calls a mutation, or any other service that returns one result. @category hooks */
 export const useMutation = <S extends Service.Any>(
   service: S,
-  options?: MutationOptions<Service.Payload<S>>
+  options?: MutationOptions<Service.CallerPayload<S>>
 ): MutationState<S> => {
   const store = useStore("useMutation")
   checkOptions(options)
