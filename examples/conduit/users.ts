@@ -1,6 +1,6 @@
 /** Accounts, profiles and following. */
 import { type Collection, db } from "distri"
-import { Jwt } from "distri/gateway"
+import * as Jwt from "distri/gateway/Jwt"
 import { DistriNode } from "distri/node"
 import { Effect, Layer, Option } from "effect"
 import { Kdf, Password } from "effect/crypto"

@@ -1,6 +1,6 @@
 /** Accounts with passwords. The gateway turns the token of a request into `Me`. */
 import { Collection, db } from "distri"
-import { Jwt } from "distri/gateway"
+import * as Jwt from "distri/gateway/Jwt"
 import { DistriNode } from "distri/node"
 import { Effect, Layer, Option, Schema } from "effect"
 import { Kdf, Password } from "effect/crypto"

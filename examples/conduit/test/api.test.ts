@@ -92,8 +92,10 @@ it("answers each mistake with its status, in RealWorld's format", async () => {
 })
 
 it("admits 30 logins a minute for one email", async () => {
-  const attempt = () => guest("POST /users/login", { user: account("eve") })
-  const responses = await Promise.all(Array.from({ length: 31 }, attempt))
+  const user = account("eve")
+  const responses = await Promise.all(
+    Array.from({ length: 31 }, () => guest("POST /users/login", { user }))
+  )
   assert.strictEqual(responses.filter(({ status }) => status === 429).length, 1)
 })
 

@@ -1,6 +1,5 @@
 /** The public API of `@distri/gateway` on Node.js. Browsers import `@distri/gateway/GatewayClient`. */
 export { Gateway } from "./Gateway.ts"
-export * as Jwt from "./Jwt.ts"
 export type {
   Credentials,
   ErrorFormat,

@@ -3,7 +3,7 @@ import { Effect, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { createHmac, generateKeyPairSync, sign } from "node:crypto"
-import { Jwt } from "../src/index.ts"
+import * as Jwt from "../src/Jwt.ts"
 
 const [secret, other] = ["s".repeat(32), "o".repeat(32)]
 
