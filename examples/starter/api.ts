@@ -14,7 +14,8 @@ export class Login extends Mutation.make("Login", {
   user: Me.optional,
   payload: Schema.Struct({ name: Name, password: Schema.String.check(Schema.isMinLength(8)) }),
   success: Schema.String,
-  error: WrongPassword
+  error: WrongPassword,
+  limit: { calls: 10, per: "1 minute", by: ({ name }) => name }
 }) {}
 export class Greet extends Mutation.make("Greet", { user: Me, success: Schema.String }) {}
 export class Visits extends Query.make("Visits", { user: Me.optional, success: Board }) {}

@@ -22,6 +22,7 @@ const LoginForm = ({ setToken }: Props) => {
       <input
         placeholder="password"
         type="password"
+        autoComplete="current-password"
         required
         minLength={8}
         value={password}

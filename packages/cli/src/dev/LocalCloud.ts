@@ -123,7 +123,7 @@ export class LocalCloud {
   #monitor(node: LocalNode, child: ProgramProcess) {
     const { awaitReady, log } = this.#options
     const warnIfSlow = Effect.sync(() => {
-      node.problem = `${node.name} is not ready at ${node.address} yet. Does the program pass "await DistriNode.settings()" to CloudNode.layer?`
+      node.problem = `${node.name} is not ready at ${node.address} yet. Does the program call "serve", or pass "await DistriNode.settings()" to CloudNode.layer?`
       log("dev", node.problem)
     }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
     const markRunningWhenReady = Effect.map(
