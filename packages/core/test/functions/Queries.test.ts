@@ -217,7 +217,7 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.deepStrictEqual(yield* call(() => sizes), [1, 3])
   })
 
-  test("[FN30] skips matches before the first page", function* ({ fill, [kind]: call }) {
+  test("[FN19] skips matches before the first page", function* ({ fill, [kind]: call }) {
     yield* fill(9)
     const query = { filter: { shelf: "a" }, sort: [["count", -1]], skip: 1, limit: 2 } as const
     const first: any = yield* call(() => items.page({ ...query, total: true }))

@@ -53,7 +53,7 @@ const start = Effect.fnUntraced(function* (length: number) {
   return { client, posts, probe }
 })
 
-simulated("[FN30] a query seeks past the documents that it skips", () =>
+simulated("[FN19] a query seeks past the documents that it skips", () =>
   Effect.gen(function* () {
     const { client, probe } = yield* start(examinedMin + 1)
     probe.logs.length = 0
@@ -62,7 +62,7 @@ simulated("[FN30] a query seeks past the documents that it skips", () =>
   }).pipe(Effect.provide(Base))
 )
 
-simulated("[FN30] a live result follows when a skipped document comes, goes or expires", () =>
+simulated("[FN19] a live result follows when a skipped document comes, goes or expires", () =>
   Effect.gen(function* () {
     const { client, posts, probe } = yield* start(5)
     const seen = yield* follow(client, RankAt, 2)
@@ -83,7 +83,7 @@ simulated("[FN30] a live result follows when a skipped document comes, goes or e
   }).pipe(Effect.provide(Base))
 )
 
-simulated("[FN30] a mutation runs again if a skipped document goes before its commit", () =>
+simulated("[FN19] a mutation runs again if a skipped document goes before its commit", () =>
   Effect.gen(function* () {
     const { client, posts, probe } = yield* start(5)
     probe.beforeCommit = yield* once(posts.delete("p0"))
