@@ -68,7 +68,7 @@ test("[GW41] refuses at the start what only a node may use", function* () {
     [{ services: [Internal] }, "cannot call Internal"],
     [{ collections: [Notes] }, "cannot serve the collection notes"]
   ] as const) {
-    const build = Layer.build(Gateway.layer({ listen, ...options }))
+    const build = Effect.asVoid(Layer.build(Gateway.layer({ listen, ...options })))
     assert.include(String(yield* Effect.exit(Effect.provide(build, context))), words)
   }
   // @ts-expect-error Neither a client nor a node is provided.
