@@ -77,7 +77,6 @@ const create = Api.CreateArticle.toLayer(function* ({ article: { tagList, ...tex
     tagList: tidy(tagList),
     author: (yield* myself)._id,
     favoritesCount: 0,
-    lastCommentId: 0,
     createdAt: now,
     updatedAt: now
   }

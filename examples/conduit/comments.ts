@@ -1,9 +1,9 @@
 /** Comments. */
 import { type Collection, db } from "distri"
-import { DateTime, Effect, Layer, Option } from "effect"
+import { DateTime, Effect, Layer, Option, Random } from "effect"
 import * as Api from "./api.ts"
 import { bySlug } from "./articles.ts"
-import { Articles, Comments } from "./model.ts"
+import { Comments } from "./model.ts"
 import { myself, profileOf } from "./users.ts"
 
 const present = Effect.fnUntraced(function* (comment: Collection.Type<typeof Comments>) {
@@ -12,15 +12,14 @@ const present = Effect.fnUntraced(function* (comment: Collection.Type<typeof Com
 
 const list = Api.ListComments.toLayer(function* ({ slug }) {
   const filter = { article: (yield* bySlug(slug))._id }
-  const latest = yield* db(Comments).find({ filter, sort: [["id", -1]], limit: 1000 })
+  const latest = yield* db(Comments).find({ filter, sort: [["createdAt", -1]], limit: 1000 })
   return { comments: yield* Effect.forEach(latest.toReversed(), present) }
 })
 
 const add = Api.AddComment.toLayer(function* ({ comment: { body }, slug }) {
-  const [{ _id: author }, { _id: article, lastCommentId }] = [yield* myself, yield* bySlug(slug)]
-  const [id, createdAt] = [lastCommentId + 1, yield* DateTime.nowAsDate]
+  const [{ _id: author }, { _id: article }] = [yield* myself, yield* bySlug(slug)]
+  const [id, createdAt] = [yield* Random.nextIntBetween(1, 2 ** 48), yield* DateTime.nowAsDate]
   const comment = { _id: `${article}/${id}`, id, article, author, body, createdAt }
-  yield* db(Articles).update(article, { set: { lastCommentId: id } })
   yield* db(Comments).add(comment)
   return { comment: yield* present(comment) }
 })

@@ -37,7 +37,6 @@ export class Articles extends Collection.make("articles", {
     tagList: Array(String),
     author: String,
     favoritesCount: Int,
-    lastCommentId: Int,
     createdAt: Date,
     updatedAt: Date
   }),
@@ -58,7 +57,7 @@ export class Favorites extends Collection.make("favorites", {
   ]
 }) {}
 
-/** `_id` is `article/id`. The API wants integers as ids, so each article counts its comments. */
+/** `_id` is `article/id`. The API wants an integer as `id`: a random one, so that comments do not conflict. */
 export class Comments extends Collection.make("comments", {
   document: Struct({
     _id: String,
@@ -68,5 +67,5 @@ export class Comments extends Collection.make("comments", {
     body: String,
     createdAt: Date
   }),
-  indexes: [{ name: "article", keys: ["article", "id"] }]
+  indexes: [{ name: "article", keys: ["article", "createdAt"] }]
 }) {}

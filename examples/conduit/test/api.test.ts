@@ -64,7 +64,7 @@ it("logs in by any spelling of the email, and reveals no hash", async () => {
 
 it("answers each mistake with its status, in RealWorld's format", async () => {
   const { slug } = await write("Mine")
-  await ada(`POST /articles/${slug}/comments`, { comment: { body: "first" } })
+  const { comment } = await ada(`POST /articles/${slug}/comments`, { comment: { body: "first" } })
   for (const [status, sentence, response] of [
     [
       422,
@@ -82,8 +82,8 @@ it("answers each mistake with its status, in RealWorld's format", async () => {
     [401, "log in", guest("GET /articles/feed")],
     [401, "the token is invalid", as("forged")("GET /articles")],
     [403, "article forbidden", bob(`DELETE /articles/${slug}`)],
-    [403, "comment forbidden", bob(`DELETE /articles/${slug}/comments/1`)],
-    [404, "comment not found", ada(`DELETE /articles/${slug}/comments/2`)],
+    [403, "comment forbidden", bob(`DELETE /articles/${slug}/comments/${comment.id}`)],
+    [404, "comment not found", ada(`DELETE /articles/${slug}/comments/0`)],
     [404, "profile not found", ada("POST /profiles/nobody/follow")]
   ] as const) {
     const { errors, status: actual } = await response

@@ -47,7 +47,6 @@ const fillAll = Effect.fnUntraced(function* (
   yield* fill(client.collection(Articles), 0, size, (n) => ({
     ...makeArticle(n),
     _id: articleId(n),
-    author: userId(Blog.authorOf(n)),
-    lastCommentId: 0
+    author: userId(Blog.authorOf(n))
   }))
 })
