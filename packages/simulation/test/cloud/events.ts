@@ -112,10 +112,10 @@ const publisher = Effect.fnUntraced(function* (
 })
 
 const verify = Effect.fnUntraced(function* (acknowledged: ReadonlyArray<string>) {
+  // The simulator fails a `verify` that outlasts the liveness phase.
   const statuses = yield* Effect.repeat(consumers, {
     until: (all) => all.every(({ state }) => state === "idle"),
-    schedule,
-    times: 40
+    schedule
   })
   const lists = (yield* Client).collection(Lists)
   const read = (list: string) =>
