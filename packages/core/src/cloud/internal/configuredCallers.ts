@@ -1,0 +1,28 @@
+/** The access rules that the options of a node set for its built-in services. */
+import { DatabaseServices } from "../../database/DatabaseServices.ts"
+import type { Callers } from "../../rpc/Access.ts"
+import * as BackupService from "../BackupService.ts"
+import { ConsumerServices } from "../ConsumerServices.ts"
+import { WorkflowServices } from "../workflows/WorkflowServices.ts"
+
+/**
+ * By service name. Without a cloud key, `database: "nodes"` makes
+ * `backup` default to `nodes` too, because any client could otherwise read the database through a backup. It
+ * closes the services for workflows and consumers likewise.
+ */
+export const configuredCallers = (
+  options: { readonly database?: Callers | undefined; readonly backup?: Callers | undefined },
+  { hasCloudKey }: { readonly hasCloudKey: boolean }
+) => {
+  const { database } = options
+  const backupDefault = !hasCloudKey && database === "nodes" ? database : undefined
+  const { backup = backupDefault } = options
+  const callers = new Map<string, Callers>()
+  if (database !== undefined)
+    for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
+  if (backupDefault !== undefined)
+    for (const name of WorkflowServices.merge(ConsumerServices).requests.keys())
+      callers.set(name, backupDefault)
+  if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
+  return callers
+}
