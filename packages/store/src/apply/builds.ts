@@ -12,14 +12,16 @@ import type { AbortBuild, ContinueBuild } from "../command/Command.ts"
 import { selectionMaxBytes } from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import type { Written } from "../command/Result.ts"
+import * as Base from "../state/Base.ts"
+import * as BaseScan from "../state/BaseScan.ts"
 import * as Builds from "../state/Builds.ts"
 import * as Collections from "../state/Collections.ts"
 import { isSameDefinition } from "../state/definitions.ts"
+import * as KeyRange from "../state/KeyRange.ts"
 import type { Build, Collection, Definition, RunningBuild, Stored } from "../state/State.ts"
-import * as Tree from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
-import { expire, expireUntil, isExpired } from "./expiry.ts"
+import { expire, expireUntil, hasLoadedEnough, isExpired } from "./expiry.ts"
 
 /**
  * Begins to build `target`, in place of any other build of the collection. Joins a running build of the same
@@ -36,10 +38,16 @@ export const begin = (draft: Draft.Draft, collection: Collection, target: Defini
       id: draft.state.index,
       target,
       cursor: "",
-      last: Tree.last(collection.documents)?.[0] ?? "",
+      last: lastIdOf(collection),
       partial: Collections.make(Builds.partialSpec(collection, target))
     })
   return Draft.writtenResult(draft, /* matched */ 1, /* modified */ 0)
+}
+
+const lastIdOf = ({ base, documents }: Collection): string => {
+  const scan = BaseScan.open(documents, base, KeyRange.all, { reverse: true, expected: 1 })
+  const found = scan.next()
+  return (found ?? Base.orGuess(base!, found, false)) ? scan.key : ""
 }
 
 /** Forgets the collection's build, because its definition has changed in another way. @category combinators */
@@ -94,7 +102,7 @@ function* followChanges(draft: Draft.Draft, build: RunningBuild): Work.Steps<Bui
   // All old versions go first, because the command may have moved a unique value between two documents.
   for (const id of ids) followed = yield* without(draft, followed, id)
   for (const id of ids) {
-    const stored = Tree.get(collectionOf(draft, build).documents, id)
+    const stored = Base.get(collectionOf(draft, build), id)
     if (stored === undefined) continue
     const added = yield* add(draft, followed, stored)
     if (added._tag === "Failed") return added
@@ -108,12 +116,12 @@ function* advance(draft: Draft.Draft, build: RunningBuild, limit: number): Work.
   // Keeps the scanned tree intact while expired documents are removed.
   Draft.savepoint(draft)
   const { cursor, last, partial } = build
-  const scan = Tree.scan(collectionOf(draft, build).documents, {
-    within: (id) => (id <= cursor ? -1 : id > last ? 1 : 0)
-  })
+  const { base, documents: tree } = collectionOf(draft, build)
+  const range = { from: KeyRange.only(cursor).to!, to: KeyRange.only(last).to }
+  const scan = BaseScan.open(tree, base, range, { expected: limit })
   const entriesMax = entriesOf(partial) + limit
   let advanced = build
-  for (let documents = 1; scan.next(); documents += 1) {
+  for (let documents = 1; yield* BaseScan.next(scan); documents += 1) {
     const added = yield* add(draft, advanced, scan.value)
     if (added._tag === "Failed") return added
     advanced = added
@@ -128,23 +136,25 @@ function* advance(draft: Draft.Draft, build: RunningBuild, limit: number): Work.
 }
 
 const entriesOf = ({ indexes }: Collection) =>
-  indexes.reduce((sum, { entries }) => sum + entries.size, 0)
+  indexes.reduce((sum, index) => sum + Base.entryCount(index), 0)
 
 /** Replaces the definition, unless more than `limit` expired documents have to be removed first. */
 function* finish(draft: Draft.Draft, build: RunningBuild, limit: number): Work.Steps<void> {
   const before = collectionOf(draft, build)
   if (Builds.changesExpiry(before, build.target)) {
     // Expired documents must not reappear when the expiry field changes.
-    const isEnough = ({ documents }: Collection) => documents.size < before.documents.size - limit
+    const isEnough = (remaining: Collection) =>
+      Base.size(remaining) < Base.size(before) - limit || hasLoadedEnough(draft, before, remaining)
     const after = yield* Work.wait(expireUntil(draft, before, isEnough))
+    const mayHaveMore = isEnough(after)
     if (after !== before) Draft.putCollection(draft, before, after)
     yield* Work.wait(follow(draft))
-    if (isEnough(after)) return
+    if (mayHaveMore) return
   }
   const whole = getRunning(draft, build.collection)!
   const collection = collectionOf(draft, whole)
   const completed = Builds.complete(collection, whole)
-  const full = Collections.checkCapacity(completed, completed.documents.size, completed.bytes)
+  const full = Collections.checkCapacity(completed, Base.size(completed), completed.bytes)
   if (full !== undefined) return put(draft, failed(whole, full))
   Draft.putCollection(draft, collection, completed)
   discard(draft, whole.collection)
@@ -164,7 +174,7 @@ function* add(draft: Draft.Draft, build: RunningBuild, stored: Stored): Work.Ste
   for (const conflict of Collections.uniqueConflicts(build.partial, stored.document, delta)) {
     const { _id: holderId } = conflict.stored.document
     // Undefined if it was removed for another of its keys.
-    const holder = Tree.get(collectionOf(draft, build).documents, holderId)
+    const holder = Base.get(collectionOf(draft, build), holderId)
     if (holder === undefined) continue
     if (!isExpired(holder, draft.state)) {
       const { collection } = build
@@ -192,7 +202,7 @@ function* removeExpired(
 }
 
 function* without(draft: Draft.Draft, build: RunningBuild, id: string): Work.Steps<RunningBuild> {
-  const stored = Tree.get(build.partial.documents, id)
+  const stored = Base.get(build.partial, id)
   if (stored === undefined) return build
   const partial = yield* Work.wait(Collections.remove(build.partial, stored, draft.edit))
   return { ...build, partial }

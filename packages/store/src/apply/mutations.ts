@@ -28,8 +28,8 @@ export const owner = "mutation"
 export const isOutdated = ({ language }: State, sender: Sender): boolean =>
   sender._tag === "Key" && sender.owner === owner && language >= 3
 
-/** No idempotency key has this name (`keyName` in `state/resultFingerprints.ts`). */
-const nameOf = (key: string) => `${owner} ${key}`
+/** No idempotency key has this name (`keyName` in `state/resultFingerprints.ts`). @category getters */
+export const nameOf = (key: string): string => `${owner} ${key}`
 
 /** What the last mutation with this key has stored. @category getters */
 export const find = ({ keys }: State, key: string): StoredResult | undefined =>

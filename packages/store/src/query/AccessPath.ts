@@ -1,4 +1,5 @@
 /** Defines an access path, which is an index and the key ranges to scan in it, and measures those ranges. */
+import * as Base from "../state/Base.ts"
 import { beginsWith } from "../state/Indexes.ts"
 import * as KeyText from "../state/KeyText.ts"
 import type { Collection, Index, Stored } from "../state/State.ts"
@@ -7,6 +8,7 @@ import type { RangeComparator, Tree } from "../tree/Tree.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
+import { rangeOf } from "./keyRanges.ts"
 import type { Plan } from "./Query.ts"
 
 /** @category models */
@@ -50,6 +52,10 @@ export const isCountable = (access: AccessPath): boolean =>
 export const treeOf = ({ documents }: Collection, { index }: AccessPath): Tree<string, Stored> =>
   index?.entries ?? documents
 
+/** The part of `treeOf` that an engine keeps, if any. @category getters */
+export const baseOf = ({ base }: Collection, { index }: AccessPath): Base.Base | undefined =>
+  index === undefined ? base : index.base
+
 /** The number of key ranges to scan: one per combination of points. @category getters */
 export const rangeCount = ({ points }: AccessPath): number =>
   points.reduce((product, values) => product * values.length, 1)
@@ -75,17 +81,36 @@ export const within = ({ bounds, index }: AccessPath, prefix: string): RangeComp
     compareToPrefix(key) || compareToBounds(bounds, KeyText.shallowValueAt(key, prefix.length))
 }
 
-/** The number of entries in range number `at`. Not for a lookup by id. @category getters */
-export const countRange = (collection: Collection, access: AccessPath, at: number): number => {
+/**
+ * The number of entries in range number `at`. Not for a lookup by id. An engine has to visit them, so it may stop
+ * at `max`.
+ *
+ * @category getters
+ */
+export const countRange = (
+  collection: Collection,
+  access: AccessPath,
+  at: number,
+  max = Infinity
+): number => {
   Work.spend(2 * seekCost)
-  return Rank.count(treeOf(collection, access), within(access, rangePrefix(access, at)))
+  const tree = treeOf(collection, access)
+  const base = baseOf(collection, access)
+  const prefix = rangePrefix(access, at)
+  return base === undefined
+    ? Rank.count(tree, within(access, prefix))
+    : Base.orGuess(base, Base.count(tree, base, rangeOf(access, prefix), max), 0)
 }
 
-/** The number of entries in all ranges. Not for a lookup by id. @category getters */
-export function* countEntries(collection: Collection, access: AccessPath): Work.Steps<number> {
+/** The number of entries in all ranges, as `countRange` counts them. @category getters */
+export function* countEntries(
+  collection: Collection,
+  access: AccessPath,
+  max = Infinity
+): Work.Steps<number> {
   let entries = 0
   for (let at = rangeCount(access) - 1; at >= 0; at -= 1) {
-    entries += countRange(collection, access, at)
+    entries += countRange(collection, access, at, max)
     if (Work.shouldYield()) yield
   }
   return entries

@@ -7,12 +7,14 @@
  */
 import { running } from "../advice/Tally.ts"
 import * as Matcher from "../filter/Matcher.ts"
+import * as Base from "../state/Base.ts"
+import * as BaseScan from "../state/BaseScan.ts"
 import { beginsWith } from "../state/Indexes.ts"
+import * as KeyRange from "../state/KeyRange.ts"
 import * as KeyText from "../state/KeyText.ts"
 import * as Shapes from "../state/Shapes.ts"
 import type { Index, IndexKey } from "../state/State.ts"
 import * as Rank from "../tree/Rank.ts"
-import * as Tree from "../tree/Tree.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import {
@@ -26,6 +28,7 @@ import {
 } from "./AccessPath.ts"
 import type { Grouping } from "./Aggregation.ts"
 import { countMatches } from "./count.ts"
+import { rangeOf } from "./keyRanges.ts"
 import type { Search } from "./locate.ts"
 import { restricts, secondaryAccess, type AccessPlan } from "./plan.ts"
 import { countExpired, forEachExpiredMatch } from "./sizes.ts"
@@ -125,27 +128,32 @@ const runOf = (key: IndexKey, depth: number) => {
   return { values, head: key.slice(0, key.length - rest.length) }
 }
 
+/** A seek in a base takes a round trip, so it loads this many entries, which may hold the next runs. */
+const entriesPerSeek = 32
+
+const afterRun = (range: KeyRange.KeyRange, head: string) =>
+  KeyRange.intersect(range, KeyRange.after(KeyRange.startingWith(head)))
+
 /** Takes the value of the first match in each run of one range. Returns false if `add` has stopped. */
 function* findValues(job: Job, prefix: string): Work.Steps<boolean> {
   const { access, add, columns, depth, grouping, groupsMax, index, search } = job
   const column = columns[0]!
   const matcher = access.exact ? Matcher.always : search.matcher
-  const range = within(access, prefix)
-  let scan = Tree.scan(index.entries, { within: range })
+  const range = rangeOf(access, prefix)
+  let scan = BaseScan.open(index.entries, index.base, range, { expected: entriesPerSeek })
   /** The beginning of the keys that can add nothing more. */
   let finished: string | undefined
   for (let found = 0; found < groupsMax;) {
     Work.spend(Work.entryCost)
     if (Work.shouldYield()) yield
-    if (!scan.next()) break
+    if (!(scan.next() ?? (yield* BaseScan.next(scan)))) break
     const { key, value: stored } = scan
     // A seek begins only at a run's second entry, so values that are all different cost no more than a scan.
     if (finished !== undefined && key.startsWith(finished)) {
-      const compareToRun = beginsWith(finished)
+      if (scan instanceof BaseScan.BaseScan && scan.hasLoaded) continue
       Work.spend(seekCost)
-      scan = Tree.scan(index.entries, {
-        within: (each) => (compareToRun(each) <= 0 ? -1 : range(each))
-      })
+      const rest = afterRun(range, finished)
+      scan = BaseScan.open(index.entries, index.base, rest, { expected: entriesPerSeek })
       continue
     }
     running.examined += 1
@@ -181,16 +189,15 @@ function* expiredByGroup(search: Search, { idsOf }: Grouping): Work.Steps<Map<st
 
 /** Counts each run of one range, less what is left in `expired`. Returns false if `add` has stopped. */
 function* countRuns(job: Job, prefix: string, expired: Map<string, number>): Work.Steps<boolean> {
-  const { access, add, columns, depth, grouping, groupsMax, index } = job
-  const range = within(access, prefix)
-  const end = Rank.end(index.entries, range)
-  for (let rank = Rank.start(index.entries, range), found = 0; ;) {
+  const { add, columns, grouping, groupsMax, index } = job
+  const nextRun = index.base ? runsInBase(job, index.base, prefix) : runsInTree(job, prefix)
+  for (let found = 0; ;) {
     Work.spend(2 * seekCost)
     if (Work.shouldYield()) yield
-    if (rank === end || found === groupsMax) return true
-    const { head, values } = runOf(Rank.entryAt(index.entries, rank)[0], depth)
-    const entries = Math.min(end, Rank.end(index.entries, beginsWith(head))) - rank
-    rank += entries
+    const next = found === groupsMax ? undefined : nextRun()
+    const run = Work.isPaused(next) ? yield* Work.wait<Run | undefined>(next) : next
+    if (run === undefined) return true
+    const { entries, values } = run
     const id =
       typeof grouping.by === "string"
         ? values[columns[0]!]!
@@ -202,4 +209,44 @@ function* countRuns(job: Job, prefix: string, expired: Map<string, number>): Wor
     if (!add(id, entries - left)) return false
     found += 1
   }
+}
+
+interface Run {
+  readonly values: ReadonlyArray<Value>
+  readonly entries: number
+}
+
+type NextRun = () => Work.Work<Run | undefined>
+
+const runsInTree = ({ access, depth, index }: Runs, prefix: string): NextRun => {
+  const range = within(access, prefix)
+  const end = Rank.end(index.entries, range)
+  let rank = Rank.start(index.entries, range)
+  return () => {
+    if (rank === end) return undefined
+    const { head, values } = runOf(Rank.entryAt(index.entries, rank)[0], depth)
+    const entries = Math.min(end, Rank.end(index.entries, beginsWith(head))) - rank
+    rank += entries
+    return { values, entries }
+  }
+}
+
+/** Counts the keys that are loaded. The engine counts a run that goes on beyond them. */
+const runsInBase = ({ access, depth, index }: Runs, base: Base.Base, prefix: string): NextRun => {
+  const range = rangeOf(access, prefix)
+  const open = (rest: KeyRange.KeyRange) =>
+    new BaseScan.BaseScan(index.entries, base, rest, { keysOnly: true, expected: 256 })
+  let scan = open(range)
+  /** Whether `scan` is at the first entry of the next run. */
+  let isAhead = false
+  return Work.fn(function* () {
+    if (!isAhead && !(yield* BaseScan.next(scan))) return undefined
+    const { head, values } = runOf(scan.key, depth)
+    for (let entries = 1; scan.hasLoaded && scan.next(); entries += 1)
+      if ((isAhead = !scan.key.startsWith(head))) return { values, entries }
+    const run = KeyRange.intersect(range, KeyRange.startingWith(head))
+    scan = open(afterRun(range, head))
+    isAhead = false
+    return { values, entries: yield* Base.wait(() => Base.count(index.entries, base, run)) }
+  })
 }

@@ -9,35 +9,35 @@ import type { Scan } from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
 
 /** @category models */
-export interface OpenedRange {
-  readonly scan: Scan<IndexKey, Stored>
+export interface OpenedRange<V = Stored> {
+  readonly scan: Pick<Scan<IndexKey, V>, "key" | "value" | "next">
   readonly prefixLength: number
 }
 
-interface Head {
-  readonly range: OpenedRange
+interface Head<V> {
+  readonly range: OpenedRange<V>
   /** The key of the scan's current entry, without the prefix. */
   rest: string
 }
 
 /** Returns `Candidates`. `openNext` opens one range at each call, and then returns undefined. @category constructors */
-export const merge = (
-  openNext: () => OpenedRange | undefined,
+export const merge = <V = Stored>(
+  openNext: () => OpenedRange<V> | undefined,
   reverse: boolean
-): (() => ReadonlyArray<Stored> | undefined) => {
-  const heap: Array<Head> = []
+): (() => ReadonlyArray<V> | undefined) => {
+  const heap: Array<Head<V>> = []
   const precedes = reverse
-    ? (a: Head, b: Head) => a.rest > b.rest
-    : (a: Head, b: Head) => a.rest < b.rest
+    ? (a: Head<V>, b: Head<V>) => a.rest > b.rest
+    : (a: Head<V>, b: Head<V>) => a.rest < b.rest
 
-  const push = (head: Head) => {
+  const push = (head: Head<V>) => {
     let at = heap.length
     for (; at > 0 && precedes(head, heap[(at - 1) >> 1]!); at = (at - 1) >> 1)
       heap[at] = heap[(at - 1) >> 1]!
     heap[at] = head
   }
 
-  const replaceFirst = (head: Head) => {
+  const replaceFirst = (head: Head<V>) => {
     let at = 0
     for (let child = 1; child < heap.length; child = 2 * at + 1) {
       if (child + 1 < heap.length && precedes(heap[child + 1]!, heap[child]!)) child += 1
@@ -70,4 +70,4 @@ export const merge = (
   }
 }
 
-const restOf = ({ prefixLength, scan }: OpenedRange) => scan.key.slice(prefixLength)
+const restOf = ({ prefixLength, scan }: OpenedRange<unknown>) => scan.key.slice(prefixLength)

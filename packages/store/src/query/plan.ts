@@ -190,23 +190,32 @@ const narrowest = (
 ): AccessPath => {
   const rivals = candidates.filter((each) => each !== best && restricts(each))
   if (rivals.length === 0) return best
-  let [chosen, chosenCost] = [best, estimateCost(collection, best)]
-  for (const rival of rivals) {
-    const cost = estimateCost(collection, rival)
+  const costsUpTo = (max: number) =>
+    [best, ...rivals].map((each) => estimateCost(collection, each, max))
+  let costs = costsUpTo(fewEntries)
+  const isTie = collection.base !== undefined && 2 * Math.min(...costs) >= fewEntries
+  if (isTie && (!best.ordered || rivals.some(({ ordered }) => ordered)))
+    costs = costsUpTo(manyEntries)
+  let [chosen, chosenCost] = [best, costs[0]!]
+  for (const [at, rival] of rivals.entries()) {
+    const cost = costs[at + 1]!
     if (2 * cost < chosenCost && (rival.ordered || !chosen.ordered || cost <= pageDefault))
       [chosen, chosenCost] = [rival, cost]
   }
   return chosen
 }
 
+/** An engine visits the entries that it counts. So it counts few, and many only if that decides nothing. */
+const fewEntries = 256
+const manyEntries = 20_000
 const sampledRangesMax = 4
 
 /** The number of ranges plus their entries. A plan cannot pause, so this counts only a few of the ranges. */
-const estimateCost = (collection: Collection, access: AccessPath): number => {
+const estimateCost = (collection: Collection, access: AccessPath, max: number): number => {
   const ranges = rangeCount(access)
   const sampled = Math.min(ranges, sampledRangesMax)
   let entries = 0
   for (let at = 0; at < sampled; at += 1)
-    entries += countRange(collection, access, Math.floor((at * ranges) / sampled))
+    entries += countRange(collection, access, Math.floor((at * ranges) / sampled), max)
   return ranges + (entries * ranges) / sampled
 }

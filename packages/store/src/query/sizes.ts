@@ -6,13 +6,15 @@
  * they are usually few, so they are tested against the filter and subtracted.
  */
 import { sortMax } from "../command/Limits.ts"
+import * as Base from "../state/Base.ts"
 import { expiresIndex } from "../state/Collections.ts"
-import type { Stored } from "../state/State.ts"
+import type { Collection, Stored } from "../state/State.ts"
 import * as Rank from "../tree/Rank.ts"
 import type { Tree } from "../tree/Tree.ts"
 import { date } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
 import {
+  baseOf,
   countEntries,
   countRange,
   isCountable,
@@ -25,6 +27,7 @@ import {
 } from "./AccessPath.ts"
 import * as Candidates from "./Candidates.ts"
 import * as Clauses from "./Clauses.ts"
+import { rangeOf } from "./keyRanges.ts"
 import type { Search } from "./locate.ts"
 import { Matches } from "./Matches.ts"
 import type { AccessPlan } from "./plan.ts"
@@ -37,11 +40,19 @@ export interface Counts {
   readonly matched: number
 }
 
-/** Undefined if only a scan can tell, or if a scan is cheaper. @category getters */
-export function* countBySizes(search: Search, access: AccessPath): Work.Steps<Counts | undefined> {
+/**
+ * Undefined if only a scan can tell, or if a scan is cheaper. An engine may stop counting at `max` matches.
+ *
+ * @category getters
+ */
+export function* countBySizes(
+  search: Search,
+  access: AccessPath,
+  max = Infinity
+): Work.Steps<Counts | undefined> {
   if (!isCountable(access)) return undefined
-  const scanned = yield* countEntries(search.collection, access)
   const expired = countExpired(search)
+  const scanned = yield* countEntries(search.collection, access, max + expired)
   if (expired === 0 || search.clauses.conditions === 0)
     return { scanned, matched: scanned - expired }
   if (expired > scanned) return undefined
@@ -54,12 +65,12 @@ export function* countBySizes(search: Search, access: AccessPath): Work.Steps<Co
 export const mayNeedFallback = (
   { collection }: Search,
   { access, fallback }: AccessPlan
-): boolean => fallback !== undefined && collection.documents.size > sortMax && isCountable(access)
+): boolean => fallback !== undefined && Base.size(collection) > sortMax && isCountable(access)
 
 /** Takes the fallback at once if the sizes show that too many documents match to sort them. @category combinators */
 export function* withFallbackIfDue(search: Search, plan: AccessPlan): Work.Steps<AccessPlan> {
   const counts = mayNeedFallback(search, plan)
-    ? yield* countBySizes(search, plan.access)
+    ? yield* countBySizes(search, plan.access, sortMax + 1)
     : undefined
   return counts !== undefined && counts.matched > sortMax
     ? { access: plan.fallback!, fallback: undefined }
@@ -71,7 +82,17 @@ export const isWorthSeeking = (search: Search, access: AccessPath, skip: number)
   skip > rangeCount(access) * (access.merged ? 64 : 8) &&
   access.ordered &&
   isCountable(access) &&
+  canSeek(search.collection, access) &&
   countExpired(search) < skip
+
+/** An engine skips within one range, and only if nothing was written on top of it. */
+const canSeek = (collection: Collection, access: AccessPath) => {
+  const base = baseOf(collection, access)
+  return (
+    base === undefined ||
+    (rangeCount(access) === 1 && base.hidden.size + treeOf(collection, access).size === 0)
+  )
+}
 
 /**
  * Turns `skip` into a position to start after, and the matches to skip from there: one for each expired document
@@ -85,7 +106,27 @@ export function* seek(
   sort: Sort.Sort,
   skip: number
 ): Work.Steps<{ readonly after: Position | undefined; readonly skip: number }> {
-  const tree = treeOf(search.collection, access)
+  const base = baseOf(search.collection, access)
+  const skipped =
+    base === undefined
+      ? yield* skipInTree(treeOf(search.collection, access), access, skip)
+      : yield* Base.wait(() =>
+          base.source.skip(rangeOf(access, rangePrefix(access, 0)), access.reverse, skip)
+        )
+  if (skipped === null) return { after: undefined, skip }
+  const { last, passed } = skipped
+  const after = yield* Work.wait(Sort.positionOf(sort, last))
+  let rest = skip - passed
+  yield* forEachExpiredMatch(search, (stored) =>
+    Work.andThen(Sort.positionOf(sort, stored), (position) => {
+      if (Sort.compare(sort, position, after) <= 0) rest += 1
+    })
+  )
+  return { after, skip: rest }
+}
+
+/** Passes up to `skip` entries. Null if there are none. */
+function* skipInTree(tree: Tree<string, Stored>, access: AccessPath, skip: number) {
   const spans: Array<Span> = []
   for (let at = 0, count = rangeCount(access); at < count; at += 1) {
     const prefix = rangePrefix(access, at)
@@ -96,17 +137,10 @@ export function* seek(
   }
   const entries = sizeOf(spans)
   const passed = Math.min(skip, entries)
-  if (passed === 0) return { after: undefined, skip }
+  if (passed === 0) return null
   const rank = access.reverse ? entries - passed : passed - 1
   const last = access.merged ? yield* selectMerged(tree, spans, rank) : select(tree, spans, rank)
-  const after = yield* Work.wait(Sort.positionOf(sort, last))
-  let rest = skip - passed
-  yield* forEachExpiredMatch(search, (stored) =>
-    Work.andThen(Sort.positionOf(sort, stored), (position) => {
-      if (Sort.compare(sort, position, after) <= 0) rest += 1
-    })
-  )
-  return { after, skip: rest }
+  return { passed, last }
 }
 
 /** How many documents of the collection have expired, whether they match or not. @category getters */

@@ -102,7 +102,10 @@ export const restorePartial = Work.fn(function* (
 /** The collection under its new definition. `partial` must have every document. @category combinators */
 export const complete = (collection: Collection, { partial, target }: RunningBuild): Collection => {
   const { options } = target
-  if (changesExpiry(collection, target)) return { ...partial, options }
+  // The engine keeps each document once, and computes its expiry time when it loads it.
+  const { base, documents } = collection
+  if (changesExpiry(collection, target))
+    return { ...partial, options, ...(base && { base, documents }) }
   const isKept = (index: Index) =>
     index.name === Collections.expiresIndex || target.indexes.some(isSameIndex(index))
   const indexes = [...collection.indexes.filter(isKept), ...partial.indexes]

@@ -10,6 +10,7 @@
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
+import * as Base from "./Base.ts"
 import { ofSessions } from "./resultFingerprints.ts"
 import type { Build, Collection, Index, State, Stored } from "./State.ts"
 
@@ -66,27 +67,21 @@ const hashState = (state: State, sessionsSum: number): string => {
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify(hashedParts)))
 }
 
-const collectionSummary = ({
-  bytes,
-  documents,
-  indexes,
-  name,
-  options,
-  sum,
-  uid,
-  version
-}: Collection): ReadonlyArray<unknown> => [
-  name,
-  uid,
-  version,
-  documents.size,
-  bytes,
-  sum,
-  options.expires ?? null,
-  options.documentsMax ?? null,
-  options.bytesMax ?? null,
-  indexes.map(indexSummary)
-]
+const collectionSummary = (collection: Collection): ReadonlyArray<unknown> => {
+  const { bytes, indexes, name, options, sum, uid, version } = collection
+  return [
+    name,
+    uid,
+    version,
+    Base.size(collection),
+    bytes,
+    sum,
+    options.expires ?? null,
+    options.documentsMax ?? null,
+    options.bytesMax ?? null,
+    indexes.map(indexSummary)
+  ]
+}
 
 const buildSummary = (build: Build) => {
   const { indexes, options } = build.target
@@ -101,11 +96,7 @@ const buildSummary = (build: Build) => {
   ]
 }
 
-const indexSummary = ({ bytes, entries, keys, multi: isMultikey, name, unique }: Index) => [
-  name,
-  keys,
-  unique,
-  isMultikey,
-  entries.size,
-  bytes
-]
+const indexSummary = (index: Index) => {
+  const { bytes, keys, multi: isMultikey, name, unique } = index
+  return [name, keys, unique, isMultikey, Base.entryCount(index), bytes]
+}
