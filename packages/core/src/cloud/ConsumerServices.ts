@@ -68,10 +68,10 @@ export const layer = (node: string) =>
 type Steering = (typeof SteerConsumer.payloadSchema)["Type"]
 
 const latestStatuses = (host: Host.Host) =>
-  Effect.matchEffect(host.latest, {
-    onFailure: ({ message }) => redirect(message),
-    onSuccess: (state) => statusesOf(host, state)
-  })
+  host.latest.pipe(
+    Effect.flatMap((state) => statusesOf(host, state)),
+    Effect.catch(({ message }) => redirect(message))
+  )
 
 const describe = (status: Status, nowMs: number): ConsumerStatus => {
   const { backlog, consumer, next } = status

@@ -1,6 +1,6 @@
 /**
- * A log that other servers keep, in place of the embedded one. `@distri/jetstream` implements it, and the
- * option `engine` of `CloudNode` takes it.
+ * A log that other servers keep, in place of the embedded one. `@distri/jetstream` and
+ * `@distri/postgres` implement it, and the option `engine` of `CloudNode` takes it.
  *
  * The nodes of such a cloud have no vote and store nothing. The engine elects one of them as leader, to run
  * the singleton tasks: expiry, snapshots, the node list and the reservations of transactions. This leader
@@ -44,7 +44,13 @@ export class LogEngine extends Context.Service<
  */
 export class EngineNode extends Context.Service<
   EngineNode,
-  { readonly cluster: ClusterId; readonly node: string; readonly address: Address }
+  {
+    readonly cluster: ClusterId
+    readonly node: string
+    readonly address: Address
+    /** The collections that the node needs in memory, even if the engine keeps the documents. */
+    readonly resident?: ReadonlyArray<string>
+  }
 >()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
 
 /** The type of the option `engine` of `CloudNode`. @category layers @since 0.1.0 */

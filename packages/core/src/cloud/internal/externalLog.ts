@@ -5,19 +5,25 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { consumers } from "../../functions/topics/storage.ts"
 import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { LogBarrier } from "../../log/LogServices.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
+import { denyListCollection } from "../AccessServices.ts"
 import { callNode } from "../NodeCall.ts"
+import * as Tallies from "./tallies.ts"
 
 export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"]) =>
   Layer.effectContext(make).pipe(
     Layer.provide(engine),
-    Layer.provide(Layer.succeed(EngineNode, self))
+    Layer.provide(Layer.succeed(EngineNode, { ...self, resident }))
   )
+
+/** A node reads these without waiting. */
+const resident = [denyListCollection, consumers, Tallies.collection]
 
 /** How long an unresponsive seed or leader can delay the start. */
 const replyTimeout = "2 seconds"

@@ -95,8 +95,12 @@ const countCalls = (
       isMutation && idempotencyKey !== undefined
         ? Outcomes.callIdOf(service, payload, { idempotencyKey, ...(sent && { sent }) }, userId)
         : undefined
-    const hasEnded = () => Outcomes.statusOf(host.current(), callId!)._tag === "Ended"
-    if (callId && hasEnded()) return
+    const hasEnded = () =>
+      Effect.mapEager(
+        Outcomes.recall(host, host.current(), callId!),
+        (state) => Outcomes.statusOf(state, callId!)._tag === "Ended"
+      )
+    if (callId && (yield* hasEnded())) return
     // With the period in the key, nodes that differ in it do not discard each other's calls.
     const key = keyDigest(name, perMs, by ? keyOf(payload) : (userId ?? null))
     const id = callId ? keyDigest(callId.key, callId.fingerprint).slice(0, 12) : ""
@@ -105,7 +109,7 @@ const countCalls = (
     if (callId) {
       // This replica may lack the outcome of an earlier attempt (RL3).
       yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
-      if (hasEnded()) return
+      if (yield* hasEnded()) return
     }
     return yield* new TooManyCalls({ service: name, retryAfterMs })
   })

@@ -8,6 +8,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Operation } from "@distri/store/command/Command"
+import * as Base from "@distri/store/state/Base"
 import * as Builds from "@distri/store/state/Builds"
 import type { RunningBuild, State } from "@distri/store/state/State"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
@@ -43,6 +44,8 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
       hasBuilds.openUnsafe()
     }
   })
+  // An engine that keeps the documents applies a step once, and no node stops reading meanwhile.
+  const restRatio = log.documents === undefined ? 6 : 0.5
   let turn = 0
   let lastIndex = 0
 
@@ -60,7 +63,7 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
     if (isFull) roomAtMs = nowMs()
     const isAlone = index === build.id + 1 || index === lastIndex + 1
     lastIndex = index
-    return isAlone ? 0 : Math.min(6 * (nowMs() - startMs), restMaxMs)
+    return isAlone ? 0 : Math.min(restRatio * (nowMs() - startMs), restMaxMs)
   })
 
   yield* hasBuilds.whenOpen(step).pipe(
@@ -80,7 +83,7 @@ const hasRoom = (state: State, { heap, maxBytes }: Limits) =>
 const stepOf = ({ collection, partial }: RunningBuild): Operation => ({
   _tag: "ContinueBuild",
   collection,
-  limit: Math.min(Math.max(stepMin, partial.documents.size), stepMax)
+  limit: Math.min(Math.max(stepMin, Base.size(partial)), stepMax)
 })
 
 const abortOf = ({ collection, id }: RunningBuild): Operation => ({

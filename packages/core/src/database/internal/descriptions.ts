@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { CollectionNotFound, OperationRefusal } from "@distri/store/command/Refusal"
+import * as Base from "@distri/store/state/Base"
 import * as Builds from "@distri/store/state/Builds"
 import type { Build, State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -16,11 +17,11 @@ export const describeCollection = (collection: string) => (state: State) => {
 }
 
 export const collectionInfos = ({ collections }: State) =>
-  Array.from(Tree.entries(collections), ([name, { bytes, documents, version }]) => ({
+  Array.from(Tree.entries(collections), ([name, collection]) => ({
     name,
-    documents: documents.size,
-    bytes,
-    version
+    documents: Base.size(collection),
+    bytes: collection.bytes,
+    version: collection.version
   })).filter(({ name }) => isListed(name))
 
 /** Undefined before language 3. */
@@ -36,9 +37,9 @@ const statusOf = ({ collections }: State, build: Build): BuildStatus => {
     collection: collection.name,
     indexes: Builds.newIndexes(collection, target.indexes).map(({ name }) => name),
     ...(Builds.changesExpiry(collection, target) && { expires: target.options.expires ?? null }),
-    total: collection.documents.size,
+    total: Base.size(collection),
     ...(build._tag === "Running"
-      ? { done: build.partial.documents.size }
+      ? { done: Base.size(build.partial) }
       : { done: 0, failure: toRefusal(build.reason) })
   }
 }

@@ -44,13 +44,13 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
     // A command removes a bounded amount so as not to delay other writes, so several may be needed.
     for (let round = 0; round < roundsMax; round += 1) {
       if (!(yield* log.leads)) return
-      const operations = dueOperations(
-        yield* replica.state,
-        yield* Clock.currentTimeMillis,
-        logTimeAgo
-      )
+      const [state, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
+      const findDue = () => dueOperations(state, nowMs, logTimeAgo)
+      const operations = log.documents ? yield* log.documents.run(findDue) : findDue()
       if (operations.length === 0) return
       for (const operation of operations) yield* propose(operation)
+      // The clock of an engine's server may be behind this node's.
+      if (log.documents && replica.current().documents === state.documents) return
     }
   })
   yield* Effect.andThen(sweep, check).pipe(

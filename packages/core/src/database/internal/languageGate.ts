@@ -90,15 +90,15 @@ export const withLanguageGate = Effect.fnUntraced(function* (
 
   return {
     enable: (language) => tryEnableWithin([language], [], "5 seconds"),
-    one: (operation, sender, id, timeout, caller) => {
+    one: (operation, sender, id, timeout, caller, owner) => {
       const used =
         enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })
-      if (used <= enabled()) return propose.one(operation, sender, id, timeout, caller)
+      if (used <= enabled()) return propose.one(operation, sender, id, timeout, caller, owner)
       return Effect.flatMap(
         tryEnableWithin([used], [operation], timeout),
         ({ remaining, outdated }) =>
           Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
-            propose.one(downgraded, sender, id, remaining, caller)
+            propose.one(downgraded, sender, id, remaining, caller, owner)
           )
       )
     },

@@ -23,6 +23,22 @@ export interface Limits {
   readonly heap: HeapLimit
 }
 
+/** `isExternal`: an engine keeps the documents. Only the resident collections then have to fit into the heap. */
+export const limitsOf = (
+  {
+    memory,
+    ...given
+  }: { readonly [K in keyof Omit<Limits, "heap">]?: number | undefined } & {
+    readonly memory?: Memory | undefined
+  },
+  isExternal: boolean
+): Limits => ({
+  maxBytes: given.maxBytes ?? (isExternal ? Infinity : 1024 ** 3),
+  maxDocuments: given.maxDocuments ?? (isExternal ? Infinity : 1_000_000),
+  maxResultBytes: given.maxResultBytes ?? memoryBudgets(memory?.heapBytes).results,
+  heap: makeHeapLimit(memory && isExternal ? { ...unlimited, heapBytes: memory.heapBytes } : memory)
+})
+
 export interface Usage {
   readonly documents: number
   readonly bytes: number

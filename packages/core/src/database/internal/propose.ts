@@ -52,6 +52,8 @@ export interface Proposal {
   readonly data: Uint8Array
   /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
   readonly grows?: boolean
+  /** The remote caller that must own the command's session, which an engine with `documents` checks. */
+  readonly owner?: string | undefined
 }
 
 export interface Propose {
@@ -61,7 +63,8 @@ export interface Propose {
     sender: Sender,
     id: string,
     timeout: Duration.Input,
-    caller: Caller
+    caller: Caller,
+    owner?: string
   ) => Effect.Effect<Written, WriteError>
   /** Proposes a remote caller's commands together, and returns their results in the same order. */
   readonly all: (
@@ -91,13 +94,14 @@ export const make = Effect.fnUntraced(function* (
     operation: Operation,
     sender: Sender,
     id: string,
-    plan: RetryPlan
+    plan: RetryPlan,
+    owner: string | undefined
   ): Effect.fn.Return<Written, WriteError> {
     yield* replica.ensureRunning
     const encoded = yield* pacer.start(() =>
       encode({ language: Language.of(operation), sender, operation }, id)
     )
-    const proposal = yield* Effect.fromResult(encoded)
+    const proposal = { ...(yield* Effect.fromResult(encoded)), owner }
     const { mayBeDuplicate, indexOrResult } = yield* appender.one(proposal, plan)
     if (typeof indexOrResult !== "number")
       return yield* Effect.fromResult(toResult(indexOrResult, id))
@@ -110,9 +114,9 @@ export const make = Effect.fnUntraced(function* (
   })
 
   return {
-    one: (operation, sender, id, timeout, caller) => {
+    one: (operation, sender, id, timeout, caller, owner) => {
       const plan = makePlan(timeout, caller)
-      return Effect.timeoutOrElse(proposeOne(operation, sender, id, plan), {
+      return Effect.timeoutOrElse(proposeOne(operation, sender, id, plan, owner), {
         duration: plan.giveUpMs,
         orElse: () => Effect.fail(new Ambiguous({ id }))
       })
@@ -356,12 +360,12 @@ const makeAppender = (
 /** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
 const appendWithRetries = (
   log: ReplicatedLog["Service"],
-  { data, id }: Proposal,
+  { data, id, owner }: Proposal,
   plan: RetryPlan,
   firstError?: AppendError
 ): Effect.Effect<Appended, WriteError> => {
   // The option `deadline` takes a duration. The caller stops waiting a little earlier, at `plan.giveUpMs`.
-  const appendOnce = log.append(data, { id, deadline: plan.timeoutMs })
+  const appendOnce = log.append(data, { id, owner, deadline: plan.timeoutMs })
   return retryRejected(
     plan,
     appendOnce,

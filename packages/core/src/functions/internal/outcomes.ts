@@ -14,6 +14,7 @@ import type { State } from "@distri/store/state/State"
 import * as Base64 from "@distri/store/value/Base64"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
+import type { FunctionHost } from "../../database/FunctionHost.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { redirect, type Request } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -94,6 +95,21 @@ export const statusOf = (state: State, id: CallId): Status => {
   const { outcome } = stored.mutation
   const kind = outcome.slice(0, outcome.indexOf(" ")) as Outcome["kind"]
   return { _tag: "Ended", outcome: { kind, json: outcome.slice(kind.length + 1) } }
+}
+
+/** `state`, with all that `statusOf` needs even if an engine keeps the keys. If that fails, the caller goes elsewhere. */
+export const recall = (
+  host: FunctionHost,
+  state: State,
+  id: CallId,
+  started = false
+): Effect.Effect<State> => {
+  if (host.recall === undefined) return Effect.succeed(state)
+  const earlier = ScratchOutcomes.exists(state) ? ScratchOutcomes.namesOf(id) : []
+  return Effect.matchEffect(host.recall([Mutations.nameOf(id.place.key), ...earlier]), {
+    onSuccess: (keys) => Effect.succeed({ ...state, keys }),
+    onFailure: ({ message }) => redirect(message, { started })
+  })
 }
 
 /** The commit in language 3. */

@@ -5,10 +5,12 @@ import { countMatches } from "@distri/store/query/count"
 import { searchOf } from "@distri/store/query/locate"
 import { plan } from "@distri/store/query/plan"
 import * as Selection from "@distri/store/query/Selection"
+import * as Base from "@distri/store/state/Base"
 import type { Collection, State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import type { FunctionHost } from "../../database/FunctionHost.ts"
+import { redirect } from "../../rpc/RequestContext.ts"
 import type { DbRead } from "../DbRead.ts"
 import { die, type Mistake } from "./die.ts"
 import type { ReadSet } from "./readSet.ts"
@@ -21,30 +23,47 @@ const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.E
   return selection._tag === "Selection" ? use(selection) : die(selection)
 }
 
-/** A collection that does not exist is empty, so a query works before the first write creates it. */
+/**
+ * A collection that does not exist is empty, so a query works before the first write creates it. If an engine cannot
+ * load the documents, the caller goes to another node.
+ */
 export const readerOf = (
-  { groupAt, observe, pace }: FunctionHost,
+  host: FunctionHost,
   state: State,
   readSet?: ReadSet
 ): DbRead["Service"] => {
+  const { groupAt, observe } = host
   let reads = 0
   const open = (name: string) => {
     if (++reads > readsMax) throw new Error(`a query may make at most ${readsMax} reads`)
     return Tree.get(state.collections, name)
   }
+  const run = <A>(begin: () => Work.Work<A>) => host.run(begin).pipe(Effect.catch(orElsewhere))
+  const untilNextExpiry = (collection: Collection | undefined) => {
+    if (readSet === undefined || collection?.options.expires === undefined) return Effect.void
+    const add = () => readSet.addNextExpiry(collection, state.time)
+    return collection.base === undefined ? Effect.sync(add) : run(add)
+  }
   return {
     get: ({ collection: name }, id) => {
       const collection = open(name)
-      const stored = collection && Tree.get(collection.documents, id)
-      const visible = stored !== undefined && stored.expiresMs > state.time ? stored : undefined
-      readSet?.addId(name, id, visible)
-      return Effect.succeed(visible)
+      const take = (stored: Stored | undefined) => {
+        const visible = stored !== undefined && stored.expiresMs > state.time ? stored : undefined
+        readSet?.addId(name, id, visible)
+        return visible
+      }
+      return collection?.base === undefined
+        ? Effect.succeed(take(collection && Tree.get(collection.documents, id)))
+        : Effect.map(
+            run(() => Base.get(collection, id)),
+            take
+          )
     },
     find: ({ collection: name }, read) =>
       select(read, (selection) => {
         const collection = open(name)
         const { skip = 0 } = read
-        const search = pace<ReadonlyArray<Stored> | Mistake>(() =>
+        const search = run<ReadonlyArray<Stored> | Mistake>(() =>
           collection === undefined
             ? []
             : observe("find", state, read, () =>
@@ -56,28 +75,31 @@ export const readerOf = (
         return Effect.flatMap(search, (found) => {
           // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
           readSet?.addRange(name, selection, "_tag" in found ? [] : found)
-          if (skip > 0) readSet?.addNextExpiry(collection, state.time)
-          return "_tag" in found ? die(found) : Effect.succeed(found)
+          const result = "_tag" in found ? die(found) : Effect.succeed(found)
+          return skip > 0 ? Effect.andThen(untilNextExpiry(collection), result) : result
         })
       }),
     count: ({ collection: name }, read) =>
       select(read, (selection) => {
         const collection = open(name)
-        readSet?.addCount(name, selection, collection, state.time)
-        return collection === undefined
-          ? Effect.succeed(0)
-          : pace(() => observe("count", state, read, () => countIn(collection, selection, state)))
+        readSet?.addRange(name, selection, [])
+        if (collection === undefined) return Effect.succeed(0)
+        const count = () =>
+          observe("count", state, read, () => countIn(collection, selection, state))
+        return Effect.andThen(untilNextExpiry(collection), run(count))
       }),
     group: ({ collection: name }, query, grouping) =>
       select({ collection: name, filter: query.filter ?? {} }, (selection) => {
         const collection = open(name)
-        readSet?.addCount(name, selection, collection, state.time)
-        return collection === undefined
-          ? Effect.succeed([])
-          : Effect.orDie(groupAt(state, query, grouping))
+        readSet?.addRange(name, selection, [])
+        if (collection === undefined) return Effect.succeed([])
+        const groups = Effect.catchTag(groupAt(state, query, grouping), "Unavailable", orElsewhere)
+        return Effect.andThen(untilNextExpiry(collection), Effect.orDie(groups))
       })
   }
 }
+
+const orElsewhere = ({ message }: { readonly message: string }) => redirect(message)
 
 const countIn = Work.fn(function* (
   collection: Collection,

@@ -13,6 +13,7 @@ import { findStoredResult } from "@distri/store/apply/deduplication"
 import { owner } from "@distri/store/apply/mutations"
 import type { Batch, Sender } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
+import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { systemPrefix } from "../../database/internal/systemCollections.ts"
@@ -47,12 +48,22 @@ export const fromResult = ({ found }: Written): Outcome =>
   (found?.[0]?.document as Outcome | undefined) ?? nothing
 
 /** The sender of an attempt that follows `refusals` stored refusals. */
-export const senderOf = ({ fingerprint, key }: CallId, refusals: number): Sender => ({
+export const senderOf = (
+  { fingerprint, key }: CallId,
+  refusals: number
+): Sender & { readonly _tag: "Key" } => ({
   _tag: "Key",
   owner,
   key: `${refusals}/${key}`,
   fingerprint
 })
+
+/** A batch that is refused this often, although each of its attempts succeeds, will never commit. */
+export const refusalsMax = 100
+
+/** The keys of the whole chain, as the state names them. */
+export const namesOf = (id: CallId): ReadonlyArray<string> =>
+  Array.from({ length: refusalsMax + 1 }, (_, refusals) => keyName(senderOf(id, refusals)))
 
 export const statusOf = (state: State, id: CallId): Status => {
   for (let refusals = 0; ; refusals += 1) {

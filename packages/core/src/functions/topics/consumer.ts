@@ -83,10 +83,15 @@ const awaitEvents = (wake: Latch.Latch) => Effect.andThen(wake.await, Effect.yie
 const attempt = <A, E>(effect: Effect.Effect<A, E>) =>
   effect.pipe(Effect.catch(() => Effect.sleep(pollMs)))
 
-const hasEvents = ({ host }: Local, consumer: StoredConsumer) =>
-  Effect.map(
-    host.pace(() => nextEvents(host.current(), consumer, 1)),
-    (events) => events.length > 0
+/** Waits while an engine cannot tell. */
+const hasEvents = ({ host }: Local, consumer: StoredConsumer): Effect.Effect<boolean> =>
+  Effect.suspend(() => {
+    const state = host.current()
+    return host.run(() => nextEvents(state, consumer, 1))
+  }).pipe(
+    Effect.map((events) => events.length > 0),
+    Effect.tapError(() => Effect.sleep(pollMs)),
+    Effect.eventually
   )
 
 const register = ({ host, id, name, topic }: Local) => {
@@ -145,7 +150,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
     const state = host.current()
     const consumer = getConsumer(state, id)
     if (consumer?.holder !== host.node) return
-    const events = yield* host.pace(() => nextEvents(state, consumer, local.roundSize))
+    const events = yield* host.run(() => nextEvents(state, consumer, local.roundSize))
     if (events.length === 0) return
     host.hurry()
     const outcome = yield* Round.run(local, state, consumer, events)

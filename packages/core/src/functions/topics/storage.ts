@@ -6,8 +6,8 @@
  * counter, and therefore do not conflict. The commit stamps the event with the log time, an index orders by that, and
  * a reader sorts the events of one millisecond by revision and id.
  */
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { countMatches } from "@distri/store/apply/conflicts"
 import type { Read, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Selection from "@distri/store/query/Selection"
 import type { State, Stored } from "@distri/store/state/State"
@@ -15,9 +15,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import { date } from "@distri/store/value/Compare"
 import * as Work from "@distri/store/Work"
 import * as Collection from "../../database/Collection.ts"
-import type { FunctionHost } from "../../database/FunctionHost.ts"
 import { eventsCollection, systemPrefix } from "../../database/internal/systemCollections.ts"
-import { readerOf } from "../internal/reader.ts"
 import { compare, type Consumer, type Position } from "../pure/Consumer.ts"
 
 export class Events extends Collection.make(eventsCollection, {
@@ -132,21 +130,18 @@ export const nextEvents = Work.fn(function* (
 })
 
 /** The number of events that wait for a consumer. */
-export const backlogOf = Effect.fnUntraced(function* (
-  host: FunctionHost,
+export const backlogOf = Work.fn(function* (
   state: State,
   { position, topic }: Consumer
-) {
+): Work.Steps<number> {
   const { collection } = Events
+  if (Tree.get(state.collections, collection) === undefined) return 0
   const filter = { topic, at: { $gte: date(position.atMs) } }
-  let count = yield* readerOf(host, state).count(Events, { collection, filter })
-  const subtractHandled = Work.fn(scan)
-  yield* host.pace(() =>
-    subtractHandled(state, topic, position.atMs, 8, (page) => {
-      count -= page.filter((event) => compare(event, position) <= 0).length
-      return page.at(-1)!.atMs === position.atMs
-    })
-  )
+  let count = yield* countMatches(state, { collection, filter })
+  yield* scan(state, topic, position.atMs, 8, (page) => {
+    count -= page.filter((event) => compare(event, position) <= 0).length
+    return page.at(-1)!.atMs === position.atMs
+  })
   return count
 })
 

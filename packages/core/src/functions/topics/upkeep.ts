@@ -3,9 +3,10 @@
  * also deletes old events, warns of a consumer that no node runs, and at last forgets it (EV6, EV7).
  */
 import * as Effect from "effect/Effect"
+import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import * as Rules from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
@@ -22,12 +23,15 @@ export interface Status extends Rules.Progress {
   readonly backlog: number
 }
 
-export const statusesOf = (host: Host, state: State): Effect.Effect<ReadonlyArray<Status>> =>
+export const statusesOf = (
+  host: Host,
+  state: State
+): Effect.Effect<ReadonlyArray<Status>, Unavailable> =>
   Effect.forEach(
     Storage.allConsumers(state),
     Effect.fnUntraced(function* (consumer) {
-      const [next] = yield* host.pace(() => Storage.nextEvents(state, consumer, 1))
-      return { consumer, next, backlog: yield* Storage.backlogOf(host, state, consumer) }
+      const [next] = yield* host.run(() => Storage.nextEvents(state, consumer, 1))
+      return { consumer, next, backlog: yield* host.run(() => Storage.backlogOf(state, consumer)) }
     })
   )
 
@@ -59,9 +63,9 @@ const deleteOldEvents = Effect.fnUntraced(function* (
   statuses: ReadonlyArray<Status>
 ) {
   const events = Tree.get(state.collections, Storage.Events.collection)
-  const stored = { events: events?.documents.size ?? 0, bytes: events?.bytes ?? 0 }
+  const stored = { events: events ? Base.size(events) : 0, bytes: events?.bytes ?? 0 }
   const time = { nowMs: host.nowMs(), logMs: state.time }
-  for (const [topic, oldestMs] of yield* host.pace(() => Storage.oldestEvents(state))) {
+  for (const [topic, oldestMs] of yield* host.run(() => Storage.oldestEvents(state))) {
     const ofTopic = statuses.filter(({ consumer }) => consumer.topic === topic)
     const beforeMs = Rules.deletableBeforeMs(ofTopic, stored, time)
     if (oldestMs < beforeMs)

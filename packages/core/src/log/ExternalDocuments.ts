@@ -1,0 +1,50 @@
+/**
+ * The contract of an engine that keeps the documents too. `@distri/postgres` implements it.
+ *
+ * Such an engine applies a command when it appends it, so nodes read no entries. They get the changes, and states
+ * whose collections have a base (`@distri/store/state/Base`). These states have no sessions and no keys, and their
+ * language is at least 3.
+ */
+import type { LargeSearch } from "@distri/store/apply/Draft"
+import type { Command } from "@distri/store/command/Command"
+import type { Result } from "@distri/store/command/Result"
+import type { State } from "@distri/store/state/State"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { Change, Dropped } from "@distri/store/watch/Change"
+import type { Work } from "@distri/store/Work"
+import type * as Effect from "effect/Effect"
+import type { Unavailable } from "./ReplicatedLog.ts"
+
+/** @category models */
+export interface Listener {
+  readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
+  /** The changes up to `index` were skipped. */
+  readonly reset: (index: LogIndex, collections: State["collections"]) => void
+  /** Gets each state after its changes. */
+  readonly publish: (state: State) => void
+  /** Gets the writes by filter of this node that have examined many documents. */
+  readonly searched?: ((search: LargeSearch, timeMs: number) => void) | undefined
+}
+
+/** Runs work on one state, and loads what it needs. `begin` may be called several times. @category models */
+export type Run = <A>(begin: () => Work<A>) => Effect.Effect<A, Unavailable>
+
+/** @category models */
+export interface ExternalDocuments {
+  /** The collections that the states hold whole, without a base. */
+  readonly resident: ReadonlyArray<string>
+  /** Fails if this node can no longer follow. */
+  readonly follow: (listener: Listener) => Effect.Effect<never, Unavailable>
+  /** Takes the result of an entry that this node has appended. */
+  readonly resultAt: (index: LogIndex) => Result | undefined
+  /** Saves decoding bytes that are about to be appended. */
+  readonly cacheDecoded: (data: Uint8Array, command: Command) => void
+  readonly run: Run
+  /**
+   * Begins to load what `likely` asks for first, so that this can share a round trip with a barrier. The result is
+   * for one computation, on the same state or a later one.
+   */
+  readonly prefetch: (likely: () => unknown) => Run
+  /** The latest results under these names of `State.keys`. */
+  readonly recall: (names: ReadonlyArray<string>) => Effect.Effect<State["keys"], Unavailable>
+}
