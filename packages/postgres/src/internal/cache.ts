@@ -1,0 +1,72 @@
+/**
+ * Keeps what was recently loaded, within a memory limit: documents, which the changes keep current, and the answers
+ * to other requests, which hold for one version of their collection.
+ */
+import type { Stored } from "@distri/store/state/State"
+
+/** A document, or its absence, at all versions from `from` to `to`. */
+export interface Known {
+  readonly stored: Stored | null
+  readonly from: number
+  /** `Infinity` if the node has seen no later change. */
+  readonly to: number
+  /** The option of the collection by which `stored` expires. */
+  readonly expires: string | undefined
+}
+
+interface Slot {
+  readonly value: unknown
+  readonly bytes: number
+}
+
+const slotBytes = 200
+
+/** A value that is not used while half of the memory is filled is forgotten. */
+export class Cache {
+  readonly #halfBytes: number
+  #young = new Map<string, Slot>()
+  #old = new Map<string, Slot>()
+  #youngBytes = 0
+
+  constructor(maxBytes: number) {
+    this.#halfBytes = maxBytes / 2
+  }
+
+  get<A>(key: string): A | undefined {
+    const young = this.#young.get(key)
+    if (young !== undefined) return young.value as A
+    const old = this.#old.get(key)
+    if (old !== undefined) this.set(key, old.value, old.bytes)
+    return old?.value as A | undefined
+  }
+
+  set(key: string, value: unknown, bytes: number): void {
+    this.#youngBytes += slotBytes + 2 * key.length + bytes
+    if (this.#youngBytes > this.#halfBytes) {
+      this.#old = this.#young
+      this.#young = new Map()
+      this.#youngBytes = bytes
+    }
+    this.#young.set(key, { value, bytes })
+  }
+
+  getDocument(collection: number, id: string): Known | undefined {
+    return this.get(`${collection} ${id}`)
+  }
+
+  setDocument(collection: number, id: string, known: Known): void {
+    this.set(`${collection} ${id}`, known, known.stored?.footprint ?? 0)
+  }
+
+  /** Takes a change. A document that is not in the cache stays out, so that a bulk load evicts nothing. */
+  replaceDocument(collection: number, id: string, known: Known): void {
+    const key = `${collection} ${id}`
+    if (this.#young.has(key) || this.#old.has(key)) this.setDocument(collection, id, known)
+  }
+
+  clear(): void {
+    this.#young.clear()
+    this.#old.clear()
+    this.#youngBytes = 0
+  }
+}

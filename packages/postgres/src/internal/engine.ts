@@ -1,0 +1,40 @@
+/** Puts together what reads and writes the documents of one node. */
+import * as Effect from "effect/Effect"
+import { getHeapStatistics } from "node:v8"
+import { Cache } from "./cache.ts"
+import * as Committer from "./committer.ts"
+import * as Follower from "./follower.ts"
+import * as Loader from "./loader.ts"
+import * as Publisher from "./publisher.ts"
+import * as Run from "./run.ts"
+import type { Server } from "./server.ts"
+import type { Limits } from "./table.ts"
+
+export interface Options {
+  readonly resident?: ReadonlyArray<string>
+  /** For tests. */
+  readonly limits?: Partial<Limits>
+  /** For tests: the log time of the next commit, in place of the server's. */
+  readonly timeMs?: () => number
+}
+
+export type Engine = Effect.Success<ReturnType<typeof make>>
+
+const mebibyte = 1024 * 1024
+
+const defaultLimits = (heapBytes: number): Limits => ({
+  pageMax: 2000,
+  scanMax: 30_000,
+  cacheBytes: Math.min(heapBytes / 16, 256 * mebibyte),
+  workBytes: Math.min(heapBytes / 8, 256 * mebibyte)
+})
+
+export const make = Effect.fnUntraced(function* (server: Server, options: Options = {}) {
+  const limits = { ...defaultLimits(getHeapStatistics().heap_size_limit), ...options.limits }
+  const follower = yield* Follower.make(server, new Cache(limits.cacheBytes), limits)
+  const loader = yield* Loader.make(server, follower)
+  const runner = Run.makeRunner(loader)
+  const publisher = Publisher.make(follower, runner.run, options.resident ?? [])
+  const commit = Committer.make(server, follower, publisher, limits, options.timeMs)
+  return { commit, follower, loader, publisher, runner }
+})

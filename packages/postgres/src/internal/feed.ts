@@ -1,0 +1,61 @@
+/** Asks the function `since` (`sql/tables.ts`) what has happened after a commit, and decodes its rows. */
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { Change, Dropped } from "@distri/store/watch/Change"
+import type { Head, Update } from "./follower.ts"
+import { toStored } from "./rows.ts"
+import type { Rows, Statement } from "./server.ts"
+
+/** A node that is behind by more than `maxBytes` of changes skips them. */
+export const statement = (schema: string, known: Head, maxBytes: number): Statement => ({
+  sql: `select * from ${schema}.since($1, $2, $3::int)`,
+  params: [BigInt(known.version), known.stamp, Math.floor(maxBytes)]
+})
+
+/** A row of `changes`. In the rows for the commit and the catalog, `after` is their JSON. */
+export interface Row {
+  readonly kind: "head" | "skipped" | "whole" | "lost" | "catalog" | Change["kind"] | "dropped"
+  readonly version: LogIndex
+  readonly op: number
+  readonly name: string
+  readonly uid: LogIndex
+  readonly before_rev: number
+  readonly before: string | null
+  readonly after: string | null
+}
+
+/** `state`: at the commit that the node knew. Undefined if the server no longer has that commit. */
+export const toUpdate = (result: Rows, state: State): Update | undefined => {
+  const [first, ...rows] = result as unknown as ReadonlyArray<Row>
+  if (first!.kind === "lost") return undefined
+  const { time_ms: time, ...head } = JSON.parse(first!.after!)
+  const catalog = rows
+    .filter(({ kind }) => kind === "catalog")
+    .map(({ after, name, version }) => ({
+      version,
+      name,
+      described: after === null ? undefined : JSON.parse(after)
+    }))
+  const described = new Map(catalog.map((row) => [row.name, row.described]))
+  const expiresOf = (name: string): string | undefined =>
+    (described.get(name) ?? Tree.get(state.collections, name))?.options.expires
+  const changes = rows.slice(catalog.length).map((row) => toChange(row, expiresOf(row.name)))
+  return {
+    head: { ...head, time },
+    catalog,
+    isWhole: first!.kind === "whole",
+    changes: first!.kind === "head" ? changes : undefined
+  }
+}
+
+/** `expires` is the option of the collection. */
+export const toChange = (row: Row, expires?: string): Change | Dropped => {
+  const { kind, name: collection, op, uid, version: index } = row
+  if (kind === "dropped") return { index, op, collection, uid, kind }
+  const before = row.before === null ? undefined : toStored(row.before, row.before_rev, expires)
+  const after = row.after === null ? undefined : toStored(row.after, index, expires)
+  const { _id: id } = (after ?? before)!.document
+  const change = { index, op, collection, uid, id, kind: kind as Change["kind"] }
+  return { ...change, ...(before && { before }), ...(after && { after }) }
+}

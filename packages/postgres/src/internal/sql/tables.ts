@@ -1,0 +1,135 @@
+/**
+ * The tables, and the functions through which nodes use them. Together they are a stored format.
+ *
+ * A function keeps its query plans on the server and carries its own planner settings, so a node needs no state in
+ * its connections. Nodes of two releases share the functions, so one that changes needs a new name.
+ *
+ * No row is updated by every commit: it would become slow to read while some long transaction keeps the server from
+ * vacuuming. In `catalog`, `sessions` and `keys`, a commit adds a row with its version, and deletes the earlier one.
+ */
+import * as Language from "@distri/store/command/Language"
+import type { Statement } from "../server.ts"
+import * as Read from "./read.ts"
+import * as Write from "./write.ts"
+
+export const format = 1
+
+/** A node that holds the write lock, and sends nothing for this long, loses its connection and the lock. */
+export const lockIdleMs = 3000
+
+/** `stored` and `entries` name a collection or an index by a number, which is never used again. */
+const tables = [
+  // `horizon` is the oldest version that can be read.
+  "cloud (format int not null, cluster text not null, log text not null, horizon bigint not null)",
+  "leader (node text, address text, term int not null, until timestamptz not null)",
+  // `follower.ts` explains these fields, and `catalog.ts` those of `state`, which is null after a drop.
+  `commits (version bigint primary key, time_ms bigint not null, language int not null, numbers int not null,
+    changed bigint not null, stamp text not null)`,
+  "catalog (version bigint, name text, number int, state json, primary key (version, name))",
+  // The collections and indexes whose rows are no longer needed from this version on.
+  "dropped (number int primary key, version bigint not null)",
+  `stored (collection int, id bytea, rev bigint not null, fingerprint bigint not null, bytes int not null,
+    document jsonb not null, exact text, primary key (collection, id)) with (fillfactor = 90)`,
+  "entries (index int not null, key bytea not null, rest bytea not null, id bytea not null)",
+  // `collection` is 0 if the change has not touched a row of `stored` that was there before its commit.
+  `changes (version bigint, op int, collection int not null, name text not null, uid bigint not null, id bytea,
+    kind text not null, before_rev bigint, before text, after text, primary key (version, op))`,
+  `sessions (id bytea, version bigint, owner bytea not null, lowest bigint not null, time_ms bigint not null,
+    primary key (id, version))`,
+  `results (session bytea, seq bigint, version bigint not null, time_ms bigint not null, result text not null,
+    primary key (session, seq))`,
+  `keys (name bytea, version bigint, time_ms bigint not null, fingerprint bigint not null, result text not null,
+    mutation text, primary key (name, version))`
+]
+
+/** Each query has one right plan, which must not depend on statistics. */
+const settings = `language plpgsql set plan_cache_mode = force_generic_plan set enable_seqscan = off
+  set enable_bitmapscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off set jit = off`
+
+/** The statements that create the schema `name`, for one transaction. */
+export const create = (name: string, cluster: string): ReadonlyArray<Statement> => {
+  const schema = `"${name}"`
+  const functions = [lock, since, recall, Read.definition, Write.definition].map((of) => {
+    const [signature, body] = of(schema)
+    return `create function ${schema}.${signature} ${settings} as $$ #variable_conflict use_column\n${body} $$`
+  })
+  const statements = [
+    ...tables.map((table) => `create table ${schema}.${table}`),
+    `create index on ${schema}.entries (index, key) include (id)`,
+    `create index on ${schema}.keys (version)`,
+    `create view ${schema}.documents as
+      select c.name as collection, s.document ->> '_id' as id, s.rev, s.document
+      from ${schema}.catalog c join ${schema}.stored s on s.collection = c.number`,
+    ...functions,
+    `insert into ${schema}.leader (term, until) values (0, '-infinity')`,
+    `insert into ${schema}.commits values (0, 0, ${Language.latest}, 0, 0, '')`
+  ]
+  return [
+    { sql: `create schema if not exists ${schema}` },
+    ...statements.map((sql) => ({ sql })),
+    {
+      sql: `insert into ${schema}.cloud values (${format}, $1, gen_random_uuid(), 0)`,
+      params: [cluster]
+    }
+  ]
+}
+
+/** Takes the write lock until the end of the transaction, and returns the server's time. */
+const lock = (schema: string) =>
+  [
+    "lock() returns float8",
+    `begin
+      perform set_config('idle_in_transaction_session_timeout', '${lockIdleMs}', true),
+        pg_advisory_xact_lock('${schema}.commits'::regclass::oid::int, 0);
+      return floor(extract(epoch from clock_timestamp()) * 1000);
+    end`
+  ] as const
+
+/**
+ * What has happened after a commit: nothing, or the last commit, rows of the catalog, and the changes. It is `lost`
+ * if the server no longer has that commit. From before the horizon, the `whole` catalog comes without changes.
+ * Changes of more than `_bytes` are `skipped`.
+ */
+const since = (schema: string) =>
+  [
+    `since(_version bigint, _stamp text, _bytes int) returns table (kind text, version float8, op int, name text,
+      uid float8, before_rev float8, before text, after text) stable`,
+    `declare head ${schema}.commits; known ${schema}.commits; how text; begin
+      select * into head from ${schema}.commits order by version desc limit 1;
+      if head.version = _version and head.stamp = _stamp then return; end if;
+      select * into known from ${schema}.commits where version = _version;
+      how := case when _version < (select horizon from ${schema}.cloud) then 'whole'
+        when known.stamp is distinct from _stamp then 'lost'
+        when head.changed - known.changed > _bytes then 'skipped' else 'head' end;
+      kind := how; after := to_json(head); return next;
+      if how = 'lost' then return; end if;
+      return query select 'catalog', version::float8, 0, name, null::float8, null::float8, null, state::text
+        from ${schema}.catalog where version > case how when 'whole' then -1 else _version end order by version;
+      if how = 'head' then
+        return query select kind, version::float8, op, name, uid::float8, before_rev::float8, before, after
+          from ${schema}.changes where version > _version order by version, op;
+      end if;
+    end`
+  ] as const
+
+/** Sessions with the numbers of their results, the results from `_from` to `_to`, and those under keys. */
+const recall = (schema: string) =>
+  [
+    `recall(_sessions bytea[], _from float8[], _to float8[], _keys bytea[]) returns table (kind text, name bytea,
+      number float8, version float8, time_ms float8, owner bytea, value text, mutation text) stable`,
+    `begin
+      for i in 1 .. cardinality(_sessions) loop
+        return query select 'session', id, lowest::float8, version::float8, time_ms::float8, owner,
+            (select json_agg(seq)::text from ${schema}.results where session = s.id and seq >= s.lowest), null
+          from (select * from ${schema}.sessions where id = _sessions[i] order by version desc limit 1) s;
+        return query select 'result', session, seq::float8, version::float8, time_ms::float8, null::bytea, result, null
+          from ${schema}.results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
+      end loop;
+      if cardinality(_keys) > 0 then
+        return query select 'key', k.name, fingerprint::float8, version::float8, time_ms::float8, null::bytea,
+            result, mutation
+          from unnest(_keys) r(name),
+            lateral (select * from ${schema}.keys where name = r.name order by version desc limit 1) k;
+      end if;
+    end`
+  ] as const

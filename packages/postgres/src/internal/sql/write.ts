@@ -1,0 +1,118 @@
+/** The function `write`, which stores one commit. Each column of each kind of row is an array parameter. */
+import { array } from "../rows.ts"
+import type { Statement } from "../server.ts"
+
+const documentColumns =
+  "collection int4, id bytea, rev float8, fingerprint float8, bytes int4, document text, exact text"
+
+/** In the order of their execution: the columns of `r`, and a statement on `_.TABLE` that takes them. */
+const writes = {
+  commits: [
+    "version float8, time_ms float8, language int4, numbers int4, changed float8, stamp text",
+    "insert into _.commits select * from r"
+  ],
+  removeCatalog: [
+    "version float8, name text",
+    "delete from _.catalog t using r where t.version = r.version::bigint and t.name = r.name"
+  ],
+  catalog: [
+    "version float8, name text, number int4, state text",
+    "insert into _.catalog select version, name, number, state::json from r"
+  ],
+  dropped: ["number int4, version float8", "insert into _.dropped select * from r"],
+  removeDocuments: [
+    "collection int4, id bytea",
+    "delete from _.stored t using r where t.collection = r.collection and t.id = r.id"
+  ],
+  replaceDocuments: [
+    documentColumns,
+    `update _.stored t set (rev, fingerprint, bytes, document, exact) =
+      (r.rev, r.fingerprint, r.bytes, r.document::jsonb, r.exact)
+      from r where t.collection = r.collection and t.id = r.id`
+  ],
+  documents: [
+    documentColumns,
+    "insert into _.stored select collection, id, rev, fingerprint, bytes, document::jsonb, exact from r"
+  ],
+  removeEntries: [
+    "index int4, key bytea, rest bytea",
+    "delete from _.entries t using r where t.index = r.index and t.key = r.key and t.rest = r.rest"
+  ],
+  entries: ["index int4, key bytea, rest bytea, id bytea", "insert into _.entries select * from r"],
+  changes: [
+    "version float8, op int4, collection int4, name text, uid float8, id bytea, kind text, before_rev float8, before text, after text",
+    "insert into _.changes select * from r"
+  ],
+  /** Also removes the results from `low` on and below `high`, which the session has acknowledged. */
+  removeSessions: [
+    "id bytea, version float8, low float8, high float8",
+    `with acknowledged as (delete from _.results t using r
+        where t.session = r.id and t.seq >= r.low::bigint and t.seq < r.high::bigint)
+      delete from _.sessions t using r where t.id = r.id and t.version = r.version::bigint`
+  ],
+  sessions: [
+    "id bytea, version float8, owner bytea, lowest float8, time_ms float8",
+    "insert into _.sessions select * from r"
+  ],
+  results: [
+    "session bytea, seq float8, version float8, time_ms float8, result text",
+    "insert into _.results select * from r"
+  ],
+  removeKeys: [
+    "name bytea, version float8",
+    "delete from _.keys t using r where t.name = r.name and t.version = r.version::bigint"
+  ],
+  keys: [
+    "name bytea, version float8, time_ms float8, fingerprint float8, result text, mutation text",
+    "insert into _.keys select * from r"
+  ]
+} as const
+
+type Kind = keyof typeof writes
+
+const kinds = Object.entries(writes).map(([kind, [columns, sql]]) => ({
+  kind: kind as Kind,
+  sql,
+  columns: columns.split(", ").map((column) => column.split(" ") as [string, ColumnType])
+}))
+
+type ColumnType = Parameters<typeof array>[0]
+
+/** The rows of one commit. */
+export type Rows = Record<Kind, Array<ReadonlyArray<unknown>>>
+
+export const noRows = (): Rows => Object.fromEntries(kinds.map(({ kind }) => [kind, []])) as never
+
+const placeholders = kinds
+  .flatMap(({ columns }) => columns)
+  .map((_, at) => `$${at + 1}`)
+  .join()
+
+export const statement = (schema: string, rows: Rows): Statement => ({
+  sql: `select ${schema}.write(${placeholders})`,
+  params: kinds.flatMap(({ columns, kind }) =>
+    columns.map(([, type], at) =>
+      array(
+        type,
+        rows[kind].map((row) => row[at])
+      )
+    )
+  )
+})
+
+export const definition = (schema: string) => {
+  const parameters = kinds.flatMap(({ columns, kind }) =>
+    columns.map(([name, type]) => `${kind}_${name} ${type}[]`)
+  )
+  const statements = kinds.map(({ columns, kind, sql }) => {
+    const names = columns.map(([name]) => name)
+    const rows = `unnest(${names.map((name) => `${kind}_${name}`)}) r(${names})`
+    const whole = sql.replaceAll(/(from|using) r\b/g, `$1 ${rows}`).replaceAll(" _.", ` ${schema}.`)
+    return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
+  })
+  const notify = `perform pg_notify('${schema.slice(1, -1)}', commits_version[1]::bigint::text);`
+  return [
+    `write(${parameters.join(", ")}) returns void`,
+    `begin ${statements.join("\n")} ${notify} end`
+  ] as const
+}

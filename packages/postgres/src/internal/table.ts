@@ -1,0 +1,270 @@
+/** The rows of one collection or index at one version, as the store reads them (`@distri/store/state/Base`). */
+import * as Base from "@distri/store/state/Base"
+import { keysOf } from "@distri/store/state/IndexKeys"
+import * as KeyRange from "@distri/store/state/KeyRange"
+import type { IndexDefinition, Stored } from "@distri/store/state/State"
+import * as Work from "@distri/store/Work"
+import type { Cache, Known } from "./cache.ts"
+import { type Answer, latest, type Request, type Row } from "./requests.ts"
+import { decodeKey, toStored } from "./rows.ts"
+import { type Run, running } from "./run.ts"
+import { Kind, Part } from "./sql/read.ts"
+
+export interface Limits {
+  /** The entries of one page of a scan. */
+  readonly pageMax: number
+  /** The entries that one scan of a write visits, while all other writes wait. */
+  readonly scanMax: number
+  readonly cacheBytes: number
+  /** What one commit may load, or change. Also the changed documents that one scan of an old version holds. */
+  readonly workBytes: number
+}
+
+/** What all tables of a node share. */
+export interface Node {
+  readonly cache: Cache
+  readonly limits: Limits
+  /** The last version that the node has seen. */
+  readonly version: () => number
+}
+
+/** One version of a collection. */
+export interface Edition {
+  readonly node: Node
+  readonly number: number
+  readonly expires: string | undefined
+  /** The commit that has made it. */
+  readonly from: number
+  /** The last version that the node knows it to hold for. Undefined while it is the current one. */
+  to: number | undefined
+}
+
+interface Page {
+  readonly entries: ReadonlyArray<Base.Entry>
+  /** The entries that were changed after the version, as they were. Some may lie beyond the page. */
+  readonly undo: ReadonlyArray<Base.Entry>
+  /** The last key that the page covers, or undefined if it reaches the end of the range. */
+  readonly last: string | undefined
+  readonly head: number
+}
+
+/** A count up to here is quick. A longer one must not delay other requests (`loader.ts`). */
+export const quickCountMax = 10_000
+const countMax = 2 ** 31 - 1
+
+export class Table implements Base.Source {
+  readonly edition: Edition
+  /** Of the collection, or of the index. */
+  readonly number: number
+  readonly #index: IndexDefinition | undefined
+  /** The entries of undo rows, which the ranges of one query share. */
+  #undone: WeakMap<ReadonlyArray<Row>, ReadonlyArray<Base.Entry>> | undefined
+
+  constructor(edition: Edition, index?: IndexDefinition & { readonly number: number }) {
+    this.edition = edition
+    this.number = index?.number ?? edition.number
+    this.#index = index
+  }
+
+  /** The version to read at. The latest that shows these rows leaves the least to undo. */
+  get #version(): number {
+    return this.edition.to ?? this.edition.node.version()
+  }
+
+  guessed(): void {
+    const run = running()
+    run.hasGuessed = true
+    run.isWaiting = false
+  }
+
+  get(id: string): Stored | null | undefined {
+    const run = running()
+    const { node, number } = this.edition
+    const key = `${number} ${id}`
+    const request = run.find(key)
+    const loaded = request?.answer && this.#decode(request, () => this.#toKnown(request))
+    if (loaded !== undefined && this.#isShownBy(loaded)) return loaded.stored
+    const cached = node.cache.getDocument(number, id)
+    if (cached !== undefined && this.#isShownBy(cached)) return cached.stored
+    const range = { from: id, to: undefined }
+    const isNew = request === undefined || loaded !== undefined
+    return void run.answerTo(isNew ? run.add(key, this.#ask(run, Kind.document, range)) : request)
+  }
+
+  scan(range: KeyRange.KeyRange, options: Base.ScanOptions) {
+    const { expected = Infinity, keysOnly = false, reverse = false } = options
+    const { pageMax, scanMax, workBytes } = this.edition.node.limits
+    const kind = keysOnly ? Kind.keys : Kind.page
+    let limit = Math.min(expected === Infinity ? 100 : Math.max(1, Math.ceil(expected)), pageMax)
+    let rest: KeyRange.KeyRange | undefined = range
+    let ahead: ReadonlyArray<Base.Entry> = []
+    let [seen, scanned] = [0, 0]
+    let load: (() => Page | undefined) | undefined
+    return () => {
+      if (rest === undefined) return null
+      const within = rest
+      load ??= this.#load(kind, within, reverse ? -limit : limit, seen, (answer) =>
+        this.#toPage(within, answer)
+      )
+      const page = load()
+      if (page === undefined) return undefined
+      const { entries, head, last, undo } = page
+      const run = running()
+      scanned += entries.length
+      if (run.isLocked && scanned > scanMax) throw new Base.ScanTooLong("documents", scanMax)
+      load = undefined
+      limit = Math.min(4 * limit, pageMax)
+      seen = head
+      rest =
+        last === undefined
+          ? undefined
+          : KeyRange.intersect(rest, KeyRange.after(KeyRange.only(last), reverse))
+      if (ahead.length + undo.length === 0) return entries
+      const isAhead = ([key]: Base.Entry) => rest !== undefined && KeyRange.has(rest, key)
+      const all = ahead.concat(undo)
+      ahead = all.filter(isAhead)
+      run.isTooOld ||= footprintOf(ahead) > workBytes
+      return entries
+        .concat(all.filter((entry) => !isAhead(entry)))
+        .toSorted(([a], [b]) => (a < b === reverse ? 1 : -1))
+    }
+  }
+
+  count(range: KeyRange.KeyRange, max: number): number | undefined {
+    const run = running()
+    const { scanMax } = this.edition.node.limits
+    const limit = Math.min(max, run.isLocked ? scanMax + 1 : countMax)
+    const upTo = (most: number) =>
+      this.#load(Kind.count, range, most, 0, (answer) => ({
+        count: answer.end.rev + this.#undo(range, answer).length
+      }))()?.count
+    // A run forgets the quick count when it asks for the long one.
+    const isLong = limit <= quickCountMax || run.find(this.#keyOf(run, Kind.count, range, limit))
+    const quick = isLong ? Infinity : upTo(quickCountMax)
+    const count = quick === undefined || quick < quickCountMax ? quick : upTo(limit)
+    if (run.isLocked && count !== undefined && count > scanMax && max > scanMax)
+      throw new Base.ScanTooLong("documents", scanMax)
+    return count
+  }
+
+  skip(range: KeyRange.KeyRange, reverse: boolean, skip: number) {
+    const limit = Math.min(skip, countMax)
+    const page = this.#load(Kind.skip, range, reverse ? -limit : limit, 0, (answer) => ({
+      ...this.#toPage(range, answer),
+      passed: answer.end.rev
+    }))()
+    if (page?.entries[0] === undefined) return page && null
+    const [lastKey, last] = page.entries[0]
+    const undone = page.undo.filter(([key]) => key < lastKey !== reverse)
+    return { passed: page.passed + undone.length, last: last! }
+  }
+
+  #ask(run: Run, kind: Request["kind"], range: KeyRange.KeyRange, limit = 0, seen = 0): Request {
+    const version = run.isLocked ? latest : this.#version
+    const index = this.#index === undefined ? 0 : this.number
+    const { number: collection } = this.edition
+    return { kind, collection, index, range, limit, version, seen: Math.max(seen, version) }
+  }
+
+  /** Under the lock, the edition is not known when the first requests are made. */
+  #keyOf(run: Run | undefined, kind: number, { from, to }: KeyRange.KeyRange, limit: number) {
+    const edition = run?.isLocked === true ? "" : this.edition.from
+    return `${this.number}/${edition}/${kind}/${limit}/${to?.length}/${to}${from}`
+  }
+
+  /** Returns the function that asks until it has the decoded answer. Only a first page is cached. */
+  #load<A extends object>(
+    kind: Request["kind"],
+    range: KeyRange.KeyRange,
+    limit: number,
+    seen: number,
+    decode: (answer: Answer) => A
+  ): () => A | undefined {
+    const run = running()
+    const { cache } = this.edition.node
+    const cacheKey = seen === 0 ? this.#keyOf(undefined, kind, range, limit) : undefined
+    const key = (run.isLocked ? undefined : cacheKey) ?? this.#keyOf(run, kind, range, limit)
+    const earlier = seen === 0 || run.isLocked ? run.find(key) : undefined
+    const cached = cacheKey === undefined || earlier?.answer ? undefined : cache.get<A>(cacheKey)
+    if (cached !== undefined) return () => cached
+    const asked = earlier ?? this.#ask(run, kind, range, limit, seen)
+    if (earlier === undefined && (seen === 0 || run.isLocked)) run.add(key, asked)
+    return () => {
+      const answer = run.answerTo(asked)
+      if (answer === undefined) return undefined
+      return this.#decode(asked, () => {
+        const decoded = decode(answer)
+        const { entries = [], undo = [] } = decoded as Partial<Page>
+        const bytes = footprintOf(entries) + footprintOf(undo)
+        Work.spend(bytes / 4)
+        if (cacheKey !== undefined && !run.isLocked) cache.set(cacheKey, decoded, bytes)
+        return decoded
+      })
+    }
+  }
+
+  /** Decodes an answer once, and frees its text. */
+  #decode<A>(request: Request, decode: () => A): A {
+    if (request.decoded === undefined) {
+      request.decoded = decode()
+      request.answer = {
+        ...request.answer!,
+        rows: [],
+        end: { ...request.answer!.end, document: null }
+      }
+    }
+    return request.decoded as A
+  }
+
+  #isShownBy({ expires, from, to }: Known): boolean {
+    return from <= this.#version && this.edition.from <= to && expires === this.edition.expires
+  }
+
+  #toKnown({ answer, range, version }: Request): Known {
+    const { end: row, head } = answer!
+    const { expires, node, number } = this.edition
+    const asOf = Math.min(version, head)
+    const stored = row.document === null ? null : this.#toStored(row)
+    const to = row.part === Part.row ? head : asOf
+    const known = { stored, from: stored?.rev ?? asOf, to, expires }
+    // Any later change is one that the node has yet to see. A write that finds no document usually adds it.
+    if (to >= node.version() && (stored !== null || version !== latest))
+      node.cache.setDocument(number, range.from, { ...known, to: Infinity })
+    return known
+  }
+
+  #toStored(row: Row): Stored {
+    return toStored(row.document!, row.rev, this.edition.expires, row)
+  }
+
+  #toPage(range: KeyRange.KeyRange, answer: Answer): Page {
+    const { end, head, rows } = answer
+    const entries = rows.map((row): Base.Entry => {
+      const stored = row.document === null ? undefined : this.#toStored(row)
+      return [this.#index === undefined ? stored!.document["_id"] : decodeKey(row.key!), stored]
+    })
+    const last = end.key === null ? undefined : decodeKey(end.key)
+    return { entries, undo: this.#undo(range, answer), last, head }
+  }
+
+  #undo(range: KeyRange.KeyRange, { undo }: Answer): ReadonlyArray<Base.Entry> {
+    if (undo.length === 0) return []
+    const undone = (this.#undone ??= new WeakMap())
+    if (!undone.has(undo))
+      undone.set(
+        undo,
+        undo.flatMap((row) => this.#entriesOf(this.#toStored(row)))
+      )
+    return this.#undone.get(undo)!.filter(([key]) => KeyRange.has(range, key))
+  }
+
+  #entriesOf(stored: Stored): ReadonlyArray<Base.Entry> {
+    if (this.#index === undefined) return [[stored.document["_id"], stored]]
+    const computed = keysOf(this.#index, stored.document)
+    if (computed._tag !== "Keys") throw new Error("ST12: a stored document has keys in every index")
+    return computed.keys.map((key) => [key, stored])
+  }
+}
+
+const footprintOf = (entries: ReadonlyArray<Base.Entry>) =>
+  entries.reduce((sum, [key, stored]) => sum + 64 + key.length + (stored?.footprint ?? 0), 0)

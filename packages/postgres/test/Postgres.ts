@@ -1,0 +1,107 @@
+/** Runs PostgreSQL servers on loopback until the scope closes. */
+import * as PgConnection from "@effect/sql-pg/PgConnection"
+import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import * as fs from "node:fs"
+import * as os from "node:os"
+import * as path from "node:path"
+import { promisify } from "node:util"
+import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+
+/** Debian keeps the programs outside PATH, in one folder for each version. `POSTGRES_BIN` names another. */
+const findPrograms = (root = "/usr/lib/postgresql") => {
+  const versions = fs.existsSync(root) ? fs.readdirSync(root) : []
+  const folders = versions.toSorted((a, b) => +b - +a).map((each) => path.join(root, each, "bin"))
+  return folders.find((folder) => fs.existsSync(path.join(folder, "initdb")))
+}
+
+export const installed = process.env["POSTGRES_BIN"] ?? findPrograms()
+
+export const notInstalled = "needs PostgreSQL 15 or later: apt-get install postgresql"
+
+const idOfPostgres = (flag: string) => Number(execFileSync("id", [flag, "postgres"]))
+
+/** PostgreSQL does not run as root. */
+const user = () =>
+  process.getuid?.() === 0 ? { uid: idOfPostgres("-u"), gid: idOfPostgres("-g") } : {}
+
+const tempFolder = Effect.acquireRelease(
+  Effect.sync(() => {
+    const folder = fs.mkdtempSync(path.join(os.tmpdir(), "distri-postgres-"))
+    const { gid = -1, uid = -1 } = user()
+    fs.chownSync(folder, uid, gid)
+    return folder
+  }),
+  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
+)
+
+const runProgram = (name: string, ...args: ReadonlyArray<string>) =>
+  Effect.promise(() => {
+    if (installed === undefined) throw new Error(notInstalled)
+    return promisify(execFile)(path.join(installed, name), args, { ...user(), cwd: os.tmpdir() })
+  })
+
+export type Settings = Readonly<Record<string, string | number>>
+
+export type Postgres = Effect.Success<ReturnType<typeof serve>>
+
+/** A new server. Its superuser `distri` needs no password. */
+export const start = Effect.fnUntraced(function* (settings: Settings = {}) {
+  const folder = yield* tempFolder
+  const locale = ["-E", "UTF8", "--no-locale"]
+  yield* runProgram("initdb", "-D", folder, "-A", "trust", "-U", "distri", "--no-sync", ...locale)
+  return yield* serve(folder, settings)
+})
+
+/** A standby of `primary`, which knows it by `name`. */
+export const startStandby = Effect.fnUntraced(function* (
+  primary: { readonly url: string },
+  name: string,
+  settings: Settings = {}
+) {
+  const folder = yield* tempFolder
+  const from = `${primary.url}?application_name=${name}`
+  yield* runProgram("pg_basebackup", "-D", folder, "-d", from, "-R", "--no-sync", "-c", "fast")
+  return yield* serve(folder, settings)
+})
+
+const serve = Effect.fnUntraced(function* (folder: string, settings: Settings) {
+  const address = (yield* FreePorts.find(1))[0]!
+  const [host, port] = address.split(":")
+  const all = { listen_addresses: host, port, unix_socket_directories: "", max_connections: 300 }
+  const flags = Object.entries({ ...all, ...settings }).map(([name, value]) => `--${name}=${value}`)
+  const url = `postgres://distri@${address}/postgres`
+  let child: ChildProcess | undefined
+  let log = ""
+
+  const launch = Effect.callback<void>((resume) => {
+    child = spawn(path.join(installed!, "postgres"), ["-D", folder, ...flags], {
+      ...user(),
+      cwd: folder,
+      stdio: ["ignore", "ignore", "pipe"]
+    })
+    child.once("close", () => resume(Effect.die(new Error(`PostgreSQL did not start: ${log}`))))
+    child.stderr!.on("data", (text) => {
+      log = log.slice(-65_536) + text
+      if (String(text).includes("is ready to accept")) resume(Effect.void)
+    })
+  })
+  /** An immediate shutdown: no checkpoint, so the next start recovers from the write-ahead log. */
+  const crash = Effect.promise(async () => {
+    if (child?.kill("SIGQUIT")) await once(child, "exit")
+  })
+  /** Runs one statement on a connection of its own. */
+  const sql = (text: string, ...params: ReadonlyArray<unknown>) =>
+    PgConnection.make({ url: Redacted.make(url) }).pipe(
+      Effect.flatMap((connection) => connection.query(text, params)),
+      Effect.map(({ rows }) => rows),
+      Effect.scoped,
+      Effect.orDie
+    )
+
+  yield* Effect.addFinalizer(() => crash)
+  yield* launch
+  return { address, url, folder, start: launch, crash, sql, log: () => log }
+})
