@@ -14,7 +14,7 @@ import { answerHelp } from "./help.ts"
 
 answerHelp()
 
-const packages = ["effect", "@effect/platform-node", "@effect/vitest"]
+const packages = ["effect", "@effect/platform-node", "@effect/sql-pg", "@effect/vitest"]
 
 /** Returns the newest stable version of the package that is not newer than `wanted`. */
 const releaseOf = (name: string, wanted: string | undefined): string => {
