@@ -11,6 +11,7 @@ import type { Result } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
+import type { WatchPosition } from "@distri/store/watch/WatchPosition"
 import type { Work } from "@distri/store/Work"
 import type * as Effect from "effect/Effect"
 import type { Unavailable } from "./ReplicatedLog.ts"
@@ -26,6 +27,16 @@ export interface Listener {
   readonly searched?: ((search: LargeSearch, timeMs: number) => void) | undefined
 }
 
+/** Unless the list `isCut`, it has all changes up to `through`. A cut list has at least two. @category models */
+export type History =
+  | {
+      readonly _tag: "Changes"
+      readonly changes: ReadonlyArray<Change | Dropped>
+      readonly through: LogIndex
+      readonly isCut: boolean
+    }
+  | { readonly _tag: "Pruned"; readonly oldest: LogIndex }
+
 /** Runs work on one state, and loads what it needs. `begin` may be called several times. @category models */
 export type Run = <A>(begin: () => Work<A>) => Effect.Effect<A, Unavailable>
 
@@ -35,6 +46,13 @@ export interface ExternalDocuments {
   readonly resident: ReadonlyArray<string>
   /** Fails if this node can no longer follow. */
   readonly follow: (listener: Listener) => Effect.Effect<never, Unavailable>
+  /** Up to `max` changes of a collection, from a position on and not past the version `until`. */
+  readonly history: (
+    collection: string,
+    from: WatchPosition,
+    until: LogIndex,
+    max: number
+  ) => Effect.Effect<History, Unavailable>
   /** Takes the result of an entry that this node has appended. */
   readonly resultAt: (index: LogIndex) => Result | undefined
   /** Saves decoding bytes that are about to be appended. */

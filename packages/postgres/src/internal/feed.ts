@@ -1,11 +1,13 @@
-/** Asks the function `since` (`sql/tables.ts`) what has happened after a commit, and decodes its rows. */
+/** Asks the functions `since` and `history` (`sql/tables.ts`) what has happened, and decodes their rows. */
+import type { ExternalDocuments } from "@distri/core/log/ExternalDocuments"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
+import * as Effect from "effect/Effect"
 import type { Head, Update } from "./follower.ts"
 import { toStored } from "./rows.ts"
-import type { Rows, Statement } from "./server.ts"
+import type { Rows, Server, Statement } from "./server.ts"
 
 /** A node that is behind by more than `maxBytes` of changes skips them. */
 export const statement = (schema: string, known: Head, maxBytes: number): Statement => ({
@@ -59,3 +61,23 @@ export const toChange = (row: Row, expires?: string): Change | Dropped => {
   const change = { index, op, collection, uid, id, kind: kind as Change["kind"] }
   return { ...change, ...(before && { before }), ...(after && { after }) }
 }
+
+/** The versions that one call of `history` covers, so that it passes few changes of other collections. */
+const versionsMax = 5000
+
+export const history =
+  ({ query, schema }: Server): ExternalDocuments["history"] =>
+  (collection, from, until, max) => {
+    const through = Math.min(until, from.index + versionsMax) as LogIndex
+    const statement = {
+      sql: `select * from ${schema}.history($1, $2, $3::int, $4, $5::int)`,
+      params: [collection, BigInt(from.index), from.op, BigInt(through), max]
+    }
+    return Effect.map(query(statement), (result) => {
+      const rows = result as unknown as ReadonlyArray<Row>
+      const { kind, version } = rows.at(-1)!
+      if (kind === "lost") return { _tag: "Pruned", oldest: version }
+      const changes = rows.slice(0, -1).map((row) => toChange(row))
+      return { _tag: "Changes", changes, through, isCut: kind === "skipped" }
+    })
+  }

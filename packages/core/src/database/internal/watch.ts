@@ -22,6 +22,7 @@ import * as Token from "@distri/store/watch/Token"
 import { keysOf } from "@distri/store/watch/WatcherIndex"
 import * as WatchFilter from "@distri/store/watch/WatchFilter"
 import * as WatchPosition from "@distri/store/watch/WatchPosition"
+import type { ExternalDocuments } from "../../log/ExternalDocuments.ts"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
 import { CurrentRequest, timeLeft } from "../../rpc/RequestContext.ts"
 import {
@@ -37,11 +38,14 @@ import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
 import type { AppliedState } from "./replica.ts"
+import { readHistory } from "./watchHistory.ts"
 import { graceMsOf, makeToEvents, progressMs, startWatch } from "./watchStart.ts"
 
 export interface Options {
   readonly changes: Changes
   readonly replica: AppliedState
+  /** An engine that keeps the documents also keeps their changes, for longer than the buffer. */
+  readonly external?: ExternalDocuments | undefined
   readonly read: Documents["read"]
   readonly stateFor: ReadConsistency["stateFor"]
   /** This node's address. Each reply to a poll includes it, so that the client can poll here again. */
@@ -81,7 +85,7 @@ export const make = Effect.fnUntraced(function* (
     "its own watches stand still, and those of clients move to another node"
   )
   const open = makeOpen(options, failWhenBehind)
-  const nextEvents = makeNextEvents(changes, replica)
+  const nextEvents = makeNextEvents(options)
   /** Returns no events if none has matched within `waitMs`. */
   const awaitEvents = Effect.fnUntraced(function* (watch: Watch, waitMs: number, graceMs: number) {
     const buffered = yield* nextEvents(watch, /* wait */ false)
@@ -218,7 +222,7 @@ const makeOpen = (
 }
 
 /** Returns the next events of a watch and advances it. The result is empty only if `wait` is false. */
-const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedState) => {
+const makeNextEvents = ({ changes: { awaitChange, pacer, ring }, external, replica }: Options) => {
   /**
    * Waits until there may be events after `index`. If the buffer already has newer changes, waits until the
    * replica publishes the state that includes them. Otherwise waits for a matching change.
@@ -234,11 +238,13 @@ const makeNextEvents = ({ awaitChange, pacer, ring }: Changes, replica: AppliedS
     for (;;) {
       // The pacer may delay the scan to a later time slice, so the scan reads the state only when it starts.
       let state!: State
-      const scan = yield* pacer.run(() => {
+      let scan = yield* pacer.run(() => {
         state = replica.current()
         return WatchFilter.readInSteps(ring, state, watchFilter, watch.position, limits)
       })
       // The buffer has evicted changes that the watch has not read.
+      if (scan._tag === "Forgotten" && external !== undefined)
+        scan = yield* readHistory(external, state, watchFilter, watch.position, limits)
       if (scan._tag === "Forgotten")
         return yield* new ResumeExpired({ oldest: oldestIndex(ring.oldest) })
       const { seen: events } = scan

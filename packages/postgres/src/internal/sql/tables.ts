@@ -9,6 +9,7 @@
  */
 import * as Language from "@distri/store/command/Language"
 import type { Statement } from "../server.ts"
+import * as Prune from "./prune.ts"
 import * as Read from "./read.ts"
 import * as Write from "./write.ts"
 
@@ -27,7 +28,7 @@ const tables = [
     changed bigint not null, stamp text not null)`,
   "catalog (version bigint, name text, number int, state json, primary key (version, name))",
   // The collections and indexes whose rows are no longer needed from this version on.
-  "dropped (number int primary key, version bigint not null)",
+  "dropped (number int primary key, version bigint not null, after bytea not null default '')",
   `stored (collection int, id bytea, rev bigint not null, fingerprint bigint not null, bytes int not null,
     document jsonb not null, exact text, primary key (collection, id)) with (fillfactor = 90)`,
   "entries (index int not null, key bytea not null, rest bytea not null, id bytea not null)",
@@ -49,7 +50,15 @@ const settings = `language plpgsql set plan_cache_mode = force_generic_plan set 
 /** The statements that create the schema `name`, for one transaction. */
 export const create = (name: string, cluster: string): ReadonlyArray<Statement> => {
   const schema = `"${name}"`
-  const functions = [lock, since, recall, Read.definition, Write.definition].map((of) => {
+  const functions = [
+    lock,
+    since,
+    history,
+    recall,
+    Read.definition,
+    Write.definition,
+    Prune.definition
+  ].map((of) => {
     const [signature, body] = of(schema)
     return `create function ${schema}.${signature} ${settings} as $$ #variable_conflict use_column\n${body} $$`
   })
@@ -85,6 +94,9 @@ const lock = (schema: string) =>
     end`
   ] as const
 
+const changeColumns =
+  "kind text, version float8, op int, name text, uid float8, before_rev float8, before text, after text"
+
 /**
  * What has happened after a commit: nothing, or the last commit, rows of the catalog, and the changes. It is `lost`
  * if the server no longer has that commit. From before the horizon, the `whole` catalog comes without changes.
@@ -92,8 +104,7 @@ const lock = (schema: string) =>
  */
 const since = (schema: string) =>
   [
-    `since(_version bigint, _stamp text, _bytes int) returns table (kind text, version float8, op int, name text,
-      uid float8, before_rev float8, before text, after text) stable`,
+    `since(_version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
     `declare head ${schema}.commits; known ${schema}.commits; how text; begin
       select * into head from ${schema}.commits order by version desc limit 1;
       if head.version = _version and head.stamp = _stamp then return; end if;
@@ -109,6 +120,28 @@ const since = (schema: string) =>
         return query select kind, version::float8, op, name, uid::float8, before_rev::float8, before, after
           from ${schema}.changes where version > _version order by version, op;
       end if;
+    end`
+  ] as const
+
+/**
+ * The changes of a collection from a position on, up to a version: at most `_max`, and about 1 MiB beyond the first.
+ * The last row is `head` if those are all, and otherwise `skipped`. If some are `lost`, it has the oldest version.
+ */
+const history = (schema: string) =>
+  [
+    `history(_name text, _version bigint, _op int, _through bigint, _max int) returns table (${changeColumns}) stable`,
+    `declare taken int := 0; size int := 0; ending text := 'head'; begin
+      select horizon + 1 into version from ${schema}.cloud;
+      if _version < version then kind := 'lost'; return next; return; end if;
+      for kind, version, op, name, uid, before_rev, before, after in
+        select kind, version, op, name, uid, before_rev, before, after from ${schema}.changes
+        where (version, op) >= (_version, _op) and version <= _through and name = _name order by version, op limit _max
+      loop
+        return next;
+        taken := taken + 1; size := size + coalesce(octet_length(before), 0) + coalesce(octet_length(after), 0);
+        if taken = _max or taken > 1 and size > ${2 ** 20} then ending := 'skipped'; exit; end if;
+      end loop;
+      kind := ending; before := null; after := null; return next;
     end`
   ] as const
 
