@@ -7,6 +7,7 @@ import { contention } from "./contention/contention.ts"
 import { dashboard } from "./dashboard/dashboard.ts"
 import { database } from "./database/database.ts"
 import { encrypt } from "./encrypt/encrypt.ts"
+import { postgresEngine } from "./engine/engine.ts"
 import { functions } from "./functions/functions.ts"
 import { gateway } from "./gateway/gateway.ts"
 import * as Harness from "./harness.ts"
@@ -35,6 +36,7 @@ const usage = (benchmarkList: string) =>
   --window N      seconds over which idle and idle-cloud count the processor time (20)
   --documents N   the largest collection of the benchmarks lists (1000000)
   --articles N    articles of the benchmark conduit-routes (100000)
+  --rows N        documents of the benchmark postgres (3000000)
   --profile DIR   writes CPU profiles of Distri's client and server to DIR
   --json          every median, minimum, maximum and ratio as JSON
   --help
@@ -74,6 +76,7 @@ const parseFlags = () => {
         window: { type: "string", default: "20" },
         documents: { type: "string", default: "1000000" },
         articles: { type: "string", default: "100000" },
+        rows: { type: "string", default: "3000000" },
         json: { type: "boolean", default: false },
         profile: { type: "string" },
         help: { type: "boolean", default: false }
@@ -88,7 +91,7 @@ const parseFlags = () => {
 const flags = parseFlags()
 
 const integerFlag = (
-  name: "rounds" | "ms" | "warm-up" | "clients" | "window" | "documents" | "articles",
+  name: "rounds" | "ms" | "warm-up" | "clients" | "window" | "documents" | "articles" | "rows",
   minimum = 1
 ): number => {
   const number = Number(flags[name])
@@ -124,6 +127,7 @@ const benchmarks = [
   ...functions,
   ...lists({ documents: integerFlag("documents", 1000) }),
   ...conduit({ articles: integerFlag("articles", 1000) }),
+  postgresEngine({ rows: integerFlag("rows", 1000) }),
   ...raft,
   ...contention,
   cluster,
