@@ -183,12 +183,12 @@ export class Table implements Base.Source {
     const run = running()
     const { cache } = this.edition.node
     const cacheKey = seen === 0 ? this.#keyOf(undefined, kind, range, limit) : undefined
-    const key = (run.isLocked ? undefined : cacheKey) ?? this.#keyOf(run, kind, range, limit)
-    const earlier = seen === 0 || run.isLocked ? run.find(key) : undefined
+    // A guess may be about a later page too, so the next attempt has to find any.
+    const key = (seen === 0 ? "" : `${seen}:`) + this.#keyOf(run, kind, range, limit)
+    const earlier = run.find(key)
     const cached = cacheKey === undefined || earlier?.answer ? undefined : cache.get<A>(cacheKey)
     if (cached !== undefined) return () => cached
-    const asked = earlier ?? this.#ask(run, kind, range, limit, seen)
-    if (earlier === undefined && (seen === 0 || run.isLocked)) run.add(key, asked)
+    const asked = earlier ?? run.add(key, this.#ask(run, kind, range, limit, seen))
     return () => {
       const answer = run.answerTo(asked)
       if (answer === undefined) return undefined
