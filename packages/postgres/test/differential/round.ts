@@ -1,0 +1,110 @@
+/**
+ * One round of the differential test: a new database, whose commands follow from the seed. Reads run while the commands
+ * commit, so the versions that they see, and the order of statements, differ from run to run.
+ */
+import { nameOf } from "@distri/store/apply/mutations"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Effect from "effect/Effect"
+import { Random } from "../../../simulation/src/random/Random.ts"
+import * as Results from "../../src/internal/results.ts"
+import * as Server from "../../src/internal/server.ts"
+import { bySystem, Commands, drawAdd } from "./Commands.ts"
+import { Data, type Shape } from "./Data.ts"
+import { drawReading, pageOf } from "./reads.ts"
+import { ensureSame, type Tally, Twins } from "./Twins.ts"
+
+const kibibyte = 1024
+let schemas = 0
+
+/** A new schema, which lasts as long as the scope. */
+export const openSchema = Effect.fnUntraced(function* (url: string) {
+  const server = yield* Effect.orDie(Server.open({ url, schema: `twins_${schemas++}` }, "test"))
+  const drop = server.query({ sql: `drop schema ${server.schema} cascade` })
+  yield* Effect.addFinalizer(() => Effect.orDie(drop))
+  return server
+})
+
+/** Any ten seeds in a row have every kind of round. */
+const shapeOf = (seed: number): Shape => ({
+  ids: [60, 60, 20, 60, 600, 60, 24, 60, 150, 60][seed % 10]!,
+  hasArrays: Math.floor(seed / 10) % 2 === seed % 2,
+  padding: seed % 10 === 6 ? 250 * kibibyte : 0
+})
+
+/** Small limits reach the paths that take a large database otherwise. */
+const optionsOf = (random: Random, { ids }: Shape, isTight: boolean) => ({
+  resident: random.pick([[], [], ["others"], ["others", "rare"], ids < 100 ? ["things"] : []]),
+  limits: {
+    pageMax: random.pick([Math.ceil(ids / 30) + 1, Math.ceil(ids / 8), 2000]),
+    cacheBytes: random.pick([0, 30 * kibibyte, 2 ** 25]),
+    ...(isTight && { workBytes: random.pick([12, 30]) * kibibyte, scanMax: random.pick([30, 999]) })
+  }
+})
+
+export const round = Effect.fnUntraced(function* (
+  url: string,
+  seed: number,
+  operations: number,
+  tally: Tally
+) {
+  const shape = shapeOf(seed)
+  const writes = new Data(new Random(seed, "writes"), shape)
+  const reads = new Data(new Random(seed, "reads"), shape)
+  const timing = new Random(seed, "timing")
+  const server = yield* openSchema(url)
+  const twins = new Twins(tally)
+  twins.isTight = seed % 5 === 3
+  for (let n = 0; n < 2; n += 1)
+    yield* twins.addNode(server, optionsOf(writes.random, shape, twins.isTight), timing)
+  const commands = new Commands(writes)
+  const end = tally.operations + operations / (shape.padding > 0 ? 5 : 1)
+
+  const write = Effect.suspend(() => {
+    const { random } = writes
+    twins.timeMs = reads.timeMs = writes.timeMs += random.pick([0, 0, 5, 20, 60])
+    const group = writes.some(random.pick([3, 12, 40]), () => commands.next(twins.latest)).flat()
+    return twins.write(random.pick(twins.nodes), group)
+  })
+  const read = Effect.suspend(() => {
+    const node = timing.pick(twins.nodes)
+    const older = (than: number) => Math.max(0, than - timing.pick([0, 0, 0, 1, 2, 5, 20]))
+    const at = older(node.states.length - 1)
+    const likely = timing.chance(0.3) ? node.states[older(at)] : undefined
+    return twins.read(node, node.states[at]!, drawReading(reads, twins.latest), likely)
+  })
+
+  yield* twins.write(twins.nodes[0]!, [
+    commands.open("s1", "ann"),
+    ...["things", "others"].flatMap((collection, at) => [
+      bySystem({ _tag: "CreateCollection", ...writes.definition(collection) }),
+      ...Array.from({ length: shape.ids / (at ? 4 : 1) }, () =>
+        bySystem(drawAdd(writes, collection))
+      )
+    ])
+  ])
+  while (tally.operations < end) {
+    if (timing.chance(0.7)) yield* timing.pick(twins.nodes).synced
+    yield* Effect.all([Effect.andThen(write, write), ...Array.from({ length: 24 }, () => read)], {
+      concurrency: "unbounded"
+    })
+    twins.check()
+  }
+  yield* compareAll(twins, server)
+}, Effect.scoped)
+
+/** Every document, through every index, and the results under keys. */
+const compareAll = Effect.fnUntraced(function* (twins: Twins, server: Server.Server) {
+  const { collections, keys } = twins.latest
+  for (const node of twins.nodes) {
+    yield* node.synced
+    for (const [collection, { indexes }] of Tree.entries(collections))
+      for (const paths of [[], ...indexes.map((index) => index.keys)]) {
+        const sort = paths.filter((path) => !path.includes("$")).map((path) => [path, 1] as const)
+        yield* twins.read(node, node.states.at(-1)!, pageOf({ collection, sort }, { limit: 1000 }))
+      }
+  }
+  twins.check()
+  const names = [nameOf("never used"), ...Array.from(Tree.entries(keys), ([name]) => name)]
+  const recalled = yield* Effect.orDie(Results.recallKeys(server, names))
+  ensureSame([...Tree.entries(recalled)], [...Tree.entries(keys)], () => "the results under keys")
+})
