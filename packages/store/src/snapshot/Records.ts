@@ -6,6 +6,8 @@
  * footer. Collections are sorted by name, documents and sessions by id, a session's results by sequence
  * number, and one-shot results by log index. Equal states therefore produce equal records.
  *
+ * An engine that keeps the documents writes the builds first, which every reader accepts. `Summary.ts` says why.
+ *
  * Only the definition of an index is stored; its entries are rebuilt from the documents. A document's
  * record, `["d", rev, document]`, has no schema, so that it is read faster. `state/State.ts` explains the
  * fields of the records.
@@ -15,13 +17,14 @@ import { mutationsMax } from "../command/Limits.ts"
 import { Refusal } from "../command/Refusal.ts"
 import { WrittenV2 } from "../command/Result.ts"
 import { userIndexes } from "../state/Collections.ts"
-import { digest } from "../state/Digest.ts"
+import { digestWith, resultTotals } from "../state/Digest.ts"
 import { ofSession as fingerprintSession } from "../state/resultFingerprints.ts"
-import type { Collection, StoredResult, State } from "../state/State.ts"
+import type { Build, Collection, Session, State, Stored, StoredResult } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { LogIndex, LogTime } from "../value/LogIndex.ts"
 import { sortFields } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import * as Work from "../Work.ts"
 import { IndexesField, OptionsField, toRecord as buildRecord } from "./buildRecords.ts"
 
 /** The version of the snapshot format. */
@@ -136,18 +139,20 @@ export const header = (
 ]
 
 /** @category constructors */
-export const footer = (state: State, sha256: Uint8Array): ReadonlyArray<Value> => [
+export const footer = (
+  state: State,
+  sha256: Uint8Array,
+  results = Work.finish(resultTotals(state))
+): ReadonlyArray<Value> => [
   "end",
-  { ...counts(state), digest: digest(state), sha256 }
+  { ...counts(state, results), digest: digestWith(state, results), sha256 }
 ]
 
 /** @category getters */
-export const counts = ({ collections, documents, keys, sessions }: State) => ({
-  collections: collections.size,
-  documents,
-  sessions: sessions.size,
-  keys: keys.size
-})
+export const counts = (
+  state: State,
+  { keys, sessions } = { keys: state.keys.size, sessions: state.sessions.size }
+) => ({ collections: state.collections.size, documents: state.documents, sessions, keys })
 
 /** A record, and about how many bytes it takes. @category models */
 export interface SizedRecord {
@@ -158,34 +163,23 @@ export interface SizedRecord {
 /** Lazily generates the records between the header and the footer. @category constructors */
 export function* contents(state: State): Generator<SizedRecord, void> {
   for (const [, collection] of Tree.entries(state.collections)) {
-    yield withSize(collectionRecord(collection))
+    yield ofCollection(collection)
     const scan = Tree.scan(collection.documents)
-    while (scan.next()) {
-      const { bytes, document, rev } = scan.value
-      yield { record: ["d", rev, sortFields(document)], bytes: bytes + recordOverheadBytes }
-    }
+    while (scan.next()) yield ofDocument(scan.value)
   }
-  for (const build of state.builds) yield withSize(buildRecord(build))
+  for (const build of state.builds) yield ofBuild(build)
   for (const [id, session] of Tree.entries(state.sessions)) {
     // Cache the fingerprint now, so that the digest in the footer need not hash all sessions at once.
     fingerprintSession(id, session)
-    const { lowest: lowestUnacknowledged, owner, results, seen: lastUsed } = session
-    yield withSize(["s", id, owner, lowestUnacknowledged, lastUsed])
-    for (const [seq, { index, result, time }] of Tree.entries(results))
-      yield withSize(["r", seq, index, time, resultToValue(result)])
+    yield ofSession(id, session)
+    for (const [seq, result] of Tree.entries(session.results)) yield ofResult(seq, result)
   }
-  for (const [, ownerAndKey] of Tree.entries(state.keyOrder)) {
-    const { fingerprint, index, mutation, result, time } = Tree.get(state.keys, ownerAndKey)!
-    const record = ["k", ownerAndKey, index, time, fingerprint, resultToValue(result)]
-    if (mutation !== undefined) record.push([mutation.position, mutation.seq, mutation.outcome])
-    yield withSize(record)
-  }
+  for (const [, name] of Tree.entries(state.keyOrder))
+    yield ofKey(name, Tree.get(state.keys, name)!)
 }
 
-/** The approximate overhead of a document's record. */
-const recordOverheadBytes = 16
-
-const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
+/** @category constructors */
+export const ofCollection = (collection: Collection): SizedRecord => {
   const { name, options, uid: createdIndex, version: changedIndex } = collection
   const indexes = userIndexes(collection).map(({ keys, multi, name, unique }) => ({
     name,
@@ -193,7 +187,41 @@ const collectionRecord = (collection: Collection): ReadonlyArray<Value> => {
     unique,
     multi
   }))
-  return ["c", createdIndex, changedIndex, name, sortFields({ ...options }), indexes]
+  return withSize(["c", createdIndex, changedIndex, name, sortFields({ ...options }), indexes])
+}
+
+/** The approximate overhead of a document's record. */
+const recordOverheadBytes = 16
+
+/** @category constructors */
+export const ofDocument = ({
+  bytes,
+  document,
+  rev
+}: Pick<Stored, "bytes" | "document" | "rev">): SizedRecord => ({
+  record: ["d", rev, sortFields(document)],
+  bytes: bytes + recordOverheadBytes
+})
+
+/** @category constructors */
+export const ofBuild = (build: Build): SizedRecord => withSize(buildRecord(build))
+
+/** @category constructors */
+export const ofSession = (
+  id: string,
+  { lowest, owner, seen }: Pick<Session, "lowest" | "owner" | "seen">
+): SizedRecord => withSize(["s", id, owner, lowest, seen])
+
+/** @category constructors */
+export const ofResult = (seq: number, { index, result, time }: StoredResult): SizedRecord =>
+  withSize(["r", seq, index, time, resultToValue(result)])
+
+/** @category constructors */
+export const ofKey = (ownerAndKey: string, stored: StoredResult): SizedRecord => {
+  const { fingerprint, index, mutation, result, time } = stored
+  const record = ["k", ownerAndKey, index, time, fingerprint, resultToValue(result)]
+  if (mutation !== undefined) record.push([mutation.position, mutation.seq, mutation.outcome])
+  return withSize(record)
 }
 
 const resultToValue = (result: StoredResult["result"]): Value => sortFields(result as Fields)

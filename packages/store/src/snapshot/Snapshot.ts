@@ -10,7 +10,7 @@
  */
 import * as Schema from "effect/Schema"
 import * as Language from "../command/Language.ts"
-import { digest } from "../state/Digest.ts"
+import { digestWith, type ResultTotals, resultTotals } from "../state/Digest.ts"
 import type { State } from "../state/State.ts"
 import { equals } from "../value/Compare.ts"
 import * as Packed from "../value/Packed.ts"
@@ -19,7 +19,8 @@ import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Chunks from "./Chunks.ts"
 import * as Records from "./Records.ts"
-import { makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
+import { type HeaderFields, makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
+import * as Summary from "./Summary.ts"
 
 export type { Header } from "./Records.ts"
 
@@ -37,8 +38,16 @@ export interface Loaded {
   readonly header: Records.Header
 }
 
+/** A snapshot that was verified, and not kept. @category models */
+export interface Verified extends Summary.Summary {
+  readonly _tag: "Verified"
+  readonly header: Records.Header
+  /** From the footer. It was computed again if the summary `isComplete`. */
+  readonly digest: string
+}
+
 /** @category models */
-export interface Decoder {
+export interface Decoder<A = Loaded> {
   /**
    * Consumes the next bytes, which may be split anywhere. Takes about one second per 30 MB. After a
    * refusal, every call returns that refusal.
@@ -47,7 +56,7 @@ export interface Decoder {
   /** Like `push`, but can pause, for example while building indexes. Finish the work before the next push. */
   readonly pushInSteps: (bytes: Uint8Array) => Work.Work<SnapshotRefused | undefined>
   /** Returns the state if exactly one complete snapshot was pushed. */
-  readonly finish: () => Loaded | SnapshotRefused
+  readonly finish: () => A | SnapshotRefused
 }
 
 /**
@@ -61,6 +70,17 @@ export function* encode(
   header: Records.Header,
   makeHash: () => Sha256.Sha256 = Sha256.make
 ): Generator<Uint8Array, void> {
+  const encoder = makeEncoder(makeHash)
+  yield encoder.begin(state, header)
+  for (const record of Records.contents(state)) {
+    const chunk = encoder.add(record)
+    if (chunk !== undefined) yield chunk
+  }
+  yield* encoder.end(state)
+}
+
+/** Encodes records that do not come from a state in memory. Each function returns what is ready. @category encoding */
+export const makeEncoder = (makeHash: () => Sha256.Sha256 = Sha256.make) => {
   const hash = makeHash()
   const encodeAndHash = (records: ReadonlyArray<Value>) => {
     // The headroom is for the chunk's own header, which is not hashed.
@@ -68,26 +88,73 @@ export function* encode(
     hash.update(bytes.subarray(Chunks.headerBytes))
     return Chunks.writeHeader(bytes)
   }
-  yield encodeAndHash([Records.header(header, state)])
-  let records: Array<Value> = []
+  const pending: Array<Value> = []
   let pendingBytes = 0
-  for (const { record, bytes } of Records.contents(state)) {
-    records.push(record)
-    pendingBytes += bytes
-    if (pendingBytes < Chunks.chunkBytes) continue
-    yield encodeAndHash(records)
-    records = []
-    pendingBytes = 0
+  return {
+    begin: (state: State, header: Records.Header) => encodeAndHash([Records.header(header, state)]),
+    add: ({ bytes, record }: Records.SizedRecord): Uint8Array | undefined => {
+      pending.push(record)
+      pendingBytes += bytes
+      if (pendingBytes < Chunks.chunkBytes) return undefined
+      pendingBytes = 0
+      return encodeAndHash(pending.splice(0))
+    },
+    *end(state: State, results?: ResultTotals): Generator<Uint8Array, void> {
+      if (pending.length > 0) yield encodeAndHash(pending)
+      const footer = Records.footer(state, hash.digest(), results)
+      yield Chunks.writeHeader(Packed.encodeWithHeadroom([footer], Chunks.headerBytes))
+    }
   }
-  if (records.length > 0) yield encodeAndHash(records)
-  yield Chunks.writeHeader(
-    Packed.encodeWithHeadroom([Records.footer(state, hash.digest())], Chunks.headerBytes)
-  )
 }
 
-/** @category decoding */
-export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decoder => {
-  const contentDecoder = makeContentDecoder(makeHash())
+/** `footprint` is about the heap that the bytes so far will take. @category decoding */
+export const makeDecoder = (
+  makeHash: () => Sha256.Sha256 = Sha256.make
+): Decoder & Pick<StateBuilder, "footprint"> => {
+  let builder: StateBuilder | undefined
+  const begin = (fields: HeaderFields): Builder<Built> => {
+    const { add, finish } = (builder = makeStateBuilder(fields))
+    return {
+      add,
+      *finish() {
+        const state = yield* finish()
+        if (typeof state === "string") return state
+        return { state, results: yield* Work.wait(resultTotals(state)), isComplete: true }
+      }
+    }
+  }
+  const decoder = decoderOf(makeHash(), begin, ({ state }, header): Loaded => {
+    return { _tag: "State", state, header }
+  })
+  return { ...decoder, footprint: () => builder?.footprint() ?? 0 }
+}
+
+/** Like `makeDecoder`, but keeps no documents, and so needs little memory. @category decoding */
+export const makeVerifier = (
+  makeHash: () => Sha256.Sha256 = Sha256.make,
+  visitor: Summary.Visitor = {}
+): Decoder<Verified> =>
+  decoderOf(
+    makeHash(),
+    (fields) => Summary.makeBuilder(fields, visitor),
+    (summary, header, digest) => ({ _tag: "Verified", ...summary, header, digest })
+  )
+
+type Built = Omit<Summary.Summary, "keysSum">
+
+interface Builder<B> extends Pick<StateBuilder, "add"> {
+  readonly finish: () => Work.Steps<B | string>
+}
+
+type Begin<B> = (fields: HeaderFields) => Builder<B>
+type End<B, A> = (built: B, header: Records.Header, digest: string) => A
+
+const decoderOf = <B extends Built, A>(
+  hash: Sha256.Sha256,
+  begin: Begin<B>,
+  end: End<B, A>
+): Decoder<A> => {
+  const contentDecoder = makeContentDecoder(hash, begin, end)
   const reader = Chunks.makeReader(contentDecoder.decodeChunk)
   let refused: SnapshotRefused | undefined
   const refuse = (issue: string): SnapshotRefused =>
@@ -107,30 +174,36 @@ export const makeDecoder = (makeHash: () => Sha256.Sha256 = Sha256.make): Decode
   }
 }
 
-interface Loading {
+interface Loading<B> {
   readonly header: Records.Header
-  readonly builder: StateBuilder
+  readonly builder: Builder<B>
 }
 
 /** Decodes the content of each chunk. `decodeChunk` returns an error message for invalid content. */
-const makeContentDecoder = (hash: Sha256.Sha256) => {
+const makeContentDecoder = <B extends Built, A>(
+  hash: Sha256.Sha256,
+  begin: Begin<B>,
+  end: End<B, A>
+) => {
   /** Undefined until the header has been read. */
-  let loading: Loading | undefined
-  let loaded: Loaded | undefined
+  let loading: Loading<B> | undefined
+  let loaded: A | undefined
 
   function* verifyAndFinish(
     footer: Value,
-    { builder, header }: Loading
+    { builder, header }: Loading<B>
   ): Work.Steps<string | undefined> {
     const decoded = decodeFooter(footer)
     if (decoded._tag === "Failure") return decoded.failure.message
     const [, { sha256: expectedHash, digest: expectedDigest, ...expectedCounts }] = decoded.success
     if (!equals(hash.digest(), expectedHash)) return "the SHA-256 differs"
-    const state = yield* builder.finish()
-    if (typeof state === "string") return state
-    if (!equals(Records.counts(state), expectedCounts)) return "the counts differ"
-    if (digest(state) !== expectedDigest) return "the digest of the state differs"
-    loaded = { _tag: "State", state, header }
+    const built = yield* builder.finish()
+    if (typeof built === "string") return built
+    const { isComplete, results, state } = built
+    if (!equals(Records.counts(state, results), expectedCounts)) return "the counts differ"
+    if (isComplete && digestWith(state, results) !== expectedDigest)
+      return "the digest of the state differs"
+    loaded = end(built, header, expectedDigest)
     return
   }
 
@@ -145,7 +218,7 @@ const makeContentDecoder = (hash: Sha256.Sha256) => {
       return yield* verifyAndFinish(records[0], loading)
     hash.update(content)
     if (loading === undefined) {
-      const loadingOrIssue = startLoading(records)
+      const loadingOrIssue = startLoading(records, begin)
       if (typeof loadingOrIssue === "string") return loadingOrIssue
       loading = loadingOrIssue
       return
@@ -168,7 +241,7 @@ const isFooter = (records: ReadonlyArray<Value>) => {
 }
 
 /** Checks the records of the first chunk, which must be the header alone. */
-const startLoading = (records: ReadonlyArray<Value>): Loading | string => {
+const startLoading = <B>(records: ReadonlyArray<Value>, begin: Begin<B>): Loading<B> | string => {
   const decoded = decodeHeader(records[0])
   if (decoded._tag === "Failure" || records.length !== 1)
     return "missing or malformed snapshot header"
@@ -178,7 +251,7 @@ const startLoading = (records: ReadonlyArray<Value>): Loading | string => {
     return `a snapshot of format ${format}; this release reads ${Records.format}`
   if (languageVersion < 1 || languageVersion > Language.latest)
     return `a snapshot of language ${languageVersion}; this release knows up to ${Language.latest}`
-  const builder = makeStateBuilder({ index, time, language: languageVersion })
+  const builder = begin({ index, time, language: languageVersion })
   return { header: { cluster, term, members }, builder }
 }
 

@@ -1,42 +1,19 @@
-/**
- * Rebuilds a state from the records of a snapshot. `Records.ts` defines them and their one-letter tags.
- *
- * A snapshot may come from another node or from a backup file. The builder therefore validates its contents
- * like those of commands, and also checks invariants such as key order.
- */
-import * as Schema from "effect/Schema"
-import { bytesOfResult } from "../apply/deduplication.ts"
-import type { Refused } from "../command/Refusal.ts"
-import * as Validate from "../command/validate.ts"
+/** Rebuilds a state in memory from the records of a snapshot. */
 import * as Collections from "../state/Collections.ts"
 import * as Footprint from "../state/Footprint.ts"
 import {
   ofKey as fingerprintKey,
   ofSession as fingerprintSession
 } from "../state/resultFingerprints.ts"
-import {
-  byText,
-  empty as emptyState,
-  emptyResults,
-  orderOf,
-  type Collection,
-  type StoredResult,
-  type Session,
-  type State,
-  type Stored
-} from "../state/State.ts"
+import { empty as emptyState, orderOf, type State, type Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
-import { isId } from "../value/Canonical.ts"
-import { isObject } from "../value/Compare.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
-import type { LogIndex } from "../value/LogIndex.ts"
-import type { Document, Value } from "../value/Value.ts"
+import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { fromRecords as buildsFromRecords } from "./buildRecords.ts"
-import { CollectionRecord, KeyRecord, ResultRecord, SessionRecord } from "./Records.ts"
+import * as RecordReader from "./RecordReader.ts"
 
-/** The fields of the state that come from the snapshot's header. @category models */
-export type HeaderFields = Pick<State, "index" | "time" | "language">
+export type { HeaderFields } from "./RecordReader.ts"
 
 /** @category models */
 export interface StateBuilder {
@@ -44,236 +21,60 @@ export interface StateBuilder {
   readonly add: (record: Value) => Work.Work<string | undefined>
   /** Returns the finished state or an error message. */
   readonly finish: () => Work.Steps<State | string>
+  /** About the heap that the records so far will take. */
+  readonly footprint: () => number
 }
+
+/** An entry of an index with a short key. */
+const entryBytes = 100
 
 /** @category constructors */
-export const makeStateBuilder = (header: HeaderFields): StateBuilder => {
-  const collections = makeCollectionsBuilder(header.index)
-  const sessions = makeSessionsBuilder(header.index)
-  const keys = makeKeysBuilder(header.index)
+export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilder => {
+  const edit = Tree.makeEdit()
   const buildRecords: Array<Value> = []
-  return {
-    add: (record) => {
-      if (!Array.isArray(record)) return unknownRecord
-      switch (record[0]) {
-        case "d":
-          return collections.addDocument(record)
-        case "c":
-          return collections.begin(record)
-        case "b":
-          return header.language >= 3 ? void buildRecords.push(record) : unknownRecord
-        case "s":
-          return sessions.begin(record)
-        case "r":
-          return sessions.addResult(record)
-        case "k":
-          return keys.add(record)
-        default:
-          return unknownRecord
-      }
-    },
-    *finish() {
-      const restored = yield* collections.finish()
-      if (typeof restored === "string") return restored
-      const byName = Tree.fromSorted(
-        byText,
-        restored.map((collection) => [collection.name, collection] as const)
-      )
-      const builds = yield* buildsFromRecords(buildRecords, byName)
-      if (typeof builds === "string") return builds
-      return {
-        ...header,
-        collections: byName,
-        builds,
-        documents: restored.reduce((sum, { documents }) => sum + documents.size, 0),
-        bytes: restored.reduce((sum, { bytes }) => sum + bytes, 0),
-        footprint: restored.reduce((sum, each) => sum + Footprint.ofCollection(each), 0),
-        ...sessions.finish(),
-        ...(yield* keys.finish())
-      }
-    }
-  }
-}
-
-const unknownRecord = "a record of an unknown kind"
-
-/** The collection whose documents are being read. */
-interface OpenCollection {
-  readonly spec: Collections.CollectionSpec
-  /** The log index of its last change. */
-  readonly changedIndex: LogIndex
-  /** An empty collection of this `spec`, used to validate documents. */
-  readonly empty: Collection
-  readonly documents: Array<Stored>
-}
-
-const makeCollectionsBuilder = (snapshotIndex: LogIndex) => {
-  const finished: Array<Collection> = []
-  let open: OpenCollection | undefined
-  /** The empty string sorts before every valid id. */
-  let previousId = ""
-
-  /** Finishes the open collection: builds its indexes, which also validates their keys. */
-  function* close(): Work.Steps<string | undefined> {
-    if (open === undefined) return
-    const { changedIndex, documents, spec } = open
-    const restored = yield* Work.wait(Collections.restore(spec, changedIndex, documents))
-    if (restored._tag !== "Put") return describeRefusal(`the collection "${spec.name}"`, restored)
-    finished.push(restored.collection)
-    open = undefined
-    return
-  }
-
-  return {
-    begin: Work.fn(function* (record: Value): Work.Steps<string | undefined> {
-      const issue = yield* close()
-      if (issue !== undefined) return issue
-      const decoded = decodeCollection(record)
-      if (decoded._tag === "Failure") return decoded.failure.message
-      const [, createdIndex, changedIndex, name, options, indexes] = decoded.success
-      const refused = Validate.check({
-        _tag: "CreateCollection",
-        collection: name,
-        indexes,
-        ...options
-      })
-      if (refused !== undefined) return describeRefusal("a collection", refused)
-      if (createdIndex > changedIndex || changedIndex > snapshotIndex)
-        return `the collection "${name}" refers to a later entry than the snapshot`
-      const previous = finished.at(-1)
-      if (previous !== undefined && previous.name >= name) return "collections are out of order"
-      const spec = { uid: createdIndex, name, options, indexes }
-      open = { spec, changedIndex, empty: Collections.make(spec), documents: [] }
-      previousId = ""
-      return
-    }),
-    addDocument: (record: ReadonlyArray<Value>): string | undefined => {
-      if (open === undefined) return "a document outside of a collection"
-      const { documents, empty } = open
-      const [, rev, document] = record
-      if (record.length !== 3 || !isLogIndexUpTo(rev, open.changedIndex) || !isDocument(document))
-        return `malformed document record in "${empty.name}"`
-      const { _id: id } = document
-      if (id <= previousId) return `documents of "${empty.name}" are out of order`
-      const checked = Collections.toStored(empty, document, rev)
-      if (checked._tag !== "Stored") return describeRefusal(`"${id}" of "${empty.name}"`, checked)
-      documents.push(checked.stored)
-      previousId = id
-      return
-    },
-    *finish(): Work.Steps<ReadonlyArray<Collection> | string> {
-      return (yield* close()) ?? finished
-    }
-  }
-}
-
-const decodeCollection = Schema.decodeUnknownResult(CollectionRecord)
-
-const isLogIndexUpTo = (value: Value | undefined, max: LogIndex): value is LogIndex =>
-  typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
-
-const isDocument = (value: Value | undefined): value is Document =>
-  isObject(value) && isId(value["_id"])
-
-const describeRefusal = (what: string, refused: Refused) =>
-  `${what} is refused: ${JSON.stringify(refused)}`
-
-const makeSessionsBuilder = (snapshotIndex: LogIndex) => {
-  const edit = Tree.makeEdit()
-  let sessions = emptyState.sessions
-  let totalResultBytes = 0
-  let open:
-    | { readonly id: string; readonly session: Omit<Session, "results" | "resultBytes"> }
-    | undefined
-  let results: Array<readonly [number, StoredResult]> = []
-
-  /** Stores the open session with its results. Leaves `open` set, so that `begin` can check the order. */
-  const close = () => {
-    if (open === undefined) return
-    const session = {
-      ...open.session,
-      results: Tree.fromSorted(emptyResults.compare, results),
-      resultBytes: results.reduce((sum, [, result]) => sum + bytesOfResult(result), 0)
-    }
-    totalResultBytes += session.resultBytes
-    sessions = Tree.set(sessions, open.id, session, edit)
-    // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
-    // hash all sessions without a pause.
-    fingerprintSession(open.id, session)
-    results = []
-  }
-
-  return {
-    begin: (record: Value): string | undefined => {
-      close()
-      const decoded = decodeSession(record)
-      if (decoded._tag === "Failure") return decoded.failure.message
-      const [, id, owner, lowestUnacknowledged, lastUsed] = decoded.success
-      if (open !== undefined && open.id >= id) return "sessions are out of order"
-      open = { id, session: { owner, lowest: lowestUnacknowledged, seen: lastUsed } }
-      return
-    },
-    addResult: (record: Value): string | undefined => {
-      if (open === undefined) return "a result outside of a session"
-      const decoded = decodeResult(record)
-      if (decoded._tag === "Failure") return decoded.failure.message
-      const [, seq, index, time, result] = decoded.success
-      if (!comesAfter(results, seq)) return `results of session "${open.id}" are out of order`
-      if (index > snapshotIndex)
-        return `a result of session "${open.id}" refers to a later entry than the snapshot`
-      // The sequence number identifies a session's command, so its operation needs no fingerprint.
-      const storedResult = { index, time, fingerprint: 0, result }
-      results.push([seq, storedResult])
-      return
-    },
-    finish: (): Pick<State, "sessions" | "resultBytes"> => {
-      close()
-      return { sessions, resultBytes: totalResultBytes }
-    }
-  }
-}
-
-/** Builds the results of one-shot commands, which have an idempotency key instead of a session. */
-const makeKeysBuilder = (snapshotIndex: LogIndex) => {
-  const edit = Tree.makeEdit()
-  let { keys, keysFootprint, keysSum } = emptyState
   const keysByLogIndex: Array<readonly [number, string]> = []
-  return {
-    add: (record: Value): string | undefined => {
-      const decoded = decodeKey(record)
-      if (decoded._tag === "Failure") return decoded.failure.message
-      const [, ownerAndKey, index, time, fingerprint, result, ofMutation] = decoded.success
-      const mutation = ofMutation && {
-        position: ofMutation[0],
-        seq: ofMutation[1],
-        outcome: ofMutation[2]
-      }
-      const storedResult = { index, time, fingerprint, result, ...(mutation && { mutation }) }
-      if (!comesAfter(keysByLogIndex, orderOf(storedResult)))
-        return "results of one-shot commands are out of order"
-      if (index > snapshotIndex)
-        return "a result of a one-shot command refers to a later entry than the snapshot"
-      keysByLogIndex.push([orderOf(storedResult), ownerAndKey])
-      keys = Tree.set(keys, ownerAndKey, storedResult, edit)
-      keysSum = Fingerprint.add(keysSum, fingerprintKey(ownerAndKey, storedResult))
-      keysFootprint += Footprint.ofKey(storedResult)
-      const isDuplicate = keys.size < keysByLogIndex.length
-      return isDuplicate ? "two results of the same one-shot command" : undefined
-    },
-    *finish(): Work.Steps<Pick<State, "keys" | "keyOrder" | "keysSum" | "keysFootprint">> {
+  const { keys, keysFootprint, keysSum, resultBytes, sessions } = emptyState
+  const results = { keys, keysFootprint, keysSum, resultBytes, sessions }
+  let footprint = 0
+  const reader = RecordReader.make(header, {
+    collection: (spec, version) => {
+      const documents: Array<Stored> = []
       return {
-        keys,
-        keysSum,
-        keysFootprint,
-        keyOrder: yield* Work.wait(Tree.build(emptyState.keyOrder.compare, keysByLogIndex))
+        add: (stored) => {
+          footprint += stored.footprint + entryBytes * spec.indexes.length
+          return void documents.push(stored)
+        },
+        // Builds the indexes, which also validates their keys.
+        finish: () => Collections.restore(spec, version, documents)
       }
+    },
+    build: (record) => buildRecords.push(record),
+    session: (id, session) => {
+      results.resultBytes += session.resultBytes
+      results.sessions = Tree.set(results.sessions, id, session, edit)
+      // Cache the session's fingerprint now, so that verifying the finished state (`state/Digest.ts`) need not
+      // hash all sessions without a pause.
+      fingerprintSession(id, session)
+    },
+    key: (name, stored) => {
+      keysByLogIndex.push([orderOf(stored), name])
+      results.keys = Tree.set(results.keys, name, stored, edit)
+      results.keysSum = Fingerprint.add(results.keysSum, fingerprintKey(name, stored))
+      results.keysFootprint += Footprint.ofKey(stored)
+      const isDuplicate = results.keys.size < keysByLogIndex.length
+      return isDuplicate ? "two results of the same one-shot command" : undefined
+    }
+  })
+  return {
+    add: reader.add,
+    footprint: () => footprint + Footprint.ofResults({ ...emptyState, ...results }),
+    *finish() {
+      const state = yield* reader.finish()
+      if (typeof state === "string") return state
+      const builds = yield* buildsFromRecords(buildRecords, state.collections)
+      if (typeof builds === "string") return builds
+      const keyOrder = yield* Work.wait(Tree.build(emptyState.keyOrder.compare, keysByLogIndex))
+      return { ...state, ...results, builds, keyOrder }
     }
   }
 }
-
-const decodeSession = Schema.decodeUnknownResult(SessionRecord)
-const decodeResult = Schema.decodeUnknownResult(ResultRecord)
-const decodeKey = Schema.decodeUnknownResult(KeyRecord)
-
-const comesAfter = (entries: ReadonlyArray<readonly [number, unknown]>, key: number) =>
-  entries.length === 0 || entries.at(-1)![0] < key

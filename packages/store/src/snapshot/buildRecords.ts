@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema"
 import { OperationRefusal } from "../command/Refusal.ts"
 import * as Validate from "../command/validate.ts"
 import * as Builds from "../state/Builds.ts"
-import type { Build, State } from "../state/State.ts"
+import type { Build, Definition, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import { LogIndex } from "../value/LogIndex.ts"
 import { sortFields } from "../value/Normal.ts"
@@ -57,10 +57,34 @@ export const toRecord = (build: Build): ReadonlyArray<Value> => {
 
 const decode = Schema.decodeUnknownResult(BuildRecord)
 
+/** What `Builds.restorePartial` needs of a build. @category models */
+export type Progress = Parameters<typeof Builds.restorePartial>[1]
+
+/** The name of the collection and the progress, if this is the record of a running build. @category decoding */
+export const toProgress = (record: Value): readonly [string, Progress] | undefined => {
+  const decoded = decode(record)
+  if (decoded._tag === "Failure") return undefined
+  const [, name, , options, indexes, progress] = decoded.success
+  const isValid = !("reason" in progress) && checkTarget(name, { options, indexes }) === undefined
+  return isValid ? [name, { ...progress, target: { options, indexes } }] : undefined
+}
+
+const withoutMulti = (indexes: Definition["indexes"]) =>
+  indexes.map(({ keys, name, unique }) => ({ name, keys, unique }))
+
+const checkTarget = (collection: string, { indexes, options }: Definition) =>
+  Validate.check({
+    _tag: "CreateCollection",
+    collection,
+    indexes: withoutMulti(indexes),
+    ...options
+  })
+
 /** Returns the builds, or what is wrong with their records. @category decoding */
 export function* fromRecords(
   records: ReadonlyArray<Value>,
-  collections: State["collections"]
+  collections: State["collections"],
+  restorePartial: typeof Builds.restorePartial = Builds.restorePartial
 ): Work.Steps<State["builds"] | string> {
   const builds: Array<Build> = []
   for (const record of records) {
@@ -70,13 +94,8 @@ export function* fromRecords(
     const collection = Tree.get(collections, name)
     if (collection === undefined || name <= (builds.at(-1)?.collection ?? ""))
       return `the build of "${name}" has no collection, or is out of order`
-    const indexes = specs.map((spec) => ({ name: spec.name, keys: spec.keys, unique: spec.unique }))
-    const invalid = Validate.check({
-      _tag: "CreateCollection",
-      collection: name,
-      indexes,
-      ...options
-    })
+    const indexes = withoutMulti(specs)
+    const invalid = checkTarget(name, { options, indexes })
     if (invalid !== undefined)
       return `the build of "${name}" is refused: ${JSON.stringify(invalid)}`
     const common = { collection: name, id, target: { options, indexes } }
@@ -85,7 +104,7 @@ export function* fromRecords(
       continue
     }
     const restored = yield* Work.wait(
-      Builds.restorePartial(collection, { ...progress, target: { options, indexes: specs } })
+      restorePartial(collection, { ...progress, target: { options, indexes: specs } })
     )
     if (restored._tag !== "Put")
       return `the build of "${name}" is refused: ${JSON.stringify(restored)}`

@@ -43,11 +43,26 @@ export const digest = (state: State): string => Work.finish(digestInSteps(state)
 
 /** Like `digest`, but can pause (`Work.ts`) while it hashes the sessions. @category getters */
 export const digestInSteps = (state: State): Work.Work<string> =>
-  Work.andThen(ofSessions(state.sessions), (sessionsSum) => hashState(state, sessionsSum))
+  Work.andThen(resultTotals(state), (results) => digestWith(state, results))
 
-const hashState = (state: State, sessionsSum: number): string => {
-  const { bytes, documents, index: lastApplied, language, sessions, time } = state
-  const { keys: resultsByIdempotencyKey, keysSum: resultsSum } = state
+/** The number of sessions and of results under keys, and the sum of their fingerprints. @category models */
+export interface ResultTotals {
+  readonly sessions: number
+  readonly keys: number
+  readonly sum: number
+}
+
+/** @category getters */
+export const resultTotals = ({ keys, keysSum, sessions }: State): Work.Work<ResultTotals> =>
+  Work.andThen(ofSessions(sessions), (sessionsSum) => ({
+    sessions: sessions.size,
+    keys: keys.size,
+    sum: Fingerprint.add(keysSum, sessionsSum)
+  }))
+
+/** The digest of a state whose sessions and keys are not in memory. @category getters */
+export const digestWith = (state: State, results: ResultTotals): string => {
+  const { bytes, documents, index: lastApplied, language, time } = state
   const collections = Array.from(Tree.entries(state.collections), ([, collection]) =>
     collectionSummary(collection)
   )
@@ -57,9 +72,9 @@ const hashState = (state: State, sessionsSum: number): string => {
     language,
     documents,
     bytes,
-    sessions.size,
-    resultsByIdempotencyKey.size,
-    Fingerprint.add(resultsSum, sessionsSum),
+    results.sessions,
+    results.keys,
+    results.sum,
     collections,
     // Only language 3 has builds.
     ...state.builds.map(buildSummary)
