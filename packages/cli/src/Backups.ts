@@ -7,6 +7,7 @@ import * as FileSystem from "effect/FileSystem"
 import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
+import { getHeapStatistics } from "node:v8"
 import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
@@ -23,13 +24,13 @@ import {
 import { print, StandardStreams, failCommand, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
-const countDocuments = (collections: ReadonlyArray<Backup.Collection>) =>
+const countDocuments = (collections: Backup.Summary["collections"]) =>
   sumAll(collections.map(({ count }) => count))
 
 /** What a backup holds, as JSON and as text. */
 export const summarize = (
   file: string,
-  { cluster, collections, digest, time, version }: Backup.Backup
+  { cluster, collections, digest, time, version }: Backup.Summary
 ) => {
   const lastEntryTime = new Date(time).toISOString()
   return {
@@ -48,8 +49,12 @@ export const summarize = (
 /** Writes a backup, and verifies it before the file appears. */
 export const save = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string, force: boolean) =>
   Files.writeTo(file, force, (write) =>
-    Backup.read(Stream.tap(Progress.ofBytes(bytes, "saving"), write))
+    Backup.verify(Stream.tap(Progress.ofBytes(bytes, "saving"), write))
   )
+
+/** Reads a backup into memory. Building its indexes takes more for a while, so a third of the heap stays free. */
+export const load = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string) =>
+  Backup.read(bytes, Files.inputNameOf(file), (2 / 3) * getHeapStatistics().heap_size_limit)
 
 export const backup = Command.make(
   "backup",
@@ -132,16 +137,16 @@ export const restore = Command.make(
       )
     }
 
-    const contents = yield* Backup.read(bytes, Files.inputNameOf(file))
-    const { collections } = contents
     if (check) {
+      const contents = yield* Backup.verify(bytes, Files.inputNameOf(file))
       const { json, text } = summarize(file, contents)
-      const list = table(collections, {
+      const list = table(contents.collections, {
         COLLECTION: ({ name }) => name,
         DOCUMENTS: ({ count }) => count
       })
       return yield* report(json, `verified ${text}\n\n${list}`)
     }
+    const { collections } = yield* load(bytes, file)
     const known = collections.map(({ name }) => name)
     for (const name of names)
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
@@ -181,7 +186,7 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
     )
   const mayOverwrite = false
   return yield* Files.writeTo(path.join(folder, backupName), mayOverwrite, (write) =>
-    Backup.read(Stream.tap(bytes, write), Files.inputNameOf(sourceFile))
+    load(Stream.tap(bytes, write), sourceFile)
   )
 })
 

@@ -14,7 +14,8 @@ import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { forgetMax } from "@distri/store/command/Limits"
 import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
-import { userIndexes } from "@distri/store/state/Collections"
+import * as Base from "@distri/store/state/Base"
+import { definitionOf } from "@distri/store/state/Builds"
 import { digest } from "@distri/store/state/Digest"
 import { empty, type State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -56,8 +57,8 @@ export interface Collection {
   readonly documents: Stream.Stream<Document>
 }
 
-/** A verified backup, in memory. @category models @since 0.1.0 */
-export interface Backup {
+/** What a verified backup holds. @category models @since 0.1.0 */
+export interface Summary {
   /** The name of the cloud that it was taken from. */
   readonly cluster: string
   readonly version: LogIndex
@@ -66,6 +67,11 @@ export interface Backup {
   /** The hash of the database's state at `version`, as the service `Stats` reports it. */
   readonly digest: string
   /** All collections except the system collections. */
+  readonly collections: ReadonlyArray<Omit<Collection, "documents">>
+}
+
+/** A verified backup, in memory. @category models @since 0.1.0 */
+export interface Backup extends Summary {
   readonly collections: ReadonlyArray<Collection>
   /** The backup, encoded as a file. */
   readonly bytes: Stream.Stream<Uint8Array>
@@ -74,47 +80,100 @@ export interface Backup {
 }
 
 /**
- * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors.
+ * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors. Fails as soon as
+ * the backup needs more than about `memoryMaxBytes` of the heap.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const read = Effect.fnUntraced(function* <E, R>(
   bytes: Stream.Stream<Uint8Array, E, R>,
-  source = "the input"
+  source = "the input",
+  memoryMaxBytes = Infinity
 ): Effect.fn.Return<Backup, BackupError | E, R> {
   const decoder = Snapshot.makeDecoder(Sha256.make)
-  yield* Stream.runForEachWhile(bytes, (chunk) => {
-    const refusal = decoder.push(chunk)
-    return Effect.as(Effect.yieldNow, refusal === undefined)
+  const tooLarge = new BackupError({
+    issue: `${source} needs more than ${Math.floor(memoryMaxBytes / 2 ** 20)} MiB of memory, and each node without PostgreSQL holds all of it. Copy it to PostgreSQL with "distri engine copy". If the nodes have a larger heap, give this process as much: NODE_OPTIONS=--max-old-space-size=MIB`
   })
+  const fitting = Stream.tap(bytes, () =>
+    decoder.footprint() > memoryMaxBytes ? Effect.fail(tooLarge) : Effect.void
+  )
+  const { header, state } = yield* decode(fitting, source, decoder)
+  return fromState(state, header.cluster)
+})
+
+/**
+ * Like `read`, but keeps no documents, so the backup may be larger than the memory.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const verify = <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source = "the input"
+): Effect.Effect<Summary, BackupError | E, R> =>
+  Effect.map(
+    Effect.suspend(() => decode(bytes, source, Snapshot.makeVerifier(Sha256.make))),
+    summaryOf
+  )
+
+/** Runs `bytes` through the decoder, and calls `afterChunk` between them. @internal */
+export const decode = Effect.fnUntraced(function* <
+  A extends Snapshot.Loaded | Snapshot.Verified,
+  E,
+  R,
+  E2 = never
+>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source: string,
+  decoder: Snapshot.Decoder<A>,
+  afterChunk: Effect.Effect<void, E2> = Effect.yieldNow
+): Effect.fn.Return<A, BackupError | E | E2, R> {
+  yield* Stream.runForEachWhile(bytes, (chunk) =>
+    decoder.push(chunk) === undefined ? Effect.as(afterChunk, true) : Effect.succeed(false)
+  )
   const decoded = decoder.finish()
-  if (decoded._tag === "State") return fromState(decoded.state, decoded.header.cluster)
+  if (decoded._tag !== "SnapshotRefused") return decoded
   return yield* new BackupError({
     issue: `${source} is not a readable backup (${decoded.where}: ${decoded.issue}); use a complete, uncompressed file from "distri backup", and a release at least as new as the cloud's`
   })
 })
 
-const fromState = (state: State, cluster: string): Backup => ({
-  cluster,
+/** @internal */
+export const summaryOf = ({
+  digest,
+  header,
+  state
+}: Pick<Snapshot.Verified, "digest" | "state"> & {
+  readonly header: { readonly cluster: string }
+}): Summary => ({
+  cluster: header.cluster,
   version: state.index,
   time: state.time,
-  digest: digest(state),
-  collections: Array.from(Tree.entries(state.collections), ([name, collection]) => ({
-    name,
-    definition: {
-      ...collection.options,
-      indexes: userIndexes(collection).map(({ keys, name, unique }) => ({ name, keys, unique }))
-    },
-    count: collection.documents.size,
-    documents: Stream.suspend(() => Stream.fromIterable(Tree.entries(collection.documents))).pipe(
-      Stream.map(([, { document }]) => document)
-    )
-  })).filter(({ name }) => !isSystemCollection(name)),
-  // The format requires `term` and `members`, but a restore does not read them.
-  bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
-  state
+  digest,
+  collections: Array.from(Tree.entries(state.collections), ([name, collection]) => {
+    const { indexes, options } = definitionOf(collection)
+    return { name, definition: { ...options, indexes }, count: Base.size(collection) }
+  }).filter(({ name }) => !isSystemCollection(name))
 })
+
+const fromState = (state: State, cluster: string): Backup => {
+  const summary = summaryOf({ digest: digest(state), header: { cluster }, state })
+  const documentsOf = (name: string) =>
+    Stream.suspend(() =>
+      Stream.fromIterable(Tree.entries(Tree.get(state.collections, name)!.documents))
+    ).pipe(Stream.map(([, { document }]) => document))
+  return {
+    ...summary,
+    collections: summary.collections.map((each) => ({
+      ...each,
+      documents: documentsOf(each.name)
+    })),
+    // The format requires `term` and `members`, but a restore does not read them.
+    bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
+    state
+  }
+}
 
 /**
  * The commands with which a cloud that starts from a backup ends the sessions of the original cloud (BK4).
