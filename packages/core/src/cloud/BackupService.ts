@@ -31,7 +31,6 @@ export class TakeBackup extends Service.make("distri/TakeBackup", {
 
 export const layer = TakeBackup.toLayer(({ local }) =>
   Stream.unwrap(
-    // Only a custom implementation of `Database` can lack `localBackup`.
     Effect.map(Database, ({ backup, localBackup = backup }) => (local ? localBackup : backup))
   )
 )

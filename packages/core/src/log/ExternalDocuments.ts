@@ -14,6 +14,7 @@ import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { WatchPosition } from "@distri/store/watch/WatchPosition"
 import type { Work } from "@distri/store/Work"
 import type * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
 import type { Unavailable } from "./ReplicatedLog.ts"
 
 /** @category models */
@@ -65,4 +66,6 @@ export interface ExternalDocuments {
   readonly prefetch: (likely: () => unknown) => Run
   /** The latest results under these names of `State.keys`. */
   readonly recall: (names: ReadonlyArray<string>) => Effect.Effect<State["keys"], Unavailable>
+  /** The whole database, with its sessions and keys, at a version that has every write acknowledged so far. */
+  readonly backup: Stream.Stream<Uint8Array, Unavailable>
 }

@@ -1,0 +1,21 @@
+/** Runs the tests of a file on one server. Each test names a schema of its own. */
+import { afterAll, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { skipOrFail } from "../../node/test/missingProgram.ts"
+import * as Postgres from "./Postgres.ts"
+
+export const withSharedServer = () => {
+  const scope = Scope.makeUnsafe()
+  const server = Effect.runSync(Effect.cached(Scope.provide(Postgres.start(), scope)))
+  afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
+  return (
+    name: string,
+    test: (postgres: Postgres.Postgres) => Effect.fn.Return<void, unknown, Scope.Scope>,
+    timeoutMs?: number
+  ) =>
+    Postgres.installed === undefined
+      ? it(name, (context) => skipOrFail(context, Postgres.notInstalled))
+      : it.live(name, () => Effect.flatMap(server, Effect.fnUntraced(test)), timeoutMs)
+}
