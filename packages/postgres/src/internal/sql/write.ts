@@ -5,6 +5,13 @@ import type { Statement } from "../server.ts"
 const documentColumns =
   "collection int4, id bytea, rev float8, fingerprint float8, bytes int4, document text, exact text"
 
+/** Finds the rows of `table` one by one. A join might scan a table that was small when the plan was made. */
+const each = (table: string, condition: string) =>
+  `r, lateral (select ctid as place from _.${table} t where ${condition} offset 0) found`
+
+const remove = (table: string, condition: string) =>
+  `delete from _.${table} where ctid = any(array(select place from ${each(table, condition)}))`
+
 /** In the order of their execution: the columns of `r`, and a statement on `_.TABLE` that takes them. */
 const writes = {
   commits: [
@@ -13,7 +20,7 @@ const writes = {
   ],
   removeCatalog: [
     "version float8, name text",
-    "delete from _.catalog t using r where t.version = r.version::bigint and t.name = r.name"
+    remove("catalog", "t.version = r.version::bigint and t.name = r.name")
   ],
   catalog: [
     "version float8, name text, number int4, state text",
@@ -22,13 +29,13 @@ const writes = {
   dropped: ["number int4, version float8", "insert into _.dropped select * from r"],
   removeDocuments: [
     "collection int4, id bytea",
-    "delete from _.stored t using r where t.collection = r.collection and t.id = r.id"
+    remove("stored", "t.collection = r.collection and t.id = r.id")
   ],
   replaceDocuments: [
     documentColumns,
-    `update _.stored t set (rev, fingerprint, bytes, document, exact) =
+    `update _.stored s set (rev, fingerprint, bytes, document, exact) =
       (r.rev, r.fingerprint, r.bytes, r.document::jsonb, r.exact)
-      from r where t.collection = r.collection and t.id = r.id`
+      from ${each("stored", "t.collection = r.collection and t.id = r.id")} where s.ctid = place`
   ],
   documents: [
     documentColumns,
@@ -36,7 +43,7 @@ const writes = {
   ],
   removeEntries: [
     "index int4, key bytea, rest bytea",
-    "delete from _.entries t using r where t.index = r.index and t.key = r.key and t.rest = r.rest"
+    remove("entries", "t.index = r.index and t.key = r.key and t.rest = r.rest")
   ],
   entries: ["index int4, key bytea, rest bytea, id bytea", "insert into _.entries select * from r"],
   changes: [
@@ -46,9 +53,8 @@ const writes = {
   /** Also removes the results from `low` on and below `high`, which the session has acknowledged. */
   removeSessions: [
     "id bytea, version float8, low float8, high float8",
-    `with acknowledged as (delete from _.results t using r
-        where t.session = r.id and t.seq >= r.low::bigint and t.seq < r.high::bigint)
-      delete from _.sessions t using r where t.id = r.id and t.version = r.version::bigint`
+    `${remove("results", "t.session = r.id and t.seq >= r.low::bigint and t.seq < r.high::bigint")};
+      ${remove("sessions", "t.id = r.id and t.version = r.version::bigint")}`
   ],
   sessions: [
     "id bytea, version float8, owner bytea, lowest float8, time_ms float8",
@@ -60,7 +66,7 @@ const writes = {
   ],
   removeKeys: [
     "name bytea, version float8",
-    "delete from _.keys t using r where t.name = r.name and t.version = r.version::bigint"
+    remove("keys", "t.name = r.name and t.version = r.version::bigint")
   ],
   keys: [
     "name bytea, version float8, time_ms float8, fingerprint float8, result text, mutation text",
@@ -107,7 +113,7 @@ export const definition = (schema: string) => {
   const statements = kinds.map(({ columns, kind, sql }) => {
     const names = columns.map(([name]) => name)
     const rows = `unnest(${names.map((name) => `${kind}_${name}`)}) r(${names})`
-    const whole = sql.replaceAll(/(from|using) r\b/g, `$1 ${rows}`).replaceAll(" _.", ` ${schema}.`)
+    const whole = sql.replaceAll(/from r\b/g, `from ${rows}`).replaceAll(" _.", ` ${schema}.`)
     return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
   })
   const notify = `perform pg_notify('${schema.slice(1, -1)}', commits_version[1]::bigint::text);`
