@@ -5,7 +5,7 @@ import type { Command } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import type { Result } from "@distri/store/command/Result"
 import type { LogIndex } from "@distri/store/value/LogIndex"
-import type * as Duration from "effect/Duration"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Batcher from "./batcher.ts"
 import type { Committer, Proposed } from "./committer.ts"
@@ -49,8 +49,11 @@ export const make = Effect.fnUntraced(function* (commit: Committer) {
     let taken = 0
     return jobs.map(({ length }) => outcomes.slice(taken, (taken += length)))
   })
-  const stopped = new Ambiguous({ id: "" })
-  const queue = yield* Batcher.make({ concurrency: 1, weightMax: groupMaxBytes, stopped }, serve)
+  const unknown = new Ambiguous({ id: "" })
+  const queue = yield* Batcher.make(
+    { concurrency: 1, weightMax: groupMaxBytes, stopped: unknown },
+    serve
+  )
 
   const appendAll = (entries: Entries, deadline: Duration.Input = "10 seconds") =>
     Effect.suspend((): Effect.Effect<ReadonlyArray<Outcome>> => {
@@ -69,7 +72,8 @@ export const make = Effect.fnUntraced(function* (commit: Committer) {
             ? new Ambiguous({ id })
             : outcome
         })
-      return Effect.match(Effect.timeout(queue.run(entries, bytes), deadline), {
+      const timeoutMs = Duration.toMillis(deadline)
+      return Effect.match(queue.runWithin(entries, bytes, timeoutMs, unknown), {
         onSuccess: withIds,
         onFailure: () => withIds([])
       })

@@ -20,6 +20,7 @@ interface Slot {
 }
 
 const slotBytes = 200
+const smallBytes = 2048
 
 /** A value that is not used while half of the memory is filled is forgotten. */
 export class Cache {
@@ -48,6 +49,13 @@ export class Cache {
       this.#youngBytes = bytes
     }
     this.#young.set(key, { value, bytes })
+  }
+
+  /** Takes a large value only when it is offered again. Most are not, and would only burden the garbage collector. */
+  offer(key: string, value: unknown, bytes: number): void {
+    if (bytes <= smallBytes || this.#young.has(key) || this.#old.has(key))
+      this.set(key, value, bytes)
+    else this.set(key, undefined, 0)
   }
 
   getDocument(collection: number, id: string): Known | undefined {

@@ -197,7 +197,7 @@ export class Table implements Base.Source {
         const { entries = [], undo = [] } = decoded as Partial<Page>
         const bytes = footprintOf(entries) + footprintOf(undo)
         Work.spend(bytes / 4)
-        if (cacheKey !== undefined && !run.isLocked) cache.set(cacheKey, decoded, bytes)
+        if (cacheKey !== undefined && !run.isLocked) cache.offer(cacheKey, decoded, bytes)
         return decoded
       })
     }

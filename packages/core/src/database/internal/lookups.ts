@@ -32,7 +32,7 @@ export const make = ({ stateFor, stateNow }: ReadConsistency) => {
   }
 }
 
-type RunAfter = (options: ReadOptions, likely: (state: State) => unknown) => Run
+export type RunAfter = (options: ReadOptions, likely: (state: State) => unknown) => Run
 
 /** Lets an engine load what a read will probably need while the read waits for its barrier. */
 export const makeRunAfter =

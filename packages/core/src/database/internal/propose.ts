@@ -99,7 +99,7 @@ export const make = Effect.fnUntraced(function* (
   ): Effect.fn.Return<Written, WriteError> {
     yield* replica.ensureRunning
     const encoded = yield* pacer.start(() =>
-      encode({ language: Language.of(operation), sender, operation }, id)
+      encode({ language: Language.of(operation), sender, operation }, id, replica)
     )
     const proposal = { ...(yield* Effect.fromResult(encoded)), owner }
     const { mayBeDuplicate, indexOrResult } = yield* appender.one(proposal, plan)
@@ -237,10 +237,19 @@ const failOnStall = (replica: Replica, ms: number): Effect.Effect<never, Cause.T
     return Effect.andThen(Effect.sleep(ms), check)
   })
 
-const encode = (command: Command, id: string): Work.Work<Result.Result<Proposal, WriteError>> => {
+const encode = (
+  command: Command,
+  id: string,
+  replica: Replica
+): Work.Work<Result.Result<Proposal, WriteError>> => {
   const data = CommandCodec.encode(command)
   // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
-  return Work.andThen(decode(data), (parsed) => Result.map(parsed, () => ({ id, command, data })))
+  return Work.andThen(decode(data), (parsed) =>
+    Result.map(parsed, (decoded) => {
+      replica.cacheDecoded(data, decoded)
+      return { id, command, data }
+    })
+  )
 }
 
 /** Decodes a command. Fails if the bytes are malformed or too large for the log. */
