@@ -10,6 +10,7 @@ import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
 import type { Address } from "../transport/Address.ts"
 import type { ClusterId, ReplicatedLog } from "./ReplicatedLog.ts"
 
@@ -25,12 +26,39 @@ export interface EngineStatus {
   readonly faultTolerance: number
 }
 
+/** The primary server of an engine and its standbys. A wire format that cannot gain fields. @category schemas */
+export const EngineServers = Schema.Struct({
+  engine: Schema.String,
+  version: Schema.String,
+  /** Without credentials. */
+  address: Schema.String,
+  /** Why the node cannot use the server now, and the cure. */
+  problem: Schema.optionalKey(Schema.String),
+  /** How many standbys must have a write before it is acknowledged. */
+  standbysNeeded: Schema.Number,
+  /** The server may hide `state` and `lagBytes` from the node. */
+  standbys: Schema.Array(
+    Schema.Struct({
+      name: Schema.String,
+      /** Whether it can be one of those that are needed. */
+      isSynchronous: Schema.Boolean,
+      state: Schema.optionalKey(Schema.String),
+      /** What it has yet to apply. */
+      lagBytes: Schema.optionalKey(Schema.Number)
+    })
+  )
+})
+/** @category models */
+export type EngineServers = typeof EngineServers.Type
+
 /** @category services @since 0.1.0 */
 export class LogEngine extends Context.Service<
   LogEngine,
   {
     readonly log: ReplicatedLog["Service"]
     readonly status: Effect.Effect<EngineStatus>
+    /** For `distri nodes`, the dashboard and the metrics. Absent if the engine has no primary. */
+    readonly servers?: () => EngineServers
     /** Gives up the leadership, if this node has it, and never takes it again. */
     readonly resign: Effect.Effect<void>
   }

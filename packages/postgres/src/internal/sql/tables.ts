@@ -43,11 +43,13 @@ const tables = [
     mutation text, primary key (name, version))`
 ]
 
+export const names = tables.map((table) => table.slice(0, table.indexOf(" ")))
+
 /** Each query has one right plan, which must not depend on statistics. */
 const settings = `language plpgsql set plan_cache_mode = force_generic_plan set enable_seqscan = off
   set enable_bitmapscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off set jit = off`
 
-/** The statements that create the schema `name`, for one transaction. */
+/** The statements that fill the empty schema `name`, for one transaction. */
 export const create = (name: string, cluster: string): ReadonlyArray<Statement> => {
   const schema = `"${name}"`
   const functions = [
@@ -74,7 +76,6 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
     `insert into ${schema}.commits values (0, 0, ${Language.latest}, 0, 0, '')`
   ]
   return [
-    { sql: `create schema if not exists ${schema}` },
     ...statements.map((sql) => ({ sql })),
     {
       sql: `insert into ${schema}.cloud values (${format}, $1, gen_random_uuid(), 0)`,
@@ -83,13 +84,20 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
   ]
 }
 
-/** Takes the write lock until the end of the transaction, and returns the server's time. */
+/**
+ * Takes the write lock until the end of the transaction, and returns the server's time. A reload changes settings in
+ * connections that were already checked, so it refuses a commit that would not be durable (PG12).
+ */
 const lock = (schema: string) =>
   [
     "lock() returns float8",
     `begin
       perform set_config('idle_in_transaction_session_timeout', '${lockIdleMs}', true),
         pg_advisory_xact_lock('${schema}.commits'::regclass::oid::int, 0);
+      if 'off' in (current_setting('fsync'), current_setting('synchronous_commit')) then
+        raise '% is off, so a crash can lose acknowledged writes; turn it on',
+          case current_setting('fsync') when 'off' then 'fsync' else 'synchronous_commit' end;
+      end if;
       return floor(extract(epoch from clock_timestamp()) * 1000);
     end`
   ] as const

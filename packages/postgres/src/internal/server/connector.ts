@@ -1,0 +1,126 @@
+/** Opens connections to the primary, and checks each: after a failover, the same address is another server. */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schedule from "effect/Schedule"
+import * as Scope from "effect/Scope"
+import { PostgresError } from "../../PostgresOptions.ts"
+import { lockIdleMs } from "../sql/tables.ts"
+import * as Connection from "./connection.ts"
+import { explain, Failure, noAnswer } from "./failure.ts"
+import type { Config } from "./options.ts"
+import * as Schema from "./schema.ts"
+import * as Settings from "./settings.ts"
+import { addressOf, type Host } from "./url.ts"
+
+export interface Checked extends Connection.Connection {
+  readonly settings: Settings.Settings
+  readonly isPooled: boolean
+}
+
+export type Connector = ReturnType<typeof make>
+
+/** In place of the role's. A node has timeouts of its own, and waits for a lock until its holder counts as frozen. */
+const overrides = Object.entries({
+  statement_timeout: 0,
+  transaction_timeout: 0,
+  idle_session_timeout: 0,
+  lock_timeout: lockIdleMs + 1000,
+  default_transaction_isolation: "read committed"
+})
+
+/** For the session, or behind a pooler for one transaction. Older servers lack some of the settings. */
+export const overrideSql = (isLocal: boolean) =>
+  `select count(set_config(name, value, ${isLocal}))::int
+    from (values ${overrides.map(([name, value]) => `('${name}', '${value}')`)}) s(name, value)
+    where current_setting(name, true) is not null`
+
+export const within =
+  (timeoutMs: number) =>
+  <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+    Effect.timeoutOrElse(effect, {
+      duration: timeoutMs,
+      orElse: () => Effect.fail(noAnswer(timeoutMs))
+    })
+
+const checkTimeoutMs = 10_000
+
+export const make = (config: Config) => {
+  const open = new Set<Checked>()
+  const warned = new Set<string>()
+  /** The last that was a primary. It is tried first. */
+  let primary: Host | undefined
+  const address = () => (primary === undefined ? config.hosts : [primary]).map(addressOf).join()
+  const title = () => `PostgreSQL at ${address()}`
+
+  const connectTo = Effect.fnUntraced(function* (host: Host) {
+    const connection = yield* Connection.open(config, host)
+    const { driver, socket } = connection
+    const settings = yield* within(checkTimeoutMs)(Settings.check(connection, config))
+    // A pooler makes up the process id that it tells a client.
+    const isPooled = config.pooled ?? settings.pid !== driver.processId
+    if (!isPooled)
+      yield* within(checkTimeoutMs)(
+        Effect.mapError(driver.query(overrideSql(false), [], false), explain)
+      )
+    const checked: Checked = { ...connection, settings, isPooled }
+    primary = host
+    // The connections to an earlier server may never answer, or may reach a primary that was replaced.
+    for (const other of open)
+      if (other.settings.started !== settings.started) other.socket.destroy()
+    open.add(checked)
+    socket.once("close", () => open.delete(checked))
+    for (const warning of Settings.warningsOf(settings, connection, config))
+      if (warned.size < warned.add(warning).size) yield* Effect.logWarning(`${title()}: ${warning}`)
+    return checked
+  })
+
+  const connect: Effect.Effect<Checked, Failure, Scope.Scope> = Effect.gen(function* () {
+    const hosts = config.hosts.toSorted((a, b) => Number(b === primary) - Number(a === primary))
+    const failures: Array<Failure> = []
+    for (const host of hosts) {
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const result = yield* Effect.result(Scope.provide(connectTo(host), scope))
+      if (result._tag === "Success") return result.success
+      yield* Scope.close(scope, Exit.void)
+      failures.push(result.failure)
+    }
+    if (failures.length === 1) return yield* failures[0]!
+    return yield* new Failure({
+      issue: `no host is a usable primary. ${failures.map(({ issue }, at) => `${addressOf(hosts[at]!)}: ${issue}`).join(". ")}`,
+      mayPass: failures.some(({ mayPass }) => mayPass)
+    })
+  })
+
+  return { address, title, connect, closeAll: () => open.forEach(({ socket }) => socket.destroy()) }
+}
+
+/** Creates or checks the tables. Waits for a server that is down, and fails at once for what will not pass (PG11). */
+export const start = (
+  { connect, title }: Connector,
+  { name, startTimeoutMs }: Config,
+  cluster: string
+) => {
+  let hasWarned = false
+  const prepare = (connection: Checked) =>
+    Schema.create(connection, name, cluster).pipe(
+      Effect.andThen(Schema.check(connection, name, cluster)),
+      Effect.map((cloud) => ({ cloud, isPooled: connection.isPooled })),
+      within(checkTimeoutMs)
+    )
+  const warnOnce = ({ issue, mayPass }: Failure) => {
+    if (hasWarned || !mayPass) return Effect.void
+    hasWarned = true
+    return Effect.logWarning(`waiting up to ${startTimeoutMs / 1000} s for ${title()}: ${issue}`)
+  }
+  return Effect.scoped(Effect.flatMap(connect, prepare)).pipe(
+    Effect.tapError(warnOnce),
+    Effect.retry({
+      while: ({ mayPass }) => mayPass,
+      schedule: Schedule.upTo(Schedule.spaced(250), { duration: startTimeoutMs })
+    }),
+    Effect.mapError(({ issue, mayPass }) => {
+      const waited = mayPass ? ` after ${startTimeoutMs / 1000} s (startTimeout)` : ""
+      return new PostgresError({ issue: `${title()} cannot be used${waited}: ${issue}` })
+    })
+  )
+}

@@ -1,0 +1,110 @@
+/** Creates the tables of a cloud, and checks that a schema holds those of this one. */
+import * as Effect from "effect/Effect"
+import * as Tables from "../sql/tables.ts"
+import { type Connection, queryJson } from "./connection.ts"
+import { explain, refused } from "./failure.ts"
+
+/** The row of the table `cloud`. A table of another program has none of these fields. */
+export interface Cloud {
+  readonly format: number
+  readonly cluster: string
+  readonly log: string
+}
+
+interface Found {
+  readonly role: string
+  readonly database: string
+  readonly exists: boolean
+  readonly may_create: boolean
+  readonly tables: ReadonlyArray<{
+    readonly name: string
+    readonly is_logged: boolean
+    readonly may_write: boolean
+  }>
+}
+
+const findSql = `select to_json(f) from (select quote_ident(current_user) as role,
+    quote_ident(current_database()) as database, n.oid is not null as exists,
+    coalesce(has_schema_privilege(n.oid, 'create'), has_database_privilege(current_database(), 'create')) as may_create,
+    array(select to_json(t) from (select relname as name, relpersistence = 'p' as is_logged,
+        has_schema_privilege(n.oid, 'usage') and (select bool_and(has_table_privilege(c.oid, p))
+          from unnest('{select,insert,update,delete}'::text[]) p) as may_write
+      from pg_class c where relnamespace = n.oid and relkind in ('r', 'p', 'v', 'm', 'f') order by 1) t) as tables
+  from (select) one left join pg_namespace n on nspname = $1) f`
+
+const find = (connection: Connection, name: string) => queryJson<Found>(connection, findSql, name)
+
+/** The errors of a node that creates the tables at the same time as another. */
+const duplicates = new Set<string | undefined>(["23505", "42P06", "42P07", "42710"])
+
+/** Creates the schema if it is missing, and the tables if it is empty. */
+export const create = Effect.fnUntraced(function* (
+  connection: Connection,
+  name: string,
+  cluster: string
+) {
+  const { database, exists, may_create, role, tables } = yield* find(connection, name)
+  if (tables.length > 0) return
+  if (!may_create)
+    return yield* refused(
+      exists
+        ? `the role may not create tables in the schema ${name}; run "grant usage, create on schema ${name} to ${role}"`
+        : `the role may not create the schema ${name}; in the database ${database}, run "create schema ${name} authorization ${role}"`
+    )
+  // Even with `if not exists`, creating a schema takes a privilege.
+  const schema = exists ? [] : [{ sql: `create schema "${name}"` }]
+  // One message, so that a node that freezes holds no lock.
+  yield* connection.driver.batch([...schema, ...Tables.create(name, cluster)]).pipe(
+    Effect.mapError(explain),
+    Effect.catchIf(
+      ({ code }) => duplicates.has(code),
+      () => Effect.void
+    )
+  )
+})
+
+/** Fails unless this release can keep the cloud `cluster` in the schema (PG13). */
+export const check = Effect.fnUntraced(function* (
+  connection: Connection,
+  name: string,
+  cluster: string
+) {
+  const { role, tables } = yield* find(connection, name)
+  if (tables.length === 0)
+    return yield* refused(
+      `the schema ${name} has no tables; check that this is the server of the cloud, or restore them`
+    )
+  const foreign = refused(
+    `the schema ${name} has tables that are not Distri's, such as ${tables[0]!.name}; name a new or empty one with the option schema`
+  )
+  const own = tables.filter((table) => Tables.names.includes(table.name))
+  if (!own.some((table) => table.name === "cloud")) return yield* foreign
+  if (!own.every(({ may_write }) => may_write))
+    return yield* refused(
+      `the role may not change the tables of the schema ${name}; run "grant usage on schema ${name} to ${role}; grant select, insert, update, delete on all tables in schema ${name} to ${role}"`
+    )
+  const cloud = yield* queryJson<Cloud | null>(
+    connection,
+    `select to_json(c) from "${name}".cloud c limit 1`
+  )
+  if (cloud?.format === undefined) return yield* foreign
+  if (cloud.format !== Tables.format)
+    return yield* refused(
+      `the tables of the schema ${name} have format ${cloud.format}, and this release knows format ${Tables.format}; run the newer release on this node`
+    )
+  if (cloud.cluster !== cluster)
+    return yield* refused(
+      `the schema ${name} belongs to the cloud "${cloud.cluster}", and this node to "${cluster}"; name another schema, or correct the option cluster`
+    )
+  const missing = Tables.names.find((table) => !own.some((each) => each.name === table))
+  if (missing !== undefined)
+    return yield* refused(
+      `the table ${name}.${missing} is missing; restore the schema from a backup`
+    )
+  const unlogged = own.find(({ is_logged }) => !is_logged)
+  if (unlogged !== undefined)
+    return yield* refused(
+      `the table ${name}.${unlogged.name} is unlogged, so a crash empties it; run "alter table ${name}.${unlogged.name} set logged"`
+    )
+  return cloud
+})

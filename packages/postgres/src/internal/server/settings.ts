@@ -1,0 +1,84 @@
+/** Reads the settings and the standbys of a server, and says which are refused and which deserve a warning. */
+import * as Address from "@distri/core/transport/Address"
+import * as Effect from "effect/Effect"
+import { type Connection, queryJson } from "./connection.ts"
+import { refused } from "./failure.ts"
+import type { Config } from "./options.ts"
+import { addressOf, isUnixSocket } from "./url.ts"
+
+const names = [
+  "server_version",
+  "server_version_num",
+  "server_encoding",
+  "fsync",
+  "full_page_writes",
+  "synchronous_commit",
+  "synchronous_standby_names",
+  "default_transaction_read_only",
+  "autovacuum"
+] as const
+
+export type Settings = { readonly [Name in (typeof names)[number]]: string } & {
+  readonly is_standby: boolean
+  /** Differs for each server, and after each restart. */
+  readonly started: number
+  readonly pid: number
+}
+
+const sql = `select to_json(s) from (select ${names.map((name) => `current_setting('${name}') as ${name}`)},
+  pg_is_in_recovery() as is_standby, extract(epoch from pg_postmaster_start_time()) as started,
+  pg_backend_pid() as pid) s`
+
+/** Fails if the server cannot be used, or could lose an acknowledged write (PG12). */
+export const check = (connection: Connection, config: Config) =>
+  Effect.flatMap(queryJson<Settings>(connection, sql), (settings) => {
+    const issue = issueOf(settings, config)
+    return issue === undefined ? Effect.succeed(settings) : Effect.fail(refused(issue))
+  })
+
+const issueOf = (settings: Settings, { atomicPages }: Config): string | undefined => {
+  if (Number(settings.server_version_num) < 150_000)
+    return `its version is ${settings.server_version}; Distri needs 15 or later`
+  if (settings.is_standby) return "it is a standby; name the primary in the url"
+  if (settings.server_encoding !== "UTF8")
+    return `server_encoding is ${settings.server_encoding}; use a database that was created with "encoding 'UTF8'"`
+  if (settings.default_transaction_read_only === "on")
+    return "default_transaction_read_only is on; turn it off for the role. Some hosts turn it on when the disk is full"
+  for (const name of ["fsync", "synchronous_commit"] as const)
+    if (settings[name] === "off")
+      return `${name} is off, so a crash can lose acknowledged writes; turn it on`
+  if (settings.full_page_writes === "off" && !atomicPages)
+    return "full_page_writes is off, so a power loss can corrupt the tables; turn it on, or if the storage never tears a page, set the option atomicPages"
+  return undefined
+}
+
+/** How many standbys a commit waits for, and whether one of this name can be among them. */
+export const synchronous = (
+  settings: Pick<Settings, `synchronous_${"commit" | "standby_names"}`>
+) => {
+  const text = settings.synchronous_standby_names.trim().toLowerCase()
+  const [, count = 1, list = text] = /^(?:first|any)?\s*(\d+)\s*\((.*)\)$/s.exec(text) ?? []
+  const listed = Array.from(list.matchAll(/"((?:[^"]|"")*)"|[^\s,]+/g), ([bare, quoted]) =>
+    quoted === undefined ? bare : quoted.replaceAll('""', '"')
+  )
+  const needed = text === "" || settings.synchronous_commit === "local" ? 0 : Number(count)
+  const includes = (name: string) =>
+    needed > 0 && (listed.includes("*") || listed.includes(name.toLowerCase()))
+  return { needed, includes }
+}
+
+export function* warningsOf(
+  settings: Settings,
+  { host, isEncrypted }: Pick<Connection, "host" | "isEncrypted">,
+  { tls }: Config
+) {
+  if (synchronous(settings).needed === 0)
+    yield "commits wait for no standby, so a failover can lose acknowledged writes; set synchronous_standby_names, with synchronous_commit = on, unless the storage is replicated"
+  if (settings.autovacuum === "off")
+    yield "autovacuum is off, so the tables grow and get slower with each write; turn it on"
+  if (isUnixSocket(host) || Address.isLoopback(addressOf(host) as Address.Address)) return
+  if (!isEncrypted)
+    yield "the connection has no TLS, so the network can read and change documents; turn ssl on at the server, and set sslmode=verify-full"
+  else if (!tls!.verifies)
+    yield "its certificate is not verified, so another machine could pose as the server; set sslmode=verify-full"
+}
