@@ -156,6 +156,7 @@ export const make = Effect.fnUntraced(function* ({ client, members, onSurprise }
     isWhole: Effect.map(leading, (found) => {
       if (found === undefined || ![...lives.values()].every(({ isReady }) => isReady)) return false
       const [, { survives, voters }] = found
+      if (members[0]!.place.postgres !== undefined) return true
       if (members[0]!.place.nats !== undefined) return survives >= 1
       const isComplete = voters.length % 2 === 1 && voters.length >= Math.min(3, lives.size)
       return isComplete && survives >= Math.floor(voters.length / 2)

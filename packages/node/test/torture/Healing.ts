@@ -8,6 +8,7 @@ import type { Findings } from "./Findings.ts"
 import type { WallClock } from "./WallClock.ts"
 import type { Auditor } from "./workload/Auditor.ts"
 import { Registers } from "./workload/collections.ts"
+import { Increment } from "./workload/Increment.ts"
 import type { Window } from "./workload/Window.ts"
 
 export interface Options {
@@ -37,7 +38,7 @@ const within = <A>(
     orElse: () => Effect.sync(() => findings.add("heal", `${what} within ${duration}`))
   })
 
-/** Starts the stopped nodes, and waits until every node serves. Returns how long that took, in ms. */
+/** Starts the stopped nodes, and waits until every node reads and writes. Returns how long that took, in ms. */
 export const heal = Effect.fnUntraced(function* (options: Options) {
   const { client, clocks, cloud, nodes, tell } = options
   yield* Effect.forEach(clocks.values(), (clock) => clock.set(0), { discard: true })
@@ -54,6 +55,10 @@ export const heal = Effect.fnUntraced(function* (options: Options) {
   const write = client
     .collection(Registers)
     .update("healed", { set: { value } }, { upsert: true, timeout: "2 seconds" })
+  const mutate = ({ address, name }: Member) =>
+    client
+      .call(Increment, { key: `healed-${name}` }, { node: address, timeout: "2 seconds" })
+      .pipe(Effect.retry(Schedule.spaced("100 millis")))
   const read = ({ address }: Member) =>
     client
       .call(
@@ -67,6 +72,7 @@ export const heal = Effect.fnUntraced(function* (options: Options) {
       )
   const serving = Effect.retry(write, Schedule.spaced("100 millis")).pipe(
     Effect.andThen(Effect.forEach(nodes, read, { concurrency: "unbounded" })),
+    Effect.andThen(Effect.forEach(nodes, mutate, { concurrency: "unbounded" })),
     Effect.orDie
   )
   yield* within(options, healMax, "not all nodes served", serving)

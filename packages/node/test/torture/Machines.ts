@@ -4,23 +4,29 @@ import * as path from "node:path"
 import * as NatsCluster from "../../../jetstream/test/NatsCluster.ts"
 import type { Member } from "./Cloud.ts"
 import * as FreePorts from "./FreePorts.ts"
+import * as PostgresServers from "./PostgresServers.ts"
 import * as Network from "./relay/Network.ts"
 import * as Volume from "./Volume.ts"
 import * as WallClock from "./WallClock.ts"
+
+/** Where the cloud keeps its data. */
+export type Storage = "disk" | "memory" | "JetStream" | "PostgreSQL"
 
 export interface Options {
   readonly folder: string
   /** Without the spare one. */
   readonly count: number
-  readonly hasDisk: boolean
-  readonly hasNats: boolean
+  readonly storage: Storage
+  readonly standby: PostgresServers.Standby
 }
 
-export const make = Effect.fnUntraced(function* ({ count, folder, hasNats, ...options }: Options) {
-  const hasDisk = options.hasDisk && !hasNats
-  const nats = hasNats ? yield* NatsCluster.start(folder, true) : undefined
+export const make = Effect.fnUntraced(function* ({ count, folder, standby, storage }: Options) {
+  const hasDisk = storage === "disk"
+  const nats = storage === "JetStream" ? yield* NatsCluster.start(folder, true) : undefined
   const names = Array.from({ length: count + 1 }, (_, at) => `n${at + 1}`)
   const spare = names.at(-1)!
+  const postgres =
+    storage === "PostgreSQL" ? yield* PostgresServers.start(folder, names, standby) : undefined
   const addresses = yield* FreePorts.find(names.length)
   const places = new Map(names.map((name, at) => [name, addresses[at]!] as const))
   const network = yield* Network.make(places)
@@ -45,11 +51,12 @@ export const make = Effect.fnUntraced(function* ({ count, folder, hasNats, ...op
         seeds: names.filter((one) => one !== name && one !== spare).map((one) => places.get(one)!),
         ...(hasDisk && { data: path.join(volumes.get(name)?.path ?? folder, `${name}-data`) }),
         nats: nats?.url,
+        postgres: postgres?.proxies.get(name)!.url,
         routes: network.routes(name),
         logFile: path.join(folder, `${name}.log`),
         environment: clocks.get(name)?.environment ?? {}
       }
     }
   })
-  return { members, spare, network, nats, volumes, noVolumes, clocks }
+  return { members, spare, network, nats, postgres, volumes, noVolumes, clocks }
 })

@@ -14,6 +14,8 @@ export interface Place {
   readonly data?: string | undefined
   /** The NATS servers that keep the log instead. */
   readonly nats?: string | undefined
+  /** The PostgreSQL server that keeps the documents instead. */
+  readonly postgres?: string | undefined
   readonly routes?: Routes
   /** The node's output is appended to this file. Default: discarded. */
   readonly logFile?: string | undefined
@@ -34,12 +36,13 @@ export interface NodeProcess {
 
 const program = fileURLToPath(new URL("node.ts", import.meta.url))
 
-const argumentsOf = ({ address, data, nats, routes = new Map(), seeds }: Place) => [
+const argumentsOf = ({ address, data, nats, postgres, routes = new Map(), seeds }: Place) => [
   "--listen",
   address,
   ...seeds.flatMap((seed) => ["--seed", seed]),
   ...(data === undefined ? [] : ["--data", data]),
   ...(nats === undefined ? [] : ["--nats", nats]),
+  ...(postgres === undefined ? [] : ["--postgres", postgres]),
   ...formatRoutes(routes).flatMap((route) => ["--route", route])
 ]
 

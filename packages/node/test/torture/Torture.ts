@@ -6,6 +6,7 @@
  */
 import { Client } from "@distri/core/client/Client"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as fs from "node:fs"
@@ -19,7 +20,9 @@ import * as Tormentor from "./faults/Tormentor.ts"
 import { Findings } from "./Findings.ts"
 import * as Healing from "./Healing.ts"
 import * as Judge from "./judge/Judge.ts"
+import * as LossyFailover from "./LossyFailover.ts"
 import * as Machines from "./Machines.ts"
+import type { Standby } from "./PostgresServers.ts"
 import * as Network from "./relay/Network.ts"
 import type { Report } from "./Report.ts"
 import { Vitals } from "./Vitals.ts"
@@ -31,9 +34,9 @@ export interface Options {
   readonly minutes: number
   readonly seed: number
   readonly nodes: number
-  readonly hasDisk: boolean
-  /** The log is on three nats-servers. */
-  readonly hasNats: boolean
+  readonly storage: Machines.Storage
+  /** Of PostgreSQL. */
+  readonly standby: Standby
   readonly clients: number
   /** Kinds of faults. None: all. */
   readonly only: ReadonlyArray<string> | undefined
@@ -57,7 +60,7 @@ const folderOf = (keeps: () => boolean) =>
 
 export const run = Effect.fnUntraced(
   function* (options: Options) {
-    const { clients, hasDisk, minutes, only, say, seed } = options
+    const { clients, minutes, only, say, seed, storage } = options
     const startMs = performance.now()
     const clock = () => `${((performance.now() - startMs) / 1000).toFixed(1).padStart(7)} s  `
     const tell = (line: string) => say(`${clock()}${line}`)
@@ -71,7 +74,7 @@ export const run = Effect.fnUntraced(
     const machines = yield* Machines.make({ ...options, folder, count: options.nodes })
     const { faults, skipped } = choose(options, machines.noVolumes, only)
     for (const [kind, reason] of skipped) tell(`skipped: ${kind}, ${reason}`)
-    const { members, network, spare } = machines
+    const { members, network, postgres, spare } = machines
     const nodes = members.filter(({ name }) => name !== spare)
     const addresses = nodes.map(({ address }) => address)
     const client = yield* Client
@@ -105,15 +108,18 @@ export const run = Effect.fnUntraced(
       clients,
       thinkMs,
       routes,
-      nodes: addresses
+      nodes: addresses,
+      hasHistory: postgres !== undefined
     })
+    const healed = { cloud, nodes, client, findings, tell, clocks: machines.clocks }
     const tormentor = Tormentor.make({
-      victim: { ...machines, cloud, hasDisk },
+      victim: { ...machines, cloud, hasDisk: storage !== "memory" },
       random: new Random(seed, "faults"),
       faults,
       tally,
       findings,
-      say: tell
+      say: tell,
+      heal: postgres && Healing.heal({ ...healed, clocks: new Map() })
     })
 
     const look = Effect.sync(() => {
@@ -129,30 +135,42 @@ export const run = Effect.fnUntraced(
           `${workload.judged()} windows judged; last write ${stall} s ago`
       )
     })
-    yield* Effect.forkScoped(Effect.repeat(progress, Schedule.spaced(progressEvery)))
+    const progressing = yield* Effect.forkScoped(
+      Effect.repeat(progress, Schedule.spaced(progressEvery))
+    )
 
     const torment = faults.length > 0 ? tormentor.run : Effect.never
     yield* Effect.raceFirst(torment, Effect.sleep(minutes * 60_000))
     tell("all faults are over")
-    const healed = { cloud, nodes, client, findings, tell, clocks: machines.clocks }
     const healedMs = yield* Healing.heal(healed)
-    const windows = yield* workload.finish
+    const { watched, windows } = yield* workload.finish
+    yield* Fiber.interrupt(progressing)
     yield* Healing.agree({ ...healed, auditor, windows })
     const ranMs = performance.now() - startMs
     for (const problem of vitals.problems(ranMs)) findings.add("bounds", problem)
+    const endsWithLoss = postgres !== undefined && findings.all.length === 0
+    if (endsWithLoss) {
+      yield* LossyFailover.run(healed, postgres)
+      yield* Healing.agree({ ...healed, auditor, windows })
+    }
 
     const report: Report = {
       seed,
       minutes,
       nodes: nodes.length,
-      storage: options.hasNats ? "JetStream" : hasDisk ? "disk" : "memory",
+      storage,
       passed: findings.all.length === 0,
       operations: Object.fromEntries(tally.byKind),
       total: tally.total,
       windows: workload.judged(),
-      faults: Object.fromEntries(tormentor.counts),
+      watched,
+      faults: {
+        ...Object.fromEntries(tormentor.counts),
+        ...(endsWithLoss && { "postgres: failover with a loss": 1 })
+      },
       skipped: Object.fromEntries(skipped),
       stallMs: Object.fromEntries(Array.from(tally.stalls, ([kind, ms]) => [kind, Math.round(ms)])),
+      healMs: Object.fromEntries(tormentor.healMs),
       healedMs: Math.round(healedMs),
       vitals: vitals.grown,
       findings: findings.all,

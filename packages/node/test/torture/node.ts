@@ -5,6 +5,7 @@
  * when its parent exits. `--route FROM=TO` makes it dial TO instead of FROM.
  */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
+import type { EngineLayer } from "@distri/core/log/LogEngine"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -12,6 +13,7 @@ import * as Schedule from "effect/Schedule"
 import { parseArgs } from "node:util"
 import * as DistriNode from "../../src/DistriNode.ts"
 import * as RelayedTransport from "./relay/RelayedTransport.ts"
+import * as Increment from "./workload/Increment.ts"
 
 const { values } = parseArgs({
   options: {
@@ -19,6 +21,7 @@ const { values } = parseArgs({
     seed: { type: "string", multiple: true, default: [] },
     data: { type: "string" },
     nats: { type: "string" },
+    postgres: { type: "string" },
     route: { type: "string", multiple: true, default: [] }
   }
 })
@@ -50,12 +53,23 @@ const jetStream = async (servers: string) => {
   return layer({ servers, syncAlways: true, maxBytes: 1024 * 1024, startTimeout: "5 minutes" })
 }
 
-const Node = CloudNode.layer(RpcGroup.make(), {
+const postgres = async (url: string) =>
+  (await import("../../../postgres/src/PostgresEngine.ts")).layer({ url })
+
+const engine: EngineLayer<unknown> | undefined =
+  values.nats !== undefined
+    ? await jetStream(values.nats)
+    : values.postgres !== undefined
+      ? await postgres(values.postgres)
+      : undefined
+
+const Node = CloudNode.layer(RpcGroup.make(Increment.Increment), {
   listen: values.listen,
   seeds: values.seed,
   data: values.data,
-  engine: values.nats === undefined ? undefined : await jetStream(values.nats)
+  engine
 }).pipe(
+  Layer.provide(Increment.layer),
   Layer.provide(RelayedTransport.layer(RelayedTransport.parseRoutes(values.route))),
   Layer.provide(DistriNode.layer)
 )

@@ -4,6 +4,7 @@ import type * as Scope from "effect/Scope"
 import type { NatsCluster } from "../../../../jetstream/test/NatsCluster.ts"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Cloud } from "../Cloud.ts"
+import type { PostgresServers } from "../PostgresServers.ts"
 import type { Network } from "../relay/Network.ts"
 import type { Volume } from "../Volume.ts"
 import type { WallClock } from "../WallClock.ts"
@@ -14,6 +15,8 @@ export interface Victim {
   readonly network: Network
   /** The servers that keep the log, if the nodes do not. */
   readonly nats: NatsCluster | undefined
+  /** The servers that keep the documents, if the nodes do not. */
+  readonly postgres: PostgresServers | undefined
   /** The log is on disks, so the nodes may all lose what they have in memory. */
   readonly hasDisk: boolean
   /** The node that comes and goes. */
@@ -28,8 +31,8 @@ export interface Drawn {
   readonly what: string
   /** No other fault touches these meanwhile. */
   readonly nodes: ReadonlyArray<string>
-  /** Injects the fault, waits, and removes it. */
-  readonly run: Effect.Effect<void, never, Scope.Scope>
+  /** Injects the fault, waits, and removes it. `missed`: it found no moment to happen, and does not count. */
+  readonly run: Effect.Effect<void | "missed", never, Scope.Scope>
 }
 
 export interface Fault {

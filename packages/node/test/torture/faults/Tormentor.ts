@@ -1,5 +1,6 @@
 /** Injects random faults, in sequence or concurrently, until it is interrupted. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Findings } from "../Findings.ts"
 import type { Tally } from "../workload/Tally.ts"
@@ -12,6 +13,8 @@ export interface Options {
   readonly tally: Tally
   readonly findings: Findings
   readonly say: (line: string) => void
+  /** If given, faults come in rounds. After each, this checks that the cloud heals, and returns how long that took. */
+  readonly heal: Effect.Effect<number> | undefined
 }
 
 export interface Tormentor {
@@ -19,6 +22,8 @@ export interface Tormentor {
   readonly run: Effect.Effect<never>
   /** How often each kind happened. */
   readonly counts: ReadonlyMap<string, number>
+  /** By kind, the longest time from the end of a round until all nodes served. */
+  readonly healMs: ReadonlyMap<string, number>
 }
 
 /** The limit on concurrent faults, if the cloud may lose more than one node. */
@@ -28,8 +33,9 @@ const overlapMax = 3
 const wholeMax = "120 seconds"
 
 export const make = (options: Options): Tormentor => {
-  const { faults, findings, random, say, tally, victim } = options
+  const { faults, findings, heal, random, say, tally, victim } = options
   const counts = new Map<string, number>()
+  const healMs = new Map<string, number>()
   const busy = new Set<string>()
   let active = 0
 
@@ -42,7 +48,12 @@ export const make = (options: Options): Tormentor => {
         active += 1
         return tally.suffer(kind)
       }),
-      () => Effect.scoped(run),
+      () =>
+        Effect.map(Effect.scoped(run), (ended) => {
+          if (ended !== "missed") return
+          say(`missed: ${what}`)
+          counts.set(kind, counts.get(kind)! - 1)
+        }),
       (recovered) =>
         Effect.sync(() => {
           say(`  over: ${what}`)
@@ -85,12 +96,30 @@ export const make = (options: Options): Tormentor => {
     yield* whole
   })
 
-  const run = Effect.suspend(() => Effect.sleep(random.between(0, 4000))).pipe(
-    Effect.andThen(Effect.suspend(one)),
+  /** Each kind has its turn to begin a round, and up to two others join it. */
+  let rounds = 0
+  const round = Effect.fnUntraced(function* (healed: Effect.Effect<number>) {
+    const first = faults[rounds++ % faults.length]!
+    const others = Array.from({ length: random.below(overlapMax) }, () => pick(faults, random))
+    const kinds = first.isAlone ? [first] : [first, ...others.filter(({ isAlone }) => !isAlone)]
+    const fibers = []
+    for (const { draw, kind } of kinds) {
+      const drawn = free().length === 0 ? undefined : yield* draw(victim, random, free())
+      if (drawn !== undefined)
+        fibers.push(yield* Effect.forkScoped(happen(kind, drawn), { startImmediately: true }))
+      yield* Effect.sleep(random.between(0, 1000))
+    }
+    yield* Fiber.joinAll(fibers)
+    const ms = Math.round(yield* healed)
+    for (const { kind } of kinds) healMs.set(kind, Math.max(ms, healMs.get(kind) ?? 0))
+  })
+
+  const run = Effect.suspend(() => Effect.sleep(random.between(0, heal ? 2000 : 4000))).pipe(
+    Effect.andThen(() => (heal ? round(heal) : one())),
     Effect.forever,
     Effect.scoped
   )
-  return { run, counts }
+  return { run, counts, healMs }
 }
 
 const until = (condition: Effect.Effect<boolean>) =>

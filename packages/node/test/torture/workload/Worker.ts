@@ -5,6 +5,7 @@ import * as Option from "effect/Option"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Findings } from "../Findings.ts"
 import { Counters, Registers, Tokens } from "./collections.ts"
+import { Increment } from "./Increment.ts"
 import type { Input, Output } from "./model.ts"
 import * as Outcome from "./Outcome.ts"
 import type { Tally } from "./Tally.ts"
@@ -42,9 +43,14 @@ export const run = Effect.fnUntraced(function* (options: Options) {
   const timeout = () => random.pick(["2 seconds", "5 seconds", "10 seconds"] as const)
 
   /** `again`: retries under the same idempotency key until the outcome is known. */
-  const record = (into: Window, input: Input, attempt: Attempt, again = false) =>
+  const record = (
+    into: Window,
+    input: Input,
+    attempt: Attempt,
+    again = false,
+    kind = `${input.on} ${input.kind}`
+  ) =>
     Effect.suspend(() => {
-      const kind = `${input.on} ${input.kind}`
       const call = into.call(name, input)
       let isInDoubt = false
       const refuse = ({ _tag, message = "" }: Outcome.Tagged) => {
@@ -128,6 +134,21 @@ export const run = Effect.fnUntraced(function* (options: Options) {
     )
   }
 
+  const mutate = (into: Window, key: string) => {
+    const idempotencyKey = random.chance(0.5) ? `${name}-${fresh()}` : undefined
+    return record(
+      into,
+      { on: "counter", key, kind: "increment" },
+      client.call(
+        Increment,
+        { key },
+        { timeout: timeout(), ...(idempotencyKey && { idempotencyKey }) }
+      ),
+      idempotencyKey !== undefined,
+      "counter mutation"
+    )
+  }
+
   const count = (into: Window, key: string) =>
     record(
       into,
@@ -169,10 +190,18 @@ export const run = Effect.fnUntraced(function* (options: Options) {
 
   const operations = {
     register: [read, read, write, write, compareAndSet],
-    counter: [increment, increment, count],
+    counter: [increment, mutate, count],
     tokens: [add, add, all]
   } as const
-  const kinds = ["register", "register", "register", "tokens", "tokens", "counter"] as const
+  const kinds = [
+    "register",
+    "register",
+    "register",
+    "tokens",
+    "tokens",
+    "counter",
+    "counter"
+  ] as const
 
   const round = Effect.suspend(() => {
     const into = window()

@@ -7,19 +7,18 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import { Random } from "../../../../simulation/src/random/Random.ts"
 import * as DistriNode from "../../../src/DistriNode.ts"
-import type { Findings } from "../Findings.ts"
 import { layer as relayed, type Routes } from "../relay/RelayedTransport.ts"
 import type { Auditor } from "./Auditor.ts"
 import { Counters, Registers, Tokens } from "./collections.ts"
 import type { Tally } from "./Tally.ts"
+import * as Watcher from "./Watcher.ts"
 import { Window } from "./Window.ts"
 import * as Worker from "./Worker.ts"
 
-export interface Options {
+export interface Options extends Watcher.Options {
   /** Connected directly. */
   readonly client: Client["Service"]
   readonly auditor: Auditor
-  readonly findings: Findings
   readonly tally: Tally
   readonly seed: number
   readonly clients: number
@@ -54,6 +53,12 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   let isOver = false
   const kept: Array<Window> = []
 
+  const relayedClient = Client.layer({ seeds: nodes }).pipe(
+    Layer.provide(relayed(routes)),
+    Layer.provide(DistriNode.layer)
+  )
+  const watcherClient = yield* Effect.orDie(Layer.build(Layer.fresh(relayedClient)))
+  const watcher = yield* Effect.provide(Watcher.start(options), watcherClient)
   const workers = yield* Effect.forEach(
     Array.from({ length: clients }, (_, at) => `c${at}`),
     (name) =>
@@ -65,16 +70,7 @@ export const start = Effect.fnUntraced(function* (options: Options) {
         random: new Random(seed, name),
         window: () => current,
         isOver: () => isOver
-      }).pipe(
-        Effect.provide(
-          Client.layer({ seeds: nodes }).pipe(
-            Layer.provide(relayed(routes)),
-            Layer.provide(DistriNode.layer)
-          )
-        ),
-        Effect.orDie,
-        Effect.forkScoped
-      )
+      }).pipe(Effect.provide(Layer.fresh(relayedClient)), Effect.orDie, Effect.forkScoped)
   )
 
   const close = Effect.fnUntraced(function* (window: Window) {
@@ -104,14 +100,14 @@ export const start = Effect.fnUntraced(function* (options: Options) {
     judged: () => judged,
     /**
      * All clients end, once they know what became of their last operation, and what is left is judged.
-     * Returns the windows that are in the database.
+     * Returns the windows that are in the database, and the number of changes that were watched.
      */
     finish: Effect.gen(function* () {
       isOver = true
       yield* Fiber.joinAll(workers)
       yield* Fiber.join(turning)
       if (lastClosed !== current) yield* close(current)
-      return kept as ReadonlyArray<Window>
+      return { windows: kept as ReadonlyArray<Window>, watched: yield* watcher.finish }
     })
   }
 })

@@ -19,11 +19,12 @@ export type Output = Value | boolean | ReadonlyArray<string>
 
 export type Recorded = Operation<Input, Output>
 
-/** However often an increment is sent, it counts once. */
+/** However often an increment is sent, it counts once. That of a mutation returns the new count. */
 const counter: Model<number, Extract<Input, { readonly on: "counter" }>, Output> = {
   initial: () => 0,
   step: (count, { kind }, outcome) => {
-    if (kind === "increment") return count + 1
+    if (kind === "increment")
+      return (outcome?.value ?? count + 1) === count + 1 ? count + 1 : impossible
     return outcome === undefined || outcome.value === count ? count : impossible
   },
   onlyReads: ({ kind }) => kind === "read",
