@@ -193,9 +193,8 @@ const narrowest = (
   const costsUpTo = (max: number) =>
     [best, ...rivals].map((each) => estimateCost(collection, each, max))
   let costs = costsUpTo(fewEntries)
-  const isTie = collection.base !== undefined && 2 * Math.min(...costs) >= fewEntries
-  if (isTie && (!best.ordered || rivals.some(({ ordered }) => ordered)))
-    costs = costsUpTo(manyEntries)
+  if (collection.base !== undefined && !decides(costs))
+    if (!best.ordered || rivals.some(({ ordered }) => ordered)) costs = costsUpTo(manyEntries)
   let [chosen, chosenCost] = [best, costs[0]!]
   for (const [at, rival] of rivals.entries()) {
     const cost = costs[at + 1]!
@@ -209,6 +208,12 @@ const narrowest = (
 const fewEntries = 256
 const manyEntries = 20_000
 const sampledRangesMax = 4
+
+/** Whether exact costs would choose the same: the first with few entries is chosen, whatever those before it have. */
+const decides = (costs: ReadonlyArray<number>): boolean => {
+  const first = costs.findIndex((cost) => cost < fewEntries)
+  return first === 0 || (first > 0 && costs[first]! <= pageDefault)
+}
 
 /** The number of ranges plus their entries. A plan cannot pause, so this counts only a few of the ranges. */
 const estimateCost = (collection: Collection, access: AccessPath, max: number): number => {
