@@ -106,6 +106,7 @@ const notScanned = () => {
 const covered = (table: Table, build: Parameters<typeof Builds.covers>[0]): Base.Source => ({
   get: (id) => (Builds.covers(build, id) ? table.get(id) : null),
   guessed: () => table.guessed(),
+  heldMaxBytes: 0,
   scan: notScanned,
   count: notScanned,
   skip: notScanned

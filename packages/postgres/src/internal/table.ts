@@ -16,7 +16,7 @@ export interface Limits {
   /** The entries that one scan of a write visits, while all other writes wait. */
   readonly scanMax: number
   readonly cacheBytes: number
-  /** What one commit may load, or change. Also the changed documents that one scan of an old version holds. */
+  /** What one commit may load, or change. Also the documents that one read holds. */
   readonly workBytes: number
 }
 
@@ -71,6 +71,10 @@ export class Table implements Base.Source {
     return this.edition.to ?? this.edition.node.version()
   }
 
+  get heldMaxBytes(): number {
+    return this.edition.node.limits.workBytes
+  }
+
   guessed(): void {
     const run = running()
     run.hasGuessed = true
@@ -93,7 +97,9 @@ export class Table implements Base.Source {
 
   scan(range: KeyRange.KeyRange, options: Base.ScanOptions) {
     const { expected = Infinity, keysOnly = false, reverse = false } = options
-    const { pageMax, scanMax, workBytes } = this.edition.node.limits
+    const { limits } = this.edition.node
+    const { scanMax, workBytes } = limits
+    const pageMax = Math.min(options.pageMax ?? Infinity, limits.pageMax)
     const kind = keysOnly ? Kind.keys : Kind.page
     let limit = Math.min(expected === Infinity ? 100 : Math.max(1, Math.ceil(expected)), pageMax)
     let rest: KeyRange.KeyRange | undefined = range

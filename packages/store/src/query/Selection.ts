@@ -84,11 +84,13 @@ export const selectPast = (
 ): Work.Work<ReadonlyArray<Stored> | OperationRefused | typeof SortTooLarge.Encoded> =>
   Work.andThen(
     findPast(collection, filter, time, Math.min(limit, matchesMax + 1), sort, skip),
-    (matches) => ("_tag" in matches ? matches : withinLimit(matches))
+    withinLimit
   )
 
-const withinLimit = (matches: ReadonlyArray<Stored>): ReadonlyArray<Stored> | OperationRefused =>
-  matches.length > matchesMax ? { _tag: "TooManyMatches", max: matchesMax } : matches
+const withinLimit = <A extends object>(matches: A): A | OperationRefused =>
+  Array.isArray(matches) && matches.length > matchesMax
+    ? { _tag: "TooManyMatches", max: matchesMax }
+    : matches
 
 /** The conditions of a filter that must all hold. @category getters */
 export const conjunctsOf = (filter: Expression): ReadonlyArray<Expression> =>

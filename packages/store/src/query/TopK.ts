@@ -21,6 +21,9 @@ interface Entry {
 
 /** @category models */
 export class TopK {
+  /** The memory of the documents that it holds. */
+  footprint = 0
+
   private readonly sort: Sort.Sort
   private readonly limit: number
   /** Where the previous page ended. A position holds the sort values and the id of a document. */
@@ -51,8 +54,10 @@ export class TopK {
     if (after !== undefined && Sort.compare(sort, position, after) <= 0) return
     if (cutoff !== undefined && Sort.compare(sort, position, cutoff) >= 0) return
     this.buffer.push({ position, stored })
+    this.footprint += stored.footprint
     if (this.buffer.length < 2 * limit) return
-    this.buffer = this.buffer.toSorted(this.compareEntries).slice(0, limit)
+    this.buffer = this.buffer.toSorted(this.compareEntries)
+    while (this.buffer.length > limit) this.footprint -= this.buffer.pop()!.stored.footprint
     this.cutoff = this.buffer.at(-1)!.position
   }
 
@@ -86,7 +91,8 @@ export class TopK {
     const { longEntries, sort, limit } = this
     if (low === high) {
       longEntries.splice(low, 0, entry)
-      if (longEntries.length > limit) longEntries.pop()
+      this.footprint += entry.stored.footprint
+      if (longEntries.length > limit) this.footprint -= longEntries.pop()!.stored.footprint
       return
     }
     const { position, stored } = longEntries[probe]!

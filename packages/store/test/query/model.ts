@@ -253,7 +253,7 @@ export const findAll = (collection: State.Collection, asks: Fields, timeMs = 0) 
   const parsed = Filter.parse(asks)
   invariant(parsed._tag === "Filter", `the filter is right: ${JSON.stringify(parsed)}`)
   const found = inSteps(() => find(collection, parsed.node, LogTime.make(timeMs), Infinity))
-  return found.result.map(({ document }) => document)
+  return (found.result as ReadonlyArray<State.Stored>).map(({ document }) => document)
 }
 
 /** Runs a reader to its end. With an odd `budget`, the reader also pauses wherever it can. */

@@ -47,10 +47,10 @@ it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan"
     const { node } = Filter.parse(query.filter) as Filter.Filter
     const found = inSteps(() =>
       find(search.collection, node, state.time, limit, prepared.sort, first.next?.position)
-    )
+    ).result as ReadonlyArray<Stored>
     const from = first.next === undefined ? 0 : skip + limit
     assert.deepStrictEqual(
-      idsOf(found.result.map(({ document }) => document)),
+      idsOf(found.map(({ document }) => document)),
       expected.slice(from, from + limit)
     )
 
@@ -73,7 +73,7 @@ it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan"
     const start = inSteps(() => Work.fn(seek)(search, access, prepared.sort, skip)).result
     const rest = Work.finish(
       find(search.collection, node, state.time, Infinity, prepared.sort, start.after)
-    )
+    ) as ReadonlyArray<Stored>
     assert.deepStrictEqual(
       idsOf(rest.slice(start.skip).map(({ document }) => document)),
       expected.slice(skip)
