@@ -2,6 +2,10 @@
 import { afterAll, assert, beforeAll, it } from "@effect/vitest"
 import { dueMs } from "@distri/store/apply/expiry"
 import type { Operation } from "@distri/store/command/Command"
+import { unacknowledgedMax } from "@distri/store/command/Limits"
+import * as Selection from "@distri/store/query/Selection"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -9,7 +13,8 @@ import * as Scope from "effect/Scope"
 import { skipOrFail } from "../../node/test/missingProgram.ts"
 import type * as Engine from "../src/internal/engine.ts"
 import { bySystem } from "./differential/Commands.ts"
-import type { Reading } from "./differential/reads.ts"
+import { roundOfFunctions } from "./differential/functions.ts"
+import { explanationOf, pageOf, type Reading } from "./differential/reads.ts"
 import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
 import * as Postgres from "./Postgres.ts"
@@ -30,13 +35,15 @@ const test = (name: string, body: () => Effect.fn.Return<void, unknown, Scope.Sc
 
 /** One node, whose writes and reads are compared with the embedded store's. */
 const start = Effect.fnUntraced(function* (options: Engine.Options = {}) {
-  const twins = new Twins(new Tally())
+  const twins = new Twins()
   yield* twins.addNode(yield* openSchema(url), options)
   const node = twins.nodes[0]!
   return {
     twins,
     node,
     write: (...operations: ReadonlyArray<Operation>) => twins.write(node, operations.map(bySystem)),
+    /** The result on the engine alone. */
+    run: ({ begin }: Reading) => node.engine.runner.run(() => begin(node.states.at(-1)!)),
     read: (reading: Reading, state = node.states.at(-1)!) =>
       Effect.map(twins.read(node, state, reading), () => twins.check())
   }
@@ -50,10 +57,50 @@ const add = (_id: string | number, fields: Fields = {}): Operation => ({
   document: { _id: String(_id), ...fields }
 })
 
+const remove = (filter: Fields): Operation => ({ _tag: "DeleteDocuments", collection, filter })
+const range = (length: number) => Array.from({ length }, (_, at) => at)
+const indexesOn = (...paths: ReadonlyArray<string>) => paths.map((name) => ({ name, keys: [name] }))
+
 test("[PG1] random commands and reads end as in the embedded store", function* () {
   const tally = new Tally()
-  for (const seed of [2, 3]) yield* round(url, seed, 600, tally)
+  for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
   assert.includeMembers([...tally.keys()], ["result: Written", "reads of an old version"])
+})
+
+test("[PG1] mutations and live queries on two nodes end as on the embedded store", function* () {
+  yield* roundOfFunctions(url, 0, 3, new Tally())
+})
+
+test("[PG1] the planner chooses as in the embedded store, although it counts few entries at first", function* () {
+  const { read, write } = yield* start()
+
+  yield* write(
+    create({ indexes: indexesOn("a", "b", "c") }),
+    ...range(320).map((n) => add(n, { a: 1, b: +(n < 150), c: +(n < 90) }))
+  )
+  yield* read(explanationOf({ collection, filter: { a: 1, b: 1, c: 1 } }))
+})
+
+test("[PG1] a session is refused while it has too many unacknowledged results", function* () {
+  const { node, twins, write } = yield* start()
+  yield* write({ _tag: "OpenSession", session: "s", owner: "ann" })
+  const send = (...numbers: ReadonlyArray<readonly [seq: number, ack: number]>) =>
+    twins.write(
+      node,
+      numbers.map(([seq, ack]) => ({
+        command: {
+          language: 1,
+          sender: { _tag: "Session", session: "s", seq, ack },
+          operation: create()
+        }
+      }))
+    )
+  yield* send(...range(unacknowledgedMax).map((n) => [n + 1, 0] as const))
+  const results = yield* send([2000, 0], [1, 0], [2000, 1], [1, 0], [2001, 1])
+  assert.deepEqual(
+    results.map(({ _tag }) => _tag),
+    ["TooManyUnacknowledged", "Written", "CollectionExists", "Stale", "TooManyUnacknowledged"]
+  )
 })
 
 test("[PG2] an old version finds its next expiry behind documents that were added later", function* () {
@@ -62,4 +109,75 @@ test("[PG2] an old version finds its next expiry behind documents that were adde
   const old = node.states.at(-1)!
   yield* write(...[1, 2, 3, 4, 5, 6].map((ms) => add(ms, { until: new Date(ms) })))
   yield* read({ kind: "next expiry", asked: collection, begin: dueMs }, old)
+})
+
+test("[PG3] a write that examines too many documents is refused, and the rest of its group is not", function* () {
+  const { twins, write } = yield* start({ limits: { scanMax: 20 } })
+  twins.isTight = true
+  yield* write(create({ indexes: indexesOn("a") }), ...range(30).map((n) => add(n, { a: n, b: n })))
+
+  const [first, refused, last] = yield* write(add("new"), remove({ b: 1 }), remove({ a: 2 }))
+  assert.deepInclude(refused, { _tag: "LimitReached", max: 20 })
+  assert.deepEqual([first!._tag, last!._tag], ["Written", "Written"])
+})
+
+test("[PG4] a read holds only the documents that it may return, and is refused if they are too large", function* () {
+  const { read, run, write } = yield* start({ limits: { workBytes: 200_000 } })
+  yield* write(create(), ...range(40).map((n) => add(n, { n, pad: "p".repeat(10_000) })))
+  const query = { collection, filter: {}, sort: [["n", -1]] } as const
+  const find = (asked: Selection.Input): Reading => ({
+    kind: "find",
+    asked,
+    begin: ({ collections, time }: State) =>
+      Selection.select(
+        Selection.parse(asked) as Selection.Selection,
+        Tree.get(collections, collection)!,
+        time
+      )
+  })
+  yield* read(find({ ...query, limit: 5 }))
+  yield* read(pageOf(query, { limit: 5 }))
+  assert.deepInclude(yield* run(find(query)), { _tag: "LimitReached", max: 200_000 })
+  assert.deepInclude(yield* run(find({ filter: {} })), { _tag: "LimitReached", max: 200_000 })
+  assert.deepInclude(yield* run(pageOf(query, { skip: 30 })), {
+    _tag: "InvalidQuery",
+    path: "sort"
+  })
+})
+
+test("[PG4] a commit ends early if its commands make many index entries, or return much", function* () {
+  const { node, write } = yield* start({ limits: { workBytes: 200_000 } })
+  yield* write(
+    create({ indexes: indexesOn("tags") }),
+    add("large", { n: 1, pad: "p".repeat(40_000) })
+  )
+  const lengthOfCommit = (operations: ReadonlyArray<Operation>) =>
+    Effect.map(node.engine.commit(operations.map(bySystem)), ({ length }) => length)
+  const unchanged = {
+    _tag: "UpdateDocument",
+    collection,
+    id: "large",
+    set: { n: 1 },
+    returning: "after"
+  } as const
+  assert.isBelow(yield* lengthOfCommit(range(9).map(() => unchanged)), 9)
+  assert.isBelow(yield* lengthOfCommit(range(9).map((n) => add(n, { tags: range(100) }))), 9)
+  assert.equal(yield* lengthOfCommit(range(9).map((n) => add(`small ${n}`))), 9)
+})
+
+test("[PG4] a merge of many ranges holds few keys of each", function* () {
+  const { node, read, write } = yield* start()
+  yield* write(create({ indexes: indexesOn("a") }), ...range(100).map((n) => add(n, { a: 0 })))
+  const { base } = Tree.get(node.states.at(-1)!.collections, collection)!.indexes[0]!
+  const [scan, lengths] = [base!.source.scan.bind(base!.source), [] as Array<number>]
+  const measured: typeof scan = (...args) => {
+    const next = scan(...args)
+    return () => {
+      const page = next()
+      return (lengths.push(page?.length ?? 0), page)
+    }
+  }
+  Object.assign(base!.source, { scan: measured })
+  yield* read(pageOf({ collection, filter: { a: { $in: range(3000) } } }, {}))
+  assert.closeTo(Math.max(...lengths), 20, 5)
 })

@@ -35,7 +35,7 @@ export const drawRead = (data: Data, state: State): Read => {
   )
 }
 
-export const drawAdd = (data: Data, collection: string): SingleOperation => ({
+const drawAdd = (data: Data, collection: string): SingleOperation => ({
   _tag: "AddDocument",
   collection,
   document: { _id: data.id(), ...data.fields() }
@@ -131,7 +131,7 @@ const drawBuildStep = ({ random }: Data, { builds }: State): Operation => {
     : { _tag: "ContinueBuild", collection, limit: random.pick([1, 7, 30, 100, 1000]) }
 }
 
-const sessions = ["s1", "s1", "s1", "s\u0000😀", "late"]
+const sessions = ["s1", "s1", "s1", "s1", "s1", "s1", "s\u0000😀", "s\u0000😀", "late"]
 
 export class Commands {
   readonly #data: Data
@@ -156,7 +156,7 @@ export class Commands {
       [10, () => [send(drawPreviewed(data, state))]],
       [30, () => [bySystem(drawMutations(data, state))]],
       [20, () => random.sample(this.#sent.slice(-60), 1)],
-      [6, () => [send(drawDefinition(data, state))]],
+      [10, () => [send(drawDefinition(data, state))]],
       [
         1,
         () => [
@@ -220,6 +220,6 @@ export class Commands {
       ]
     )
     const command: Command = { language: Language.of(operation), sender, operation }
-    return { command, owner: random.pick([undefined, "ann", "ann", "ann", "ann", "ann", "bob"]) }
+    return { command, owner: random.chance(0.03) ? "bob" : random.pick([undefined, "ann", "ann"]) }
   }
 }

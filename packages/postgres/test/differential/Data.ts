@@ -71,8 +71,7 @@ export class Data {
     return this.random.chance(0.85) ? "things" : this.random.pick(["others", "others", "rare"])
   }
 
-  id(): string {
-    const n = this.random.below(this.shape.ids)
+  id(n = this.random.below(this.shape.ids)): string {
     return this.random.chance(0.04) ? this.random.pick(awkwardIds) : `${n % 3 ? "b" : "a"}${n}`
   }
 

@@ -28,6 +28,12 @@ export class Tally extends Map<string, number> {
   note(what: string): void {
     this.set(what, (this.get(what) ?? 0) + 1)
   }
+
+  /** Notes an operation. */
+  count(kind: string): void {
+    this.operations += 1
+    this.note(kind)
+  }
 }
 
 export const show = (value: unknown): string =>
@@ -49,6 +55,7 @@ export class Twins {
   /** By version. */
   readonly embedded: Array<State.State> = [{ ...State.empty, language: Language.latest }]
   timeMs = 0
+  tally = new Tally()
   /** Whether a limit of the engine may refuse a write, or an old version. */
   isTight = false
   /** While it is set, statements of the nodes wait for it now and then. */
@@ -56,11 +63,6 @@ export class Twins {
   readonly #changes: Array<Effects["changes"]> = [[]]
   /** What the nodes have published, and is still to be compared. */
   readonly #checks: Array<() => void> = []
-  readonly #tally: Tally
-
-  constructor(tally: Tally) {
-    this.#tally = tally
-  }
 
   get latest(): State.State {
     return this.embedded.at(-1)!
@@ -100,7 +102,7 @@ export class Twins {
           this.#apply(rest[at]!, { result, changes })
           results.push(result!)
         }
-        this.#tally.note(committed.length < rest.length ? "groups that were cut" : "groups")
+        this.tally.note(committed.length < rest.length ? "groups that were cut" : "groups")
         this.#nextCommit = undefined
         // The reads that have waited go on once the next commit has begun.
         yield* Effect.forkDetach(Deferred.succeed(ended, undefined))
@@ -126,13 +128,14 @@ export class Twins {
           return begin(state)
         })
       )
-      this.#tally.operations += 1
       if (actual._tag === "Failure") {
         if (!this.isTight || actual.failure.reason !== "SnapshotGone") throw actual.failure
-        return this.#tally.note("reads refused by a limit of the engine")
+        return this.tally.note("reads refused by a limit of the engine")
       }
-      this.#tally.note(`read: ${kind}`)
-      if (state.index < this.latest.index) this.#tally.note("reads of an old version")
+      if (this.isTight && isTooLarge(actual.success))
+        return this.tally.note("reads refused by a limit of the engine")
+      this.tally.count(`read: ${kind}`)
+      if (state.index < this.latest.index) this.tally.note("reads of an old version")
       const expected = () => Work.finish(begin(this.embedded[state.index]!))
       this.#checks.push(() => ensureSame(actual.success, expected(), what))
     })
@@ -159,19 +162,18 @@ export class Twins {
     })
     this.embedded.push(state)
     this.#changes.push(changes)
-    this.#tally.operations += 1
     const expected = isDenied ? { _tag: "SessionExpired", session: sender.session } : result!
     ensureSame(
       actual,
       { result: expected, changes },
       () => `command ${state.index}: ${show(command)}`
     )
-    this.#tally.note(`command: ${operation._tag}`)
-    this.#tally.note(`result: ${limit ? "refused by a limit of the engine" : expected._tag}`)
+    this.tally.count(`command: ${operation._tag}`)
+    this.tally.note(`result: ${limit ? "refused by a limit of the engine" : expected._tag}`)
     for (const build of before.builds)
       if (build._tag === "Running" && operation._tag === "ContinueBuild") {
         const now = state.builds.find(({ id }) => id === build.id)?._tag
-        if (now !== "Running") this.#tally.note(now ? "builds that failed" : "builds that ended")
+        if (now !== "Running") this.tally.note(now ? "builds that failed" : "builds that ended")
       }
   }
 
@@ -180,7 +182,7 @@ export class Twins {
     return {
       push: (_, changes) => void pushed.push(...changes),
       reset: (index) => {
-        if (index > 0) this.#tally.note("skips of changes")
+        if (index > 0) this.tally.note("skips of changes")
         version = index
       },
       publish: (state) => {
@@ -222,6 +224,14 @@ const summaryOf = (state: State.State) => {
     failures: state.builds.filter(({ _tag }) => _tag === "Failed"),
     digest: digest({ ...state, keys, keysSum, sessions })
   }
+}
+
+/** Whether a read, perhaps that of a write, was refused for the documents that it would hold. */
+const isTooLarge = (result: unknown) => {
+  const { issue, reason, what = issue } = (result ?? {}) as Record<string, unknown>
+  return reason === undefined
+    ? /^bytes of documents that one read|it holds more than/.test(String(what))
+    : isTooLarge(reason)
 }
 
 const scanLimitOf = (result: Result): ScanTooLong | undefined =>

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import { runCheck, say, whole } from "../../../node/test/verdict.ts"
 import { complain, parsed, wholeOf } from "../../../simulation/test/simulate/commandLine.ts"
 import * as Postgres from "../Postgres.ts"
+import { roundOfFunctions } from "./functions.ts"
 import { round } from "./round.ts"
 import { Tally } from "./Twins.ts"
 
@@ -16,9 +17,10 @@ const help = `Sends the same random commands and reads to the embedded store and
   --help
 
 It starts a server of its own. Each round has a new database. Judged: results, revisions, changes, digests, pages,
-cursors, plans, counts, groups and previews are the same, also at old versions while writes go on. A failure names
-its round's seed, with which the commands are the same again, but not the timing of the reads. The status is 0 when
-there was no difference, 1 when there was, and 2 when the options are wrong.
+cursors, plans, counts, groups and previews are the same, also at old versions while writes go on. Every fifth
+round also runs mutations and live queries on whole nodes. A failure names its round's seed, with which the commands
+are the same again, but not the timing of the reads. The status is 0 when there was no difference, 1 when there was,
+and 2 when the options are wrong.
 `
 
 const { values } = parsed({
@@ -37,13 +39,18 @@ const firstSeed = wholeOf("seed", values.seed, 0)
 if (Postgres.installed === undefined) complain(`this ${Postgres.notInstalled}`)
 
 const operationsPerRound = 1500
+const stepsOfFunctions = 10
 
 runCheck(
   Effect.gen(function* () {
     const { url } = yield* Postgres.start()
     const tally = new Tally()
     for (let seed = firstSeed; tally.operations < operations; seed += 1) {
-      yield* Effect.tapCause(round(url, seed, operationsPerRound, tally), () =>
+      const both = Effect.andThen(
+        round(url, seed, operationsPerRound, tally),
+        seed % 5 === 0 ? roundOfFunctions(url, seed, stepsOfFunctions, tally) : Effect.void
+      )
+      yield* Effect.tapCause(both, () =>
         say(`after ${whole(tally.operations)} operations, in the round of --seed ${seed}:`)
       )
       yield* say(`seed ${seed}: ${whole(tally.operations)} operations`)

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import * as Results from "../../src/internal/results.ts"
 import * as Server from "../../src/internal/server.ts"
-import { bySystem, Commands, drawAdd } from "./Commands.ts"
+import { bySystem, Commands } from "./Commands.ts"
 import { Data, type Shape } from "./Data.ts"
 import { drawReading, pageOf } from "./reads.ts"
 import { ensureSame, type Tally, Twins } from "./Twins.ts"
@@ -18,18 +18,24 @@ let schemas = 0
 
 /** A new schema, which lasts as long as the scope. */
 export const openSchema = Effect.fnUntraced(function* (url: string) {
-  const server = yield* Effect.orDie(Server.open({ url, schema: `twins_${schemas++}` }, "test"))
+  const server = yield* Effect.orDie(Server.open({ url, schema: `twins_${schemas++}` }, "distri"))
   const drop = server.query({ sql: `drop schema ${server.schema} cascade` })
   yield* Effect.addFinalizer(() => Effect.orDie(drop))
   return server
 })
 
-/** Any ten seeds in a row have every kind of round. */
-const shapeOf = (seed: number): Shape => ({
-  ids: [60, 60, 20, 60, 600, 60, 24, 60, 150, 60][seed % 10]!,
-  hasArrays: Math.floor(seed / 10) % 2 === seed % 2,
-  padding: seed % 10 === 6 ? 250 * kibibyte : 0
-})
+/** More documents than are sorted in memory, or counted in one go. */
+const large: Shape = { ids: 12_000, hasArrays: false, padding: 0 }
+
+/** Any ten seeds in a row have every kind of round, but for the large one. */
+const shapeOf = (seed: number): Shape =>
+  seed % 40 === 39
+    ? large
+    : {
+        ids: [60, 60, 20, 60, 600, 60, 24, 60, 150, 60][seed % 10]!,
+        hasArrays: Math.floor(seed / 10) % 2 === seed % 2,
+        padding: seed % 10 === 6 ? 250 * kibibyte : 0
+      }
 
 /** Small limits reach the paths that take a large database otherwise. */
 const optionsOf = (random: Random, { ids }: Shape, isTight: boolean) => ({
@@ -52,12 +58,11 @@ export const round = Effect.fnUntraced(function* (
   const reads = new Data(new Random(seed, "reads"), shape)
   const timing = new Random(seed, "timing")
   const server = yield* openSchema(url)
-  const twins = new Twins(tally)
+  const twins = new Twins()
   twins.isTight = seed % 5 === 3
   for (let n = 0; n < 2; n += 1)
     yield* twins.addNode(server, optionsOf(writes.random, shape, twins.isTight), timing)
   const commands = new Commands(writes)
-  const end = tally.operations + operations / (shape.padding > 0 ? 5 : 1)
 
   const write = Effect.suspend(() => {
     const { random } = writes
@@ -73,15 +78,16 @@ export const round = Effect.fnUntraced(function* (
     return twins.read(node, node.states[at]!, drawReading(reads, twins.latest), likely)
   })
 
-  yield* twins.write(twins.nodes[0]!, [
+  const filling = [
     commands.open("s1", "ann"),
-    ...["things", "others"].flatMap((collection, at) => [
-      bySystem({ _tag: "CreateCollection", ...writes.definition(collection) }),
-      ...Array.from({ length: shape.ids / (at ? 4 : 1) }, () =>
-        bySystem(drawAdd(writes, collection))
-      )
-    ])
-  ])
+    commands.open("s\u0000😀", "ann"),
+    ...fill(writes, "things", shape.ids),
+    ...fill(writes, "others", 15)
+  ]
+  while (filling.length > 0) yield* twins.write(twins.nodes[0]!, filling.splice(0, 500))
+  // What only fills the database is compared, but not counted.
+  twins.tally = tally
+  const end = tally.operations + operations / (shape.padding > 0 || shape === large ? 5 : 1)
   while (tally.operations < end) {
     if (timing.chance(0.7)) yield* timing.pick(twins.nodes).synced
     yield* Effect.all([Effect.andThen(write, write), ...Array.from({ length: 24 }, () => read)], {
@@ -91,6 +97,17 @@ export const round = Effect.fnUntraced(function* (
   }
   yield* compareAll(twins, server)
 }, Effect.scoped)
+
+const fill = (data: Data, collection: string, length: number) => [
+  bySystem({ _tag: "CreateCollection", ...data.definition(collection) }),
+  ...Array.from({ length }, (_, u) =>
+    bySystem({
+      _tag: "AddDocument",
+      collection,
+      document: { ...data.fields(), _id: data.id(u), u }
+    })
+  )
+]
 
 /** Every document, through every index, and the results under keys. */
 const compareAll = Effect.fnUntraced(function* (twins: Twins, server: Server.Server) {
