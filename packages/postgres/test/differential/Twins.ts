@@ -227,7 +227,7 @@ const summaryOf = (state: State.State) => {
 }
 
 /** Whether a read, perhaps that of a write, was refused for the documents that it would hold. */
-const isTooLarge = (result: unknown) => {
+const isTooLarge = (result: unknown): boolean => {
   const { issue, reason, what = issue } = (result ?? {}) as Record<string, unknown>
   return reason === undefined
     ? /^bytes of documents that one read|it holds more than/.test(String(what))

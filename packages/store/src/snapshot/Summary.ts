@@ -165,7 +165,14 @@ const notKept = () => {
 }
 
 const baseOf = (size: number): Base.Base => ({
-  source: { get: notKept, scan: notKept, count: notKept, skip: notKept, guessed: notKept },
+  source: {
+    get: notKept,
+    scan: notKept,
+    count: notKept,
+    skip: notKept,
+    guessed: notKept,
+    heldMaxBytes: 0
+  },
   size,
   hidden: Tree.empty(byText)
 })
