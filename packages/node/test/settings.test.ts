@@ -1,7 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
+import { optionsIssue } from "../../core/src/cloud/internal/validation.ts"
 import * as Settings from "../src/internal/settings.ts"
 import { knowing } from "./names.ts"
 
@@ -43,6 +45,20 @@ it.effect("without variables a node is alone on its machine", () =>
     const { data } = yield* on({ DISTRI_DATA: " data " })(Settings.readForNode)
     assert.strictEqual(data, "data")
   })
+)
+
+const issueWith = (more: Record<string, string>) =>
+  Effect.map(on({ DISTRI_DATA: "data", ...more })(Settings.readForNode), (settings) =>
+    optionsIssue({ ...settings, engine: Layer.empty })
+  )
+
+it.effect(
+  "[PG36] a node with an engine declines the folder of `distri dev`, and refuses any other",
+  () =>
+    Effect.gen(function* () {
+      assert.isUndefined(yield* issueWith({ DISTRI_UNDER_DEV: "1" }))
+      assert.include(yield* issueWith({}), "leave it out (or unset DISTRI_DATA)")
+    })
 )
 
 it.effect("a node that has another address now keeps its name", () =>

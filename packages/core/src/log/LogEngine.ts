@@ -78,8 +78,18 @@ export class EngineNode extends Context.Service<
     readonly address: Address
     /** The collections that the node needs in memory, even if the engine keeps the documents. */
     readonly resident?: ReadonlyArray<string>
+    /** If the engine keeps the documents: how many one scan of a write may examine. */
+    readonly scanMax?: number
   }
 >()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
+
+/**
+ * Marks the options of a node whose `data` is an offer of `distri dev`, and not the user's choice. A node with an
+ * engine declines that folder, and refuses any other. A symbol, so that it survives a spread of the settings.
+ *
+ * @internal
+ */
+export const dataIsOffered = Symbol.for("@distri/core/log/dataIsOffered")
 
 /** The type of the option `engine` of `CloudNode`. @category layers @since 0.1.0 */
 export type EngineLayer<E = never> = Layer.Layer<

@@ -2,6 +2,7 @@
  * Reads node and client settings from environment variables. `DISTRI_NODES` is the same on every machine, and
  * each node finds its own entry by host name or IP address.
  */
+import { dataIsOffered } from "@distri/core/log/LogEngine"
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
@@ -59,7 +60,8 @@ const readNodes = Effect.gen(function* () {
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
   yield* warnOfMisspelt("DISTRI_DATA", "DISTRI_NAME", "DISTRI_RESTORE", "DISTRI_SELF")
-  const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF } = yield* Environment
+  const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
+    yield* Environment
   const data = DISTRI_DATA?.trim()
   if (data === "")
     return yield* settingError(
@@ -81,6 +83,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
+    ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })

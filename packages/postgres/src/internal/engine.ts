@@ -1,4 +1,5 @@
 /** Puts together what reads and writes the documents of one node. */
+import { scanMaxDefault } from "@distri/store/state/Base"
 import * as Effect from "effect/Effect"
 import { getHeapStatistics } from "node:v8"
 import { Cache } from "./cache.ts"
@@ -24,7 +25,7 @@ const mebibyte = 1024 * 1024
 
 const defaultLimits = (heapBytes: number): Limits => ({
   pageMax: 2000,
-  scanMax: 30_000,
+  scanMax: scanMaxDefault,
   cacheBytes: Math.min(heapBytes / 16, 256 * mebibyte),
   workBytes: Math.min(heapBytes / 8, 256 * mebibyte)
 })

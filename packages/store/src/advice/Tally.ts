@@ -28,7 +28,7 @@ export const isSlow = (examined: number, returned: number): boolean =>
   examined >= examinedMin && examined > examinedPerResultMax * returned
 
 /**
- * Runs work, and at its end calls `onLarge` if it has examined at least `examinedMin` documents. What an inner
+ * Runs work, and at its end calls `onLarge` if it has examined at least `largeFrom` documents. What an inner
  * `measure` has counted does not count again.
  *
  * @category running
@@ -36,6 +36,7 @@ export const isSlow = (examined: number, returned: number): boolean =>
 export const measure = <A>(
   run: () => Work.Work<A>,
   onLarge: (result: A, tally: Tally) => void,
+  largeFrom = examinedMin,
   examinedBefore = 0,
   matchedBefore = 0
 ): Work.Work<A> => {
@@ -47,7 +48,7 @@ export const measure = <A>(
   running.examined = outerExamined
   running.matched = outerMatched
   if (Work.isPaused(work))
-    return new Work.Paused(() => measure(work.resume, onLarge, examined, matched))
-  if (examined >= examinedMin) onLarge(work, { examined, matched })
+    return new Work.Paused(() => measure(work.resume, onLarge, largeFrom, examined, matched))
+  if (examined >= largeFrom) onLarge(work, { examined, matched })
   return work
 }

@@ -10,16 +10,23 @@ import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { LogBarrier } from "../../log/LogServices.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { scanMaxDefault } from "@distri/store/state/Base"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
 import { denyListCollection } from "../AccessServices.ts"
 import { callNode } from "../NodeCall.ts"
 import * as Tallies from "./tallies.ts"
 
-export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"]) =>
+export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], maxScanned = 0) =>
   Layer.effectContext(make).pipe(
     Layer.provide(engine),
-    Layer.provide(Layer.succeed(EngineNode, { ...self, resident }))
+    Layer.provide(
+      Layer.succeed(EngineNode, {
+        ...self,
+        resident,
+        scanMax: Math.max(maxScanned, scanMaxDefault)
+      })
+    )
   )
 
 /** A node reads these without waiting. */

@@ -32,7 +32,13 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     drainTimeout: true,
     database: true,
     backup: true,
-    databaseLimits: { maxBytes: true, maxDocuments: true, maxResultBytes: true, changesMax: true },
+    databaseLimits: {
+      maxBytes: true,
+      maxDocuments: true,
+      maxResultBytes: true,
+      changesMax: true,
+      maxScanned: true
+    },
     language: true,
     limits: Options.each(Admission.defaultLimits, Options.nonNegative)
   },

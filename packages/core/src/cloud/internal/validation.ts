@@ -4,6 +4,7 @@ import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Language from "@distri/store/command/Language"
+import { dataIsOffered } from "../../log/LogEngine.ts"
 import { ClusterId } from "../../log/ReplicatedLog.ts"
 import { type AccessKind, isCallers, type Repeat } from "../../rpc/Access.ts"
 import * as Fingerprint from "../../rpc/codec/Fingerprint.ts"
@@ -112,7 +113,8 @@ const CheckedOptions = Schema.Struct({
       maxBytes: OptionalLimit,
       maxDocuments: OptionalLimit,
       maxResultBytes: OptionalLimit,
-      changesMax: OptionalLimit
+      changesMax: OptionalLimit,
+      maxScanned: OptionalLimit
     })
   ),
   database: OptionalCallers,
@@ -127,9 +129,10 @@ const CheckedOptions = Schema.Struct({
     if (!Layer.isLayer(options.engine))
       return "engine must be a layer, such as JetStreamLog.layer({ servers })"
     const conflict = (["data", "restore", "log"] as const).find((key) => options[key] !== undefined)
+    const variable = conflict === "log" ? "" : ` (or unset DISTRI_${conflict?.toUpperCase()})`
     return (
       conflict === undefined ||
-      `${conflict} is for the embedded log, which engine replaces; leave it out, and move existing data with "distri engine copy"`
+      `${conflict} is for the embedded log, which engine replaces; leave it out${variable}, and move existing data with "distri engine copy"`
     )
   })
 )
@@ -141,7 +144,8 @@ export const optionsIssue = (options: unknown): string | undefined => {
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
   const issue = findInNodeOptions(options)
   if (issue !== undefined) return issue
-  const result = decodeOptions(options)
+  const { engine, [dataIsOffered]: isOffered } = Object(options)
+  const result = decodeOptions(engine && isOffered ? { ...options, data: undefined } : options)
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`
     : undefined
