@@ -101,7 +101,8 @@ export class Table implements Base.Source {
     const { scanMax, workBytes } = limits
     const pageMax = Math.min(options.pageMax ?? Infinity, limits.pageMax)
     const kind = keysOnly ? Kind.keys : Kind.page
-    let limit = Math.min(expected === Infinity ? 100 : Math.max(1, Math.ceil(expected)), pageMax)
+    // More than a page is rather a cap than an estimate. Small first pages share a statement.
+    let limit = Math.min(expected > pageMax ? 100 : Math.max(1, Math.ceil(expected)), pageMax)
     let rest: KeyRange.KeyRange | undefined = range
     let ahead: ReadonlyArray<Base.Entry> = []
     let [seen, scanned] = [0, 0]

@@ -39,10 +39,16 @@ export const tooSlow = Exit.die(
   )
 )
 
+/** The exit of a run whose documents an engine could not load. Nothing is delivered, and the view runs again. */
+export const abandoned = Exit.interrupt()
+
 /** A run is stopped after this many ticks of 100 ms. Ticks, so that a paused process stops none. */
 const ticksMax = 10
 /** Runs that pause share the processor. With many at once, all would reach the time limit. */
 const runningMax = 4
+/** Runs that wait for an engine share its round trips. */
+const runningExternalMax = 32
+const afterOutageMs = 100
 /** The least time charged for a run, so that a slice also ends under a frozen clock. */
 const runMinMs = 0.02
 
@@ -51,10 +57,22 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
   const fork = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const queue = new FairQueue<readonly [Run<Job>, State]>(runningMax)
+  const queue = new FairQueue<readonly [Run<Job>, State]>(
+    host.isExternal ? runningExternalMax : runningMax
+  )
   /** Queued, running or in `ended`; the oldest first. */
   const open = new Set<Run<Job>>()
   const ended: Array<Ended> = []
+
+  const giveUp = Effect.as(Effect.sleep(afterOutageMs), abandoned)
+  // A tick ends only when the engine answers, so that its outage does not count as the time of a run.
+  const tick: Effect.Effect<unknown, Error> = host.isExternal
+    ? Effect.andThen(Effect.sleep(100), host.latest)
+    : Effect.sleep(100)
+  const timeLimit = Effect.matchEffect(Effect.repeat(tick, { times: ticksMax - 1 }), {
+    onSuccess: () => Effect.succeed(tooSlow),
+    onFailure: () => giveUp
+  })
 
   const close = (result: Ended) => {
     open.delete(result.run)
@@ -68,13 +86,13 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
     const reads = new ReadSet()
     const endWith = (exit: Ended["exit"]) => ({ run, exit, reads, ms: nowMs() - startMs })
     if (members.size === 0) return endWith(Exit.void)
-    const context = Context.add(job.context, DbRead, readerOf(host, state, reads))
-    const fiber = Effect.runForkWith(context)(job.effect)
+    const reader = readerOf(host, state, reads)
+    const fiber = Effect.runForkWith(Context.add(job.context, DbRead, reader))(job.effect)
     const exit = fiber.pollUnsafe()
-    if (exit !== undefined) return endWith(exit)
-    const timeLimit = Effect.as(Effect.repeat(Effect.sleep(100), { times: ticksMax - 1 }), tooSlow)
+    if (exit !== undefined && reader.redirected() === undefined) return endWith(exit)
     Effect.raceFirst(Fiber.await(fiber), timeLimit).pipe(
       Effect.ensuring(Effect.sync(() => fiber.interruptUnsafe())),
+      Effect.flatMap((lateExit) => (reader.redirected() ? giveUp : Effect.succeed(lateExit))),
       Effect.map((lateExit) => {
         ended.push(endWith(lateExit))
         onPausedEnd()

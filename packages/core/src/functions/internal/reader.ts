@@ -23,17 +23,17 @@ const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.E
   return selection._tag === "Selection" ? use(selection) : die(selection)
 }
 
-/**
- * A collection that does not exist is empty, so a query works before the first write creates it. If an engine cannot
- * load the documents, the caller goes to another node.
- */
-export const readerOf = (
-  host: FunctionHost,
-  state: State,
-  readSet?: ReadSet
-): DbRead["Service"] => {
+export type Reader = DbRead["Service"] & {
+  /** Set once an engine could not load documents: the run then has no outcome, even if it has caught this defect. */
+  readonly redirected: () => Effect.Effect<never> | undefined
+}
+
+/** A collection that does not exist is empty, so a query works before the first write creates it. */
+export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): Reader => {
   const { groupAt, observe } = host
   let reads = 0
+  let redirected: Effect.Effect<never> | undefined
+  const orElsewhere = ({ message }: Error) => (redirected = redirect(message))
   const open = (name: string) => {
     if (++reads > readsMax) throw new Error(`a query may make at most ${readsMax} reads`)
     return Tree.get(state.collections, name)
@@ -45,6 +45,7 @@ export const readerOf = (
     return collection.base === undefined ? Effect.sync(add) : run(add)
   }
   return {
+    redirected: () => redirected,
     get: ({ collection: name }, id) => {
       const collection = open(name)
       const take = (stored: Stored | undefined) => {
@@ -54,10 +55,7 @@ export const readerOf = (
       }
       return collection?.base === undefined
         ? Effect.succeed(take(collection && Tree.get(collection.documents, id)))
-        : Effect.map(
-            run(() => Base.get(collection, id)),
-            take
-          )
+        : run(() => Base.get(collection, id)).pipe(Effect.map(take))
     },
     find: ({ collection: name }, read) =>
       select(read, (selection) => {
@@ -98,8 +96,6 @@ export const readerOf = (
       })
   }
 }
-
-const orElsewhere = ({ message }: { readonly message: string }) => redirect(message)
 
 const countIn = Work.fn(function* (
   collection: Collection,

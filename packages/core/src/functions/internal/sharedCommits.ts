@@ -52,6 +52,8 @@ const pauseMaxMs = 5
 const slowMs = 1000
 /** After this long a group takes no more members, so that the event loop runs. */
 const groupMaxMs = 20
+/** Both limits, if each read may be a round trip to an engine. Alone, the handlers would hold the key as long. */
+const externalMaxMs = 100
 
 interface Waiting extends Member {
   readonly resume: (verdict: Effect.Effect<Verdict>) => void
@@ -71,6 +73,8 @@ export const make = Effect.fnUntraced(function* (node: Node) {
   const fork = yield* FiberSet.makeRuntime()
   const queues = new Map<string, Set<Waiting>>()
   const slowUntilMs = new WeakMap<object, number>()
+  const { isExternal, latest } = node.host
+  const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
   const admits = (service: object) => (slowUntilMs.get(service) ?? -Infinity) <= node.nowMs()
 
   /** Most handlers never pause, and then need no timer. */
@@ -78,7 +82,7 @@ export const make = Effect.fnUntraced(function* (node: Node) {
     Effect.flatMap(Effect.forkChild(run(draft), { startImmediately: true }), (fiber) => {
       const exit = fiber.pollUnsafe()
       if (exit !== undefined) return Effect.succeed(valueOf(exit))
-      return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMaxMs), (late) => {
+      return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMs), (late) => {
         if (Option.isSome(late)) return valueOf(late.value)
         slowUntilMs.set(service, node.nowMs() + slowMs)
         return void fiber.interruptUnsafe()
@@ -87,7 +91,7 @@ export const make = Effect.fnUntraced(function* (node: Node) {
 
   const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>) {
     const group: Array<Group[number]> = []
-    const endMs = node.nowMs() + groupMaxMs
+    const endMs = node.nowMs() + groupMs
     let draft = node.newDraft()
     for (const waiting of queue) {
       queue.delete(waiting)
@@ -110,6 +114,8 @@ export const make = Effect.fnUntraced(function* (node: Node) {
     while (queue.size > 0) {
       const turn = node.newTurn()
       yield* turn.take(keys)
+      // The turn arrives before this node hears of the last holder's commit.
+      if (isExternal) yield* Effect.ignore(latest)
       const group = yield* runGroup(queue)
       if (group.length > 1) turn.keepHot([key])
       // A defect goes to the members, so that the queue is still served.

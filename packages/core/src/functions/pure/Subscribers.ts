@@ -160,7 +160,7 @@ export class Subscribers<J extends Job> {
     for (const member of view.members) this.#markStale(member)
   }
 
-  /** Begins a step of each group that is due. Returns the new runs, which the caller must `end`. */
+  /** Begins a step of each group that is due. Returns the new runs, which the caller must `end` or `abandon`. */
   begin(version: number): Array<Run<J>> {
     const runs: Array<Run<J>> = []
     const due = this.#due
@@ -182,8 +182,19 @@ export class Subscribers<J extends Job> {
   }
 
   end(run: Run<J>, outcome: Outcome): void {
-    const { waiting } = run
     run.outcome = outcome
+    this.#release(run)
+  }
+
+  /** Ends a run without an outcome. The groups that wait for it take another step. */
+  abandon(run: Run<J>): void {
+    if (run.view.latest === run) this.invalidate(run.view)
+    for (const step of run.waiting) step.isInVain = true
+    this.#release(run)
+  }
+
+  #release(run: Run<J>): void {
+    const { waiting } = run
     run.waiting = []
     for (const step of waiting) if (--step.pending === 0) this.#finish(step)
   }

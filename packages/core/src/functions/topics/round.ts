@@ -71,6 +71,7 @@ export const run = Effect.fnUntraced(function* (
   let draft = draftOf(state, host.nowMs())
   for (const event of events) {
     const { attempt, exit } = yield* handle(runner, draft, event)
+    if (attempt.isUnavailable) return { _tag: "Interrupted" }
     const handled = consumer.handled + done.length
     if (Exit.isFailure(exit) || attempt.missing.size > 0) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
