@@ -18,7 +18,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { ShardLost } from "../ClusterError.ts"
-import { fromLocalReplica, open, Replies, Requests } from "./collections.ts"
+import { fromLocalReplica, open, Replies, Requests, retryTransient } from "./collections.ts"
 import type { Guard } from "./entities.ts"
 import { cronPrefix, dateOf, hashOf, hashOfWrites } from "./envelopes.ts"
 import { updateOf } from "./requestUpdates.ts"
@@ -144,7 +144,8 @@ const makeWriter = Effect.fnUntraced(function* ({ fence }: Ownership) {
       const receipt = { _tag: "AddDocument", collection: Replies.collection, document } as const
       const lost = Effect.die(new ShardLost({ shard }))
       const checks = fence(shard) ?? (yield* lost)
-      if (Option.isSome(yield* Effect.orDie(replies.get(_id, fromLocalReplica)))) return
+      if (Option.isSome(yield* Effect.orDie(retryTransient(replies.get(_id, fromLocalReplica)))))
+        return
       yield* documents
         .execute({ _tag: "Batch", operations: [...operations, ...checks, receipt] })
         .pipe(

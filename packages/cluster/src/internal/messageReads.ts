@@ -1,6 +1,9 @@
 /**
  * Implements the read operations of Effect Cluster's `MessageStorage`, on the collections of
  * `collections.ts`. "Envelope" and "chunk" (one part of a streamed reply) are Effect Cluster's terms.
+ *
+ * Even a local read fails while an engine that keeps the documents is down. Those reads wait whose failure would
+ * lose a claimed message, or end a run as a defect.
  */
 import { Database } from "@distri/core/database/Database"
 import type { ReadError } from "@distri/core/database/DatabaseError"
@@ -13,7 +16,14 @@ import { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, open, Replies, type Request, Requests } from "./collections.ts"
+import {
+  fromLocalReplica,
+  open,
+  Replies,
+  type Request,
+  Requests,
+  retryTransient
+} from "./collections.ts"
 import { envelopeOf, hashOf, hashOfEntity } from "./envelopes.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
@@ -42,7 +52,7 @@ const makeReadsById = Effect.map(Database, (database) => {
   const findRequests = (ids: ReadonlyArray<string | Snowflake>) =>
     getAll(Requests.collection, ids) as Effect.Effect<Array<Found<Request>>, ReadError>
   const getRequests = (ids: ReadonlyArray<string | Snowflake>) =>
-    Effect.map(findRequests(ids), (all) => all.map(({ document }) => document))
+    Effect.map(retryTransient(findRequests(ids)), (all) => all.map(({ document }) => document))
   /** The last replies of those requests that have one, by the id of the request. */
   const lastRepliesOf = (all: ReadonlyArray<Request>) =>
     Effect.map(
@@ -70,7 +80,7 @@ export const make = Effect.gen(function* () {
   const lastReplyOf = ({ lastReply }: Request) =>
     lastReply === undefined
       ? Effect.succeedNone
-      : Effect.map(replies.get(lastReply, fromLocalReplica), Option.map(replyOf))
+      : Effect.map(retryTransient(replies.get(lastReply, fromLocalReplica)), Option.map(replyOf))
   const withLastReply = (request: Request) =>
     Effect.map(lastReplyOf(request), (lastSentReply) => ({
       envelope: envelopeOf(request) as Envelope.Encoded,
