@@ -8,7 +8,7 @@ import { comments } from "./comments.ts"
 import * as Model from "./model.ts"
 import { tokens, users } from "./users.ts"
 
-export const app = (options: CloudNodeOptions) => {
+export const app = <E = never>(options: CloudNodeOptions<E>) => {
   const collections = Object.values(Model)
   const node = CloudNode.layer(Api, {
     cluster: "conduit",

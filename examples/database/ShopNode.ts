@@ -1,13 +1,18 @@
 /** A node of this example, as a Layer: `node.ts` runs one, `guide.ts` two in its own process. */
-import { CloudNode } from "distri"
+import { CloudNode, type CloudNodeOptions } from "distri"
 import { DistriNode } from "distri/node"
 import { Layer } from "effect"
 import { Orders, Progress, Totals, Users } from "./collections.ts"
 import { Services, signUp } from "./services.ts"
 
-export const layer = (listen: string, seeds: ReadonlyArray<string>) =>
+export const layer = <E = never>(
+  listen: string,
+  seeds: ReadonlyArray<string>,
+  engine?: CloudNodeOptions<E>["engine"]
+) =>
   CloudNode.layer(Services, {
     listen,
     seeds,
+    engine,
     collections: [Users, Orders, Totals, Progress]
   }).pipe(Layer.provide(signUp), Layer.provide(DistriNode.layer))

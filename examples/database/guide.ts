@@ -1,7 +1,14 @@
-/** Runs the examples of docs/database.md and docs/queries.md, in order, on two nodes in this process: `node guide.ts` */
+/**
+ * Runs the examples of docs/database.md and docs/queries.md, in order, on two nodes in this process.
+ *
+ *   node guide.ts
+ *   node guide.ts --postgres URL    with the documents in a new schema of that server
+ */
 import { Client, type Database } from "distri"
 import { DistriNode } from "distri/node"
 import { Console, Effect, Layer } from "effect"
+import { randomBytes } from "node:crypto"
+import { parseArgs } from "node:util"
 import * as FreePorts from "./FreePorts.ts"
 import * as Changing from "./guide/Changing.ts"
 import * as Growing from "./guide/Growing.ts"
@@ -69,13 +76,19 @@ const sections: ReadonlyArray<readonly [title: string, Section]> = [
   ["Audit trail", auditTrail]
 ]
 
+const { postgres: url } = parseArgs({ options: { postgres: { type: "string" } } }).values
+const schema = `guide_${randomBytes(4).toString("hex")}`
+const engine = url
+  ? (await import("distri/postgres")).PostgresEngine.layer({ url, schema })
+  : undefined
+
 const program = Effect.gen(function* () {
   const [first = "", second = ""] = yield* FreePorts.find(2)
   const Here = Client.layer({ seeds: [first, second] }).pipe(
     Layer.provide(DistriNode.layer),
-    Layer.provideMerge(ShopNode.layer(first, [second]))
+    Layer.provideMerge(ShopNode.layer(first, [second], engine))
   )
-  yield* Layer.build(ShopNode.layer(second, [first])).pipe(Effect.forkScoped)
+  yield* Layer.build(ShopNode.layer(second, [first], engine)).pipe(Effect.forkScoped)
   yield* Effect.forEach(sections, ([title, section]) =>
     Effect.andThen(Console.log(`\n${title}`), section)
   ).pipe(Effect.provide(Here))

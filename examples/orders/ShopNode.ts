@@ -16,7 +16,11 @@ const placeOrder = PlaceOrder.toLayer((order) =>
 
 const collections = [Products, Ledger, SentMails]
 
-export const layer = (node: CloudNodeOptions, options?: ClusterDistri.Options, isBroken = false) =>
+export const layer = <E = never>(
+  node: CloudNodeOptions<E>,
+  options?: ClusterDistri.Options,
+  isBroken = false
+) =>
   Layer.mergeAll(Orders.layer(isBroken), Warehouse.layer, Mails.layer).pipe(
     Layer.provide(ClusterDistri.layer({ keepFinished: "7 days", ...options })),
     Layer.provideMerge(CloudNode.layer(Services, { ...node, collections })),

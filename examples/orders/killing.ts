@@ -3,6 +3,7 @@ import { Client } from "distri"
 import { DistriNode } from "distri/node"
 import { Array, Console, Duration, Effect, Layer } from "effect"
 import { spawn } from "node:child_process"
+import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -11,14 +12,18 @@ import { createInterface } from "node:readline"
 import * as FreePorts from "../image-cloud/FreePorts.ts"
 import { audit, orderOf, place, stockUp, within } from "./customers.ts"
 
-const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
+const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>, postgres?: string) {
+  const schema = `orders_${randomBytes(4).toString("hex")}`
+  if (postgres !== undefined) yield* Console.log(`the documents stay in the schema ${schema}`)
   const folder = mkdtempSync(join(tmpdir(), "distri-orders-"))
   const start = (index: number) => {
     const env = {
       NODE_COMPILE_CACHE: join(folder, "cache"),
       DISTRI_NODES: seeds.join(),
       DISTRI_SELF: seeds[index],
-      DISTRI_DATA: join(folder, String(index))
+      ...(postgres === undefined
+        ? { DISTRI_DATA: join(folder, String(index)) }
+        : { ORDERS_POSTGRES: postgres, ORDERS_SCHEMA: schema })
     }
     const child = spawn(
       process.execPath,
@@ -56,10 +61,14 @@ const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
   })
 })
 
-export const run = Effect.fnUntraced(function* (count: number, everySeconds: number) {
+export const run = Effect.fnUntraced(function* (
+  count: number,
+  everySeconds: number,
+  postgres?: string
+) {
   const seeds = yield* FreePorts.find(3)
   yield* Console.log(`starting nodes on ${seeds.join(", ")}`)
-  const restart = yield* startNodes(seeds)
+  const restart = yield* startNodes(seeds, postgres)
   const products = 49
   const stock = Math.ceil((0.75 * count) / products)
   let [done, kills] = [0, 0]

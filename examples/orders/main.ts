@@ -1,7 +1,7 @@
 /** The command line of the example. See `--help`. */
 import { run } from "distri/cli/Program"
 import { Sim } from "distri/simulation"
-import { Array, Console, Effect } from "effect"
+import { Array, Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Killing from "./killing.ts"
 import { options } from "./simulation.ts"
@@ -20,9 +20,15 @@ const kill = Command.make(
   "kill",
   {
     orders: countFlag("orders", "Orders to place", 2000),
-    every: countFlag("every", "Seconds between two kills", 5)
+    every: countFlag("every", "Seconds between two kills", 5),
+    postgres: Flag.String("postgres").pipe(
+      Flag.optional,
+      Flag.withDescription(
+        "Keep the documents in a new schema of the PostgreSQL server at this URL"
+      )
+    )
   },
-  ({ every, orders }) => Killing.run(orders, every)
+  ({ every, orders, postgres }) => Killing.run(orders, every, Option.getOrUndefined(postgres))
 ).pipe(Command.withDescription("Places orders on three processes, and kills them in turn"))
 
 const simulate = Command.make(

@@ -22,7 +22,7 @@ const visits = Visits.toLayer(function* () {
   return most.map((visitor) => ({ name: visitor._id, visits: visitor.visits }))
 })
 
-export const app = (options: CloudNodeOptions) =>
+export const app = <E = never>(options: CloudNodeOptions<E>) =>
   CloudNode.layer(Api, {
     ...options,
     cluster: "my-app",

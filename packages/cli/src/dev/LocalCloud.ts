@@ -78,6 +78,7 @@ export class LocalCloud {
     const env = {
       ...this.#options.env,
       DISTRI_ROLE: "node",
+      DISTRI_UNDER_DEV: "1",
       DISTRI_NODES: addresses.join(","),
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,

@@ -23,7 +23,7 @@ export const pollUntilReady = (node: Address.Address) =>
 
 /**
  * Calls `onLeader` for each new leader, until the scope closes. Returns once there is one, and the cloud
- * survives the loss of a node, unless it is too small for that.
+ * survives the loss of a node, unless it is too small for that. With the option `engine`, it has no voters to lose.
  */
 export const followLeader = Effect.fnUntraced(function* (
   { nodes }: LocalCloud,
@@ -50,6 +50,10 @@ export const followLeader = Effect.fnUntraced(function* (
   )
   const survivesMin = nodes.length < 3 ? 0 : 1
   yield* Effect.suspend(() => (leader ? statsOf(leader.address) : Effect.undefined)).pipe(
-    Effect.repeat({ until: (stats) => (stats?.survives ?? -1) >= survivesMin, schedule: often })
+    Effect.repeat({
+      until: (stats) =>
+        stats !== undefined && stats.survives >= (stats.voters.length === 0 ? 0 : survivesMin),
+      schedule: often
+    })
   )
 })
