@@ -10,6 +10,7 @@
  *   releases      the programs, names and archives of the previous release, against the tarball
  *   upgrade       a rolling upgrade from the previous release, and its rollback
  *   proxy         two gateways behind nginx, restarted in turn under load
+ *   postgres      the tests of the database, functions and workflows, and the examples, on PostgreSQL
  *   long          the tests marked @long
  *   conformance   the traces of etcd, the histories of Porcupine, and the suites of RealWorld and MongoDB, if DISTRI_DATA has them
  */
@@ -52,6 +53,7 @@ const checks: Record<string, () => Promise<boolean>> = {
   releases: () => withTarball("scripts/release/checkReleases.ts"),
   upgrade: () => passes("node", "scripts/release/checkUpgrade.ts"),
   proxy: () => passes("pnpm", "check-proxy"),
+  postgres: () => passes("pnpm", "check-on-postgres"),
   long: () => passes("pnpm", "test-long"),
   conformance: async () =>
     (await withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path))) &&

@@ -6,9 +6,9 @@ import * as Scope from "effect/Scope"
 import { skipOrFail } from "../../node/test/missingProgram.ts"
 import * as Postgres from "./Postgres.ts"
 
-export const withSharedServer = () => {
+export const withSharedServer = (settings?: Postgres.Settings) => {
   const scope = Scope.makeUnsafe()
-  const server = Effect.runSync(Effect.cached(Scope.provide(Postgres.start(), scope)))
+  const server = Effect.runSync(Effect.cached(Scope.provide(Postgres.start(settings), scope)))
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
   return (
     name: string,

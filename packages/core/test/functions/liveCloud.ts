@@ -1,5 +1,6 @@
 /** The queries of the tests of live queries, and nodes in memory that serve them. */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -223,7 +224,9 @@ export const follow = <Q extends Query.Any>(
     )
   })
 
-export const settle = Effect.sleep(100)
+/** In real time, results take longer. */
+export const SettleMs = Context.Reference("test/SettleMs", { defaultValue: () => 100 })
+export const settle = Effect.flatMap(SettleMs, Effect.sleep)
 
 export const values = <A, E>(results: Stream.Stream<Query.Result<A>, E>) =>
   Stream.map(results, ({ value }) => value)

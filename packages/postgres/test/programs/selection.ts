@@ -1,0 +1,62 @@
+/** Which tests of the other packages run on PostgreSQL. A test is named by a part of its name. */
+
+const inFolder = (folder: string, names: string) =>
+  names.split(" ").map((name) => `${folder}/${name}`)
+
+export const files = [
+  ...inFolder(
+    "core/test/cloud",
+    "CloudDatabase CloudCollections CloudQueries CloudTransactions CloudWatch CloudBuilds"
+  ),
+  ...inFolder("core/test/cloud", "Ownership Callers HandlerKeys Refusals Limit"),
+  ...inFolder("core/test/database", "NodeLimits ScanLimit"),
+  ...inFolder(
+    "core/test/functions",
+    "Queries Mutations MutationsKeys MutationsShared MutationsLimits Live Topics Users"
+  ),
+  "core/test/client/Persistence",
+  "cluster/test/Storage"
+]
+
+/** These count on a rate, so no other test runs beside them. */
+export const alone = [
+  "64 buyers",
+  "fail with the cause",
+  "does not starve a reader",
+  "mutations on one document share entries",
+  "too large for one entry share several",
+  "among those that share a version"
+]
+
+/** By their reason. */
+export const skipped: Record<string, ReadonlyArray<string>> = {
+  "assumes Raft": [
+    "has restarted empty",
+    "without a leader",
+    "the key of an error finds its outcome after any number",
+    "a retry of a mutation gets its outcome: during the first attempt"
+  ],
+  "assumes an old language": [
+    "in language 2",
+    "name the older nodes",
+    "with `language: 2`",
+    "only an index that one command refuses enables language 3",
+    "the first mutation enables language 3"
+  ],
+  "waits for too long in real time": [
+    "@long",
+    "a quiet stream stays open",
+    "ends a handler that hangs",
+    "writes nothing while it is idle",
+    "admits exactly `calls` through three nodes",
+    "a stream and a subscription are one call each",
+    "a flood of keys is bounded"
+  ],
+  "needs the exact timing of simulated time": [
+    "a handler that hangs in a group",
+    "a slow reader of live",
+    "synced waits for a slow result",
+    "is not starved by mutations that keep changing",
+    "the counts outlast a restart of each node"
+  ]
+}
