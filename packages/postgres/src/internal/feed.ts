@@ -10,9 +10,9 @@ import { toStored } from "./rows.ts"
 import type { Rows, Server, Statement } from "./server.ts"
 
 /** A node that is behind by more than `maxBytes` of changes skips them. */
-export const statement = (schema: string, known: Head, maxBytes: number): Statement => ({
-  sql: `select * from ${schema}.since($1, $2, $3::int)`,
-  params: [BigInt(known.version), known.stamp, Math.floor(maxBytes)]
+export const statement = ({ log, schema }: Server, known: Head, maxBytes: number): Statement => ({
+  sql: `select * from ${schema}.since($1, $2, $3, $4::int)`,
+  params: [log, BigInt(known.version), known.stamp, Math.floor(maxBytes)]
 })
 
 /** A row of `changes`. In the rows for the commit and the catalog, `after` is their JSON. */

@@ -48,8 +48,17 @@ export const recall = (schema: string, commands: ReadonlyArray<Command>): Statem
   return statement(schema, spans, keys)
 }
 
+/**
+ * A caller takes what is found as acknowledged. But after a crash, or a cancelled wait, the server shows commits that
+ * its synchronous standby lacks. Locking a row is a write, whose commit waits until the standby has them (PG44).
+ */
 export const recallKeys = ({ query, schema }: Server, names: ReadonlyArray<string>) =>
-  Effect.map(query(statement(schema, new Map(), names)), (rows) => toRecalled(rows).keys)
+  query(statement(schema, new Map(), names)).pipe(
+    Effect.tap((rows) =>
+      rows.length === 0 ? Effect.void : query({ sql: `select from ${schema}.cloud for key share` })
+    ),
+    Effect.map((rows) => toRecalled(rows).keys)
+  )
 
 /** A row of the function `recall` (`sql/tables.ts`). */
 interface Row {

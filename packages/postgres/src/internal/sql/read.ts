@@ -38,6 +38,10 @@ const undoMaxBytes = 16 * mebibyte
 /** What a row costs beyond its document. */
 const rowBytes = 100
 
+/** Behind a pooler, a checked connection may lead to a standby, which would seem to have lost commits (PG45). */
+export const requirePrimary = `if pg_is_in_recovery() then
+  raise 'the server is a standby; promote it, or connect to the primary' using errcode = 'cannot_connect_now'; end if;`
+
 const output = "n, part, key, rev, bytes, fingerprint, document"
 
 /** The entries of the request's range, as `key`, `rest` and `id`. */
@@ -162,6 +166,7 @@ export const definition = (schema: string) =>
     `declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; l int; taken int; size int;
       spent int := 0; undone bigint[]; undone_by int := 0; changed bytea[]; changed_for bigint[];
     begin
+      ${requirePrimary}
       select h.version, w.horizon, w.log, case when h.version = _known and h.stamp = _stamp or _known < w.horizon
           or _stamp = (select stamp from ${schema}.commits where version = _known)
           then ${Part.end} else ${Part.gone} end

@@ -107,13 +107,15 @@ const changeColumns =
 
 /**
  * What has happened after a commit: nothing, or the last commit, rows of the catalog, and the changes. It is `lost`
- * if the server no longer has that commit. From before the horizon, the `whole` catalog comes without changes.
- * Changes of more than `_bytes` are `skipped`.
+ * if the server no longer has that commit, or has another log (PG43). From before the horizon, the `whole` catalog
+ * comes without changes. Changes of more than `_bytes` are `skipped`.
  */
 const since = (schema: string) =>
   [
-    `since(_version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
+    `since(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
     `declare head ${schema}.commits; known ${schema}.commits; how text; begin
+      ${Read.requirePrimary}
+      if _log <> (select log from ${schema}.cloud) then kind := 'lost'; return next; return; end if;
       select * into head from ${schema}.commits order by version desc limit 1;
       if head.version = _version and head.stamp = _stamp then return; end if;
       select * into known from ${schema}.commits where version = _version;
