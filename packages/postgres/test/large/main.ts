@@ -138,7 +138,7 @@ const startWriter = Effect.fnUntraced(function* () {
 const backUp = (seed: string, file: string) =>
   Effect.promise(async () => {
     const distri = join(import.meta.dirname, "../../../cli/src/bin.ts")
-    const args = [smallHeap, distri, "backup", file, "--seeds", seed, "--json"]
+    const args = [smallHeap, distri, "backup", file, "--address", seed, "--json"]
     return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
   })
 
