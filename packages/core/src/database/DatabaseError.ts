@@ -20,7 +20,7 @@ export class DatabaseFull extends Schema.TaggedError<DatabaseFull>()("DatabaseFu
   bytes: Schema.Natural
 }) {
   override get message() {
-    return `the database is full (${this.documents} documents, ${this.bytes} bytes); delete documents, raise databaseLimits (default: 1,000,000 documents and 1 GiB), or, if below those limits, give each node more memory (--max-old-space-size, and twice that for its container)`
+    return `the database is full (${this.documents} documents, ${this.bytes} bytes); delete documents, raise databaseLimits (default: 1,000,000 documents and 1 GiB), or, if below those limits, give each node more memory (--max-old-space-size, and twice that for its container). To outgrow memory, move to PostgreSQL: see "distri engine copy --help"`
   }
 }
 
