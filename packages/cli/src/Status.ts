@@ -1,5 +1,6 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
-import { Stats } from "@distri/core"
+import { Address, Client, type EngineServers, Stats } from "@distri/core"
+import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -38,8 +39,39 @@ const commonColumns: Columns<NodeStatus> = {
   ROLE: cellOrDash(({ role }) => role)
 }
 
+type Engine = ReturnType<typeof summarize>
+
+/** What the nodes report of the servers of their engine, by name. */
+const fetchServers = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
+  const { call } = yield* Client
+  const ask = ({ address, node }: Stats.Stats) =>
+    Effect.match(
+      call(EngineStats, undefined, { node: Address.Address.make(address), timeout: "2 seconds" }),
+      {
+        onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
+        // A node of an earlier release lacks the service.
+        onFailure: () => []
+      }
+    )
+  const external = all.filter(hasReplied).filter(({ voters }) => voters.length === 0)
+  return (yield* Effect.forEach(external, ask, { concurrency: "unbounded" })).flat()
+})
+
+const describeServers = ({ address, engine, standbys, version }: EngineServers): string => {
+  const primary = `${engine} ${version} at ${address}`
+  if (standbys.length === 0) return primary
+  const rows = table(standbys, {
+    STANDBY: ({ name }) => name,
+    STATE: ({ state }) => state ?? "-",
+    SYNCHRONOUS: ({ isSynchronous }) => (isSynchronous ? "yes" : "no"),
+    "LAG BYTES": ({ lagBytes }) => lagBytes ?? "-"
+  })
+  const isHidden = standbys.some(({ state }) => state === undefined)
+  return `${primary}\n${rows}${isHidden ? "\nTo see state and lag, grant pg_monitor to the role of the nodes." : ""}`
+}
+
 /** Says whether writes work, and names the nodes that did not reply. */
-const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
+const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
   const isLogExternal = replied.length > 0 && replied.every(Stats.usesExternalEngine)
@@ -56,7 +88,7 @@ const describeHealth = (all: ReadonlyArray<NodeStatus>): string => {
         : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
-    writes
+    engine === undefined ? writes : `${engine.summary} ${engine.detail}`
   ].join("\n")
 }
 
@@ -65,7 +97,11 @@ export const nodes = Command.make(
   {},
   Effect.fnUntraced(function* () {
     const all = yield* discoverStats
-    yield* reportAll(all, {
+    const servers = yield* fetchServers(all)
+    const serversOf = new Map<string, EngineServers>(servers)
+    const withServers = (one: NodeStatus) =>
+      serversOf.has(one.node) ? Object.assign({ servers: serversOf.get(one.node) }, one) : one
+    yield* reportAll(all.map(withServers), {
       ...commonColumns,
       ...(all.some(({ address, node }) => address !== node) && {
         ADDRESS: ({ address }: NodeStatus) => address
@@ -76,7 +112,10 @@ export const nodes = Command.make(
       STORAGE: cellOrDash(({ durability }) => durability),
       RELEASE: cellOrDash(({ release }) => release)
     })
-    if (!(yield* JsonFlag)) yield* print(`\n${escapeControls(describeHealth(all))}`)
+    if (yield* JsonFlag) return
+    const engine = summarize(servers)
+    if (engine !== undefined) yield* print(`\n${escapeControls(describeServers(engine.servers))}`)
+    yield* print(`\n${escapeControls(describeHealth(all, engine))}`)
   })
 ).pipe(
   describe(
@@ -108,7 +147,8 @@ export const stats = Command.make(
 /** Renders one screen of `top`. Rates are measured since `before`, the previous sample. */
 export const screen = (
   before: ReadonlyArray<Stats.Stats>,
-  all: ReadonlyArray<NodeStatus>
+  all: ReadonlyArray<NodeStatus>,
+  engine?: Engine
 ): string => {
   const replied = all.filter(hasReplied)
   const newestVersion = Math.max(...replied.map(({ version }) => version))
@@ -143,7 +183,7 @@ export const screen = (
     TOTAL: ({ total }) => total,
     "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
   })
-  return `${describeHealth(all)}\n\n${nodeTable}\n\n${serviceTable}\n`
+  return `${describeHealth(all, engine)}\n\n${nodeTable}\n\n${serviceTable}\n`
 }
 
 const clearScreen = "\u001B[H\u001B[J"
@@ -163,7 +203,7 @@ export const top = Command.make(
     for (let sample = 0; sample < count; sample += 1) {
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
-      const text = screen(before, all)
+      const text = screen(before, all, summarize(yield* fetchServers(all)))
       const linesThatFit = text
         .split("\n", (stdout.rows || rowsIfUnknown) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))

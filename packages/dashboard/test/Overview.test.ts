@@ -1,11 +1,11 @@
-import { NodeId, type Stats } from "@distri/core"
+import { type EngineServers, NodeId, type Stats } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import type { Work } from "../src/internal/api.ts"
 import { type State, step } from "../src/internal/overview/overview.ts"
 import { summaryOf } from "./runner.ts"
 
 /** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */
-type Poll = Readonly<Record<string, Partial<Stats.Stats> | null>>
+type Poll = Readonly<Record<string, Partial<Stats.Stats & { servers: EngineServers }> | null>>
 
 const voters = ["a", "b", "c"]
 const load = { inFlight: 0, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.1 }
@@ -40,7 +40,8 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
         role: node === "a" ? "leader" : "voter",
         ...poll[node]
       } as Stats.Stats
-      const reply = { stats, overloaded: { queue: stats.refused["Overloaded"] ?? 0 } }
+      const overloaded = { queue: stats.refused["Overloaded"] ?? 0 }
+      const reply = { stats, overloaded, servers: poll[node]?.servers }
       return {
         info: { node: NodeId.make(node), address: node, services: [] },
         reply: poll[node] === null ? undefined : reply
@@ -84,6 +85,45 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ]
 ])("[DA3] the verdict on %s", (_, polls, expected) => {
   assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+const standby = { name: "s", isSynchronous: true }
+const onServer = (changes: Partial<EngineServers> = {}) => ({
+  voters: [],
+  servers: {
+    engine: "PostgreSQL",
+    version: "15",
+    address: "db:5432",
+    standbysNeeded: 1,
+    standbys: [standby],
+    ...changes
+  }
+})
+
+it.each<[string, Poll, RegExp]>([
+  ["one standby", { a: onServer() }, /^ok .*on a standby too. They wait if/],
+  [
+    "a spare standby",
+    { a: onServer({ standbys: [standby, standby] }) },
+    /^ok .*One standby may be lost/
+  ],
+  ["no standby", { a: onServer({ standbysNeeded: 0 }) }, /^warning .*no synchronous standby/],
+  [
+    "a lost standby",
+    { a: onServer({ standbys: [{ name: "s", isSynchronous: false }] }) },
+    /^critical Writes wait.*It has 0, and needs 1/
+  ],
+  ["a lost server", { a: onServer({ problem: "no answer" }) }, /^critical .*stopped.*no answer/],
+  [
+    "one node cut off",
+    { a: onServer({ problem: "no answer" }), b: onServer() },
+    /^warning Writes go on, but a cannot/
+  ],
+  ["a lost leader", { a: null, b: onServer() }, /^ok Writes go on.*a has not answered/]
+])("[PG18] the verdict on PostgreSQL with %s", (_, poll, expected) => {
+  const { servers, verdict } = after(poll, poll)
+  assert.match(Object.values(verdict).join(" "), expected)
+  assert.strictEqual(servers?.address, "db:5432")
 })
 
 it.each<[string, Parameters<typeof summaryOf>[0], ReadonlyArray<Poll>, RegExp]>([

@@ -22,6 +22,7 @@ import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
+import { EngineStats } from "./EngineStats.ts"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
 import { type Detailed, Stats } from "./Stats.ts"
 import { SummarizeWork } from "./workflows/WorkflowServices.ts"
@@ -63,7 +64,7 @@ const readers = Effect.flatMap(StatsSource, Deferred.await)
 const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
 
 /**
- * The handlers of Stats, DetailedStats, DashboardStats and IndexStats.
+ * The handlers of Stats, DetailedStats, DashboardStats, EngineStats and IndexStats.
  *
  * @category layers
  * @since 0.1.0
@@ -76,6 +77,15 @@ export const layerStats = Layer.mergeAll(
       errors: server.errorCounts(),
       maySeeWork: server.mayCall(SummarizeWork._tag, caller)
     }))
+  ),
+  EngineStats.toLayer(
+    Effect.fnUntraced(function* () {
+      const { mayCall } = (yield* readers).server
+      const { servers } = yield* LogMember
+      return servers !== undefined && maySeeCollections(mayCall, yield* currentCaller)
+        ? servers()
+        : null
+    })
   ),
   IndexStats.toLayer(
     Effect.fnUntraced(function* () {

@@ -1,6 +1,7 @@
 /** The JSON that the server sends and the page renders. */
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/IndexStats"
+import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
 import type { SupervisorStatus } from "../Supervisor.ts"
 
@@ -110,6 +111,8 @@ export interface Overview {
   readonly writesPerSecond: number | undefined
   /** Where the log is kept, such as "memory" or "disk" (see `Stats`). */
   readonly durability: string | undefined
+  /** Undefined unless the documents are on a server with standbys. */
+  readonly servers: EngineServers | undefined
   /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */
   readonly hasLifetimeLatencies: boolean
   readonly nodes: ReadonlyArray<NodeRow>

@@ -1,5 +1,6 @@
 /** Polls the nodes only when a page asks, and at most once per interval for all pages together (DA2). */
 import type { Client } from "@distri/core/client/Client"
+import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import { IndexStats } from "@distri/core/database/IndexStats"
@@ -85,15 +86,17 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       extras: offers(DashboardStats._tag)
         ? call(DashboardStats, undefined, options)
         : Effect.undefined,
+      servers: offers(EngineStats._tag) ? call(EngineStats, undefined, options) : Effect.undefined,
       indexes: offers(IndexStats._tag) ? call(IndexStats, undefined, options) : Effect.undefined
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),
-      ({ detailed, extras, indexes, kinds }) => ({
+      ({ detailed, extras, indexes, kinds, servers }) => ({
         ...detailed,
         ...extras,
         ...indexes,
-        kinds
+        kinds,
+        servers
       })
     )
   }

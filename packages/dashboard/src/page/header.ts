@@ -65,7 +65,7 @@ export const showInTab = ({ level, summary }: Verdict, cluster = "Distri") => {
 const barHeights = { ok: 4, warning: 11, critical: 20, unknown: 0 }
 
 export const keyFigures = (status: Status) => {
-  const { intervalMs, verdictHistory: levels, voters } = status
+  const { intervalMs, servers, verdictHistory: levels, voters } = status
   // One SVG path per level, with a bar for each sample. The newest sample is at the right edge.
   const bars = { ok: "", warning: "", critical: "", unknown: "" }
   for (const [index, level] of levels.entries())
@@ -74,7 +74,9 @@ export const keyFigures = (status: Status) => {
     Cloud: status.cluster ?? "–",
     Leader: status.leader ?? "none",
     Term: number(status.term),
-    Voters: voters.total === 0 ? "–" : `${voters.present} of ${voters.total}`,
+    ...(servers
+      ? { Engine: `${servers.engine} ${servers.version}` }
+      : { Voters: voters.total === 0 ? "–" : `${voters.present} of ${voters.total}` }),
     Version: number(status.version),
     "Writes/s": number(status.writesPerSecond),
     "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),

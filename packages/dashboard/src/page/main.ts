@@ -8,6 +8,7 @@ import { keyFigures, showInTab, verdictBand } from "./header.ts"
 import { requestJson, sleep, token, Unauthorized } from "./http.ts"
 import { indexesBand } from "./indexes.ts"
 import { nodesSection } from "./nodes.ts"
+import { serversSection } from "./servers.ts"
 import { servicesSection } from "./services.ts"
 import { eventsSection, faultsSection } from "./sidebar.ts"
 import { errorMessage, form, preformatted } from "./widgets.ts"
@@ -101,6 +102,7 @@ const cloudView = (live: Status, shown: Status) =>
       h(
         "div",
         { class: "side" },
+        serversSection(shown),
         faultsSection(live, (supervisor) => (status = { ...status!, supervisor })),
         eventsSection(shown)
       )

@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { Options as DatabaseOptions } from "../../database/Database.ts"
 import { consumers } from "../../functions/topics/storage.ts"
 import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
@@ -17,17 +18,37 @@ import { denyListCollection } from "../AccessServices.ts"
 import { callNode } from "../NodeCall.ts"
 import * as Tallies from "./tallies.ts"
 
-export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], maxScanned = 0) =>
-  Layer.effectContext(make).pipe(
+export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], options: Options) =>
+  Layer.effectContext(Effect.andThen(refuseUnsupported(options), make)).pipe(
     Layer.provide(engine),
     Layer.provide(
       Layer.succeed(EngineNode, {
         ...self,
         resident,
-        scanMax: Math.max(maxScanned, scanMaxDefault)
+        scanMax: Math.max(options.databaseLimits?.maxScanned ?? 0, scanMaxDefault)
       })
     )
   )
+
+interface Options {
+  readonly language?: number | undefined
+  readonly databaseLimits?: Pick<DatabaseOptions, "maxResultBytes" | "maxScanned"> | undefined
+}
+
+const refuse = (issue: string) =>
+  Effect.die(new Error(`a node cannot run with these options: ${issue}; leave it out`))
+
+/** Stops the start if an option cannot take effect, because the engine keeps the documents (PG19). */
+const refuseUnsupported = Effect.fnUntraced(function* ({ databaseLimits, language = 3 }: Options) {
+  const { documents, info } = (yield* LogEngine).log
+  if (documents === undefined) return
+  if (language < 3)
+    return yield* refuse(`language is ${language}, but a cloud on ${info.engine} begins with 3`)
+  if (databaseLimits?.maxResultBytes !== undefined)
+    return yield* refuse(
+      `databaseLimits.maxResultBytes limits results in memory, but ${info.engine} keeps them`
+    )
+})
 
 /** A node reads these without waiting. */
 const resident = [denyListCollection, consumers, Tallies.collection]
@@ -38,7 +59,7 @@ const seedsCheckedMax = 7
 const leaderCheckIntervalMs = 750
 
 const make = Effect.gen(function* () {
-  const { log, resign, status } = yield* LogEngine
+  const { log, resign, servers, status } = yield* LogEngine
   const { address } = yield* EngineNode
   const pool = yield* ConnectionPool
 
@@ -61,6 +82,7 @@ const make = Effect.gen(function* () {
   )
   const member = LogMember.of({
     local: log,
+    servers,
     status: Effect.zipWith(status, log.leads, ({ leader, ...rest }, leads): LogStatus => ({
       ...rest,
       role: leads ? "leader" : "replica",

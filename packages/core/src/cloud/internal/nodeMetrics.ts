@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { Database } from "../../database/Database.ts"
+import type { EngineServers } from "../../log/LogEngine.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
@@ -24,6 +25,8 @@ export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report
   registerProcess(instruments, sample, report)
   yield* registerLog(instruments, sample)
   registerDatabase(instruments, yield* Database)
+  const { servers } = yield* LogMember
+  if (servers !== undefined) registerEngine(instruments, servers)
 })
 
 /** Makes the callback of a gauge, which runs `source` and selects a value. A boolean becomes 0 or 1. */
@@ -103,6 +106,26 @@ const registerLog = Effect.fnUntraced(function* (
   gauge("distri.log.lag", "Committed entries that the node has not applied.", lag)
   gauge("distri.database.version", "The index of the last applied entry.", appliedIndex)
 })
+
+const registerEngine = ({ gauge }: Instruments.Instruments, servers: () => EngineServers) => {
+  const count = (isSynchronous: boolean) => () =>
+    servers().standbys.filter((standby) => standby.isSynchronous === isSynchronous).length
+  // NaN if the server hides a lag, so that it does not pass for none.
+  const lag = () => Math.max(0, ...servers().standbys.map(({ lagBytes }) => lagBytes ?? NaN))
+  gauge("distri.engine.up", "1 if the node can use the server.", () =>
+    Number(servers().problem === undefined)
+  )
+  for (const mode of ["synchronous", "asynchronous"])
+    gauge("distri.engine.standbys", "Connected standbys.", count(mode === "synchronous"), { mode })
+  gauge(
+    "distri.engine.standbys.needed",
+    "Standbys that a write waits for.",
+    () => servers().standbysNeeded
+  )
+  gauge("distri.engine.standbys.lag", "What the slowest standby has yet to apply.", lag, {
+    unit: "By"
+  })
+}
 
 const registerDatabase = (
   { counter, gauge }: Instruments.Instruments,

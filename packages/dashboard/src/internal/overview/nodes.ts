@@ -3,6 +3,7 @@ import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { IndexStats } from "@distri/core/database/IndexStats"
+import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { duration } from "../../page/format.ts"
 import { append } from "../../page/series.ts"
@@ -14,6 +15,7 @@ export type ErrorCount = Extras["errors"][number]
 /** A node of an earlier release replies with `stats` only. */
 export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly stats: Stats.Stats
+  readonly servers?: EngineServers | null | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
 

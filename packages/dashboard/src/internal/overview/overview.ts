@@ -1,4 +1,5 @@
 /** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
+import { summarize } from "@distri/core/cloud/EngineStats"
 import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
 import { historyLength, max } from "../../page/series.ts"
 import type { CloudEvent, Overview, Verdict, Work } from "../api.ts"
@@ -51,7 +52,11 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
   const voters = (leader ?? mostUpToDate ?? liveStats[0])?.voters ?? []
   const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
   const { digests, divergentNodes } = compareDigests(previous, byName)
+  const engine = summarize(
+    replies.flatMap(({ servers, stats }) => (servers ? [[stats.node, servers] as const] : []))
+  )
   const facts = {
+    engine,
     atMs,
     nodes,
     leader,
@@ -77,6 +82,7 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
     version: mostUpToDate?.version,
     writesPerSecond: leader && byName.get(leader.node)!.rate(({ stats }) => stats.version),
     durability: mostUpToDate?.durability,
+    servers: engine?.servers,
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
     services: serviceRows(previousOverview, nodes),

@@ -12,6 +12,8 @@ export interface Facts {
   readonly nodes: ReadonlyArray<TrackedNode>
   /** The leader, if it has a majority. */
   readonly leader: Stats | undefined
+  /** What the servers mean for writes, if the engine reports them. Writes then need no leader. */
+  readonly engine: Verdict | undefined
   readonly leaderlessForMs: number
   readonly voters: ReadonlyArray<string>
   /** The voters that are silent (`isSilent`), or that are not among `nodes`. */
@@ -68,7 +70,7 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
 }
 
 const cloudVerdict = (facts: Facts): Verdict => {
-  const { divergentNodes, error, leader, nodes, voters } = facts
+  const { divergentNodes, engine, error, leader, nodes, voters } = facts
   if (nodes.every(isSilent))
     return verdict(
       "critical",
@@ -79,6 +81,14 @@ const cloudVerdict = (facts: Facts): Verdict => {
   const isLogExternal = nodes.some(
     ({ lastReply }) => lastReply && usesExternalEngine(lastReply.stats)
   )
+  if (engine?.level === "critical")
+    return verdict("critical", engine.summary, `${engine.detail} ${servicesUnaffected}`)
+  if (engine !== undefined && divergentNodes.length === 0)
+    return verdict(
+      engine.level,
+      engine.summary,
+      [engine.detail, nodeProblem(facts)].join(" ").trim()
+    )
   if (leader === undefined)
     return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
   if (divergentNodes.length > 0)
