@@ -39,7 +39,6 @@ const meanings: ReadonlyArray<readonly [RegExp, mayPass: boolean, cure?: string]
   [/^28/, false, "check the user and sslmode in the url, and the server's pg_hba.conf"],
   [/^3D000|no such database/, false, "create the database, or correct its name in the url"],
   [/^42501/, false, "grant that to the role, or use the role that owns the schema"],
-  [/^(26000|42P05)/, false, "behind a pooler in transaction mode, set the option pooled to true"],
   [
     /unsupported startup parameter/,
     false,

@@ -1,0 +1,123 @@
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
+import { inspect } from "node:util"
+import type { PostgresOptions } from "../../src/index.ts"
+import { type Config, resolve } from "../../src/internal/server/options.ts"
+import { type Settings, synchronous, warningsOf } from "../../src/internal/server/settings.ts"
+import { Notes } from "./support.ts"
+
+const url = "postgres://u:s3cret@db/shop"
+const pem = "-----BEGIN CERTIFICATE-----"
+const read = (text: string) => Effect.runSync(resolve({ url: Redacted.make(text) }))
+
+it.each([
+  ["postgresql://u@db:6543/shop\n", [{ name: "db", port: 6543 }]],
+  ["postgres://u@[::1]/shop", [{ name: "::1", port: 5432 }]],
+  ["postgres:///shop?host=/run/postgresql&port=1", [{ name: "/run/postgresql", port: 1 }]],
+  ["postgres://%2Frun%2Fpg/shop", [{ name: "/run/pg", port: 5432 }]],
+  [
+    "postgres://a:1,b/shop",
+    [
+      { name: "a", port: 1 },
+      { name: "b", port: 5432 }
+    ]
+  ]
+])("[PG10] reads the hosts of %j", (text, hosts) => assert.deepStrictEqual(read(text).hosts, hosts))
+
+it.each([
+  ["postgres://u:a%40b%2F%25+c@db/shop", "a@b/%+c"],
+  ["postgres://u:a#b?c:d&e[@db/shop", "a#b?c:d&e["],
+  ["postgres://db/shop?user=u&password=a+b=%26", "a+b=&"]
+])("[PG10] reads the password of %s", (text, password) => {
+  const config = read(text)
+  assert.strictEqual(Redacted.value(config.login.password!), password)
+  assert.deepInclude(config.login, { username: "u", database: "shop" })
+  assert.notInclude(inspect(config, { depth: 9 }), password)
+})
+
+it.each([
+  ["", { isOptional: true, verifies: false }],
+  ["sslmode=require&channel_binding=prefer", { isOptional: false, verifies: false }],
+  ["sslmode=require&sslrootcert=ca.pem", { verifies: true, comparesName: false }],
+  ["sslrootcert=system", { isOptional: false, verifies: true, comparesName: true }]
+])("[PG10] gives ?%s the meaning that libpq gives it", (query, tls) =>
+  assert.deepInclude(read(`${url}?${query}`).tls, tls)
+)
+
+it("[PG10] takes the schema and the pooler from the URL, and collections as resident", () => {
+  const options = {
+    url: `${url}?schema=a&pgbouncer=true`,
+    resident: [Notes, "b"],
+    history: "2 seconds"
+  } as const
+  assert.deepInclude(Effect.runSync(resolve(options)), {
+    name: "a",
+    pooled: true,
+    resident: ["notes", "b"],
+    historyMs: 2000
+  })
+})
+
+it.each<[unknown, string]>([
+  ["postgres://:s3cret@d", "needs { url"],
+  [{}, "needs { url"],
+  [{ url: "mysql://u:s3cret@db/shop" }, "is not of the form"],
+  [{ url: "postgres://u:x@s3cret@db/shop" }, "write @ as %40"],
+  [{ url: "postgres://u:1/s3cret@db/shop" }, "/ as %2F"],
+  [{ url: "postgres://u:s3cret%@db/shop" }, "% as %25"],
+  [{ url: "postgres://u:s3cret" }, "is not of the form"],
+  [{ url: "postgres://db/shop?password=a&s3cret=b" }, "a parameter after password"],
+  [{ url: "postgres://u:s3cret@/shop" }, "names no host"],
+  [{ url: "postgres://u:s3cret@db:99999/shop" }, "port"],
+  [{ url: `${url}?sslmod=require` }, "the parameter sslmod,"],
+  [{ url: `${url}?sslmode=no-verify` }, "value for sslmode; use verify-full"],
+  [{ url: `${url}?channel_binding=require` }, "Remove it, and set sslmode=verify-full"],
+  [{ url: `${url}?sslmode=verify-ca` }, "sslrootcert=FILE"],
+  [{ url: `${url}?sslcert=a.pem` }, "both sslcert and sslkey"],
+  [{ url: `${url}?sslmode=disable`, tls: { ca: pem } }, "tls has no effect"],
+  [{ url: `${url}?schema=a`, schema: "b" }, "schema contradicts the url"],
+  [{ url, tls: { ca: "ca.pem" } }, "not its path"],
+  [{ url, schema: 'a"b' }, "the name of the schema"],
+  [{ url, shema: "a" }, 'did you mean "schema"'],
+  [{ url, password: "s3cret" }, "write it in the url"],
+  [{ url, resident: "flags" }, "a list of collections"],
+  [{ url, resident: ["no name"] }, "a list of collections"],
+  [{ url, history: 0 }, "above 0"],
+  [{ url, history: "1 hr" }, "a finite duration"]
+])("[PG10] refuses %j, and does not repeat the password", (options, cure) => {
+  const error = Effect.runSync(Effect.flip(resolve(options as PostgresOptions)))
+  assert.include(error.message, cure)
+  assert.notInclude(inspect(error, { depth: 9 }), "s3cret")
+})
+
+it.each([
+  ["", "on", 0, false],
+  ["a, B", "on", 1, true],
+  ["b", "local", 0, false],
+  ['ANY 2 (a, "b", c)', "remote_apply", 2, true],
+  ['first 1 ("a,b")', "on", 1, false],
+  ["2 (*)", "on", 2, true]
+])(
+  "[PG18] reads synchronous_standby_names = %j, with synchronous_commit = %s",
+  (names, commit, count, hasB) => {
+    const { includes, needed } = synchronous({
+      synchronous_standby_names: names,
+      synchronous_commit: commit
+    })
+    assert.deepStrictEqual([needed, includes("b")], [count, hasB])
+  }
+)
+
+it("[PG12] warns of a connection without TLS or verification, unless it stays on the machine", () => {
+  const settings = { synchronous_standby_names: "*", synchronous_commit: "on" } as Settings
+  const warnings = (config: Config, isEncrypted: boolean) =>
+    [...warningsOf(settings, { host: config.hosts[0]!, isEncrypted }, config)].join()
+  assert.include(warnings(read(url), false), "no TLS")
+  assert.include(warnings(read(`${url}?sslmode=require`), true), "not verified")
+  assert.isEmpty(warnings(read(`${url}?sslmode=verify-full`), true))
+  assert.include(warnings(read("postgres://db_1.example./"), false), "no TLS")
+  assert.include(warnings(read("postgres://[fe80::1%25eth0]/"), false), "no TLS")
+  for (const host of ["localhost", "[::1]", "%2Frun"])
+    assert.isEmpty(warnings(read(`postgres://${host}/`), false))
+})
