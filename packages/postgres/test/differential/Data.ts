@@ -82,6 +82,7 @@ export class Data {
   value(depth = 0): Value {
     return this.choose<Value>(
       [12, () => this.scalar()],
+      [this.shape.hasArrays ? 2 : 0, () => this.random.sample([0, 1, 2, 3], 2)],
       [depth < 2 ? 2 : 0, () => ({ b: this.value(depth + 1) })],
       [
         this.shape.hasArrays && depth < 2 ? 4 : 0,
@@ -177,9 +178,14 @@ export class Data {
       [4, clause],
       [10, () => Object.assign({}, ...leading.map(clause), this.maybe(0.2, clause))],
       [
-        4,
+        8,
         () => ({
-          [keys[0]?.split(".$")[0] ?? "a"]: random.pick([1, { $gte: 0 }, { $in: [0, 1, 2] }])
+          [keys[0]?.split(".$")[0] ?? "a"]: random.pick<Value>([
+            1,
+            { $gte: 0 },
+            { $in: [0, 1, 2] },
+            { $in: [0, 1, 2, 3] }
+          ])
         })
       ],
       [3, () => ({ $and: this.some(3, () => clause()) })],

@@ -74,7 +74,7 @@ export const drawReading = (data: Data, embedded: State): Reading => {
   const n = { $count: {} }
   return data.choose(
     [6, () => pageOf(query, { limit, skip })],
-    [6, () => nextPage(embedded, query, { limit, skip })],
+    [6, () => drawNextPage(data, embedded, limit)],
     [2, () => inCollection("find with skip", [query, limit, skip], past)],
     [3, () => countOf(query)],
     [3, () => explanationOf(query)],
@@ -103,9 +103,13 @@ export const drawReading = (data: Data, embedded: State): Reading => {
   )
 }
 
-const nextPage = (embedded: State, query: Query, options: Reader.ReadOptions) => {
-  const first = Work.finish(pageOf(query, options).begin(embedded)) as Partial<Reader.PageRead>
-  return pageOf(query, { ...options, resume: first.page?.next })
+const drawNextPage = (data: Data, embedded: State, limit: number, attempts = 5): Reading => {
+  const { query } = drawQuery(data, embedded)
+  const first = pageOf(query, { limit: data.random.pick([1, 2, 5]), skip: data.random.below(3) })
+  const resume = (Work.finish(first.begin(embedded)) as Partial<Reader.PageRead>).page?.next
+  return resume === undefined && attempts > 1
+    ? drawNextPage(data, embedded, limit, attempts - 1)
+    : pageOf(query, { limit, resume })
 }
 
 const drawPreview = (data: Data, embedded: State) => {

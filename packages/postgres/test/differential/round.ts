@@ -5,6 +5,7 @@
 import { nameOf } from "@distri/store/apply/mutations"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
+import * as References from "effect/References"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import * as Results from "../../src/internal/results.ts"
 import * as Server from "../../src/internal/server.ts"
@@ -18,7 +19,11 @@ let schemas = 0
 
 /** A new schema, which lasts as long as the scope. */
 export const openSchema = Effect.fnUntraced(function* (url: string) {
-  const server = yield* Effect.orDie(Server.open({ url, schema: `twins_${schemas++}` }, "distri"))
+  const server = yield* Server.open({ url, schema: `twins_${schemas++}` }, "distri").pipe(
+    // It warns that the server has no standby.
+    Effect.provideService(References.MinimumLogLevel, "Error"),
+    Effect.orDie
+  )
   const drop = server.query({ sql: `drop schema ${server.schema} cascade` })
   yield* Effect.addFinalizer(() => Effect.orDie(drop))
   return server
