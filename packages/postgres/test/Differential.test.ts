@@ -1,40 +1,29 @@
 /** The engine beside the embedded store. `pnpm check-postgres` runs the random rounds for longer. */
-import { afterAll, assert, beforeAll, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import { dueMs } from "@distri/store/apply/expiry"
+import { preview } from "@distri/store/apply/preview"
 import type { Operation } from "@distri/store/command/Command"
 import { unacknowledgedMax } from "@distri/store/command/Limits"
 import * as Selection from "@distri/store/query/Selection"
+import * as Base from "@distri/store/state/Base"
+import * as KeyRange from "@distri/store/state/KeyRange"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Fields } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Scope from "effect/Scope"
-import { skipOrFail } from "../../node/test/missingProgram.ts"
 import type * as Engine from "../src/internal/engine.ts"
 import { bySystem } from "./differential/Commands.ts"
 import { roundOfFunctions } from "./differential/functions.ts"
 import { explanationOf, pageOf, type Reading } from "./differential/reads.ts"
 import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
-import * as Postgres from "./Postgres.ts"
+import { withSharedServer } from "./sharedServer.ts"
 
-const scope = Scope.makeUnsafe()
-let url = ""
-
-beforeAll(async () => {
-  if (Postgres.installed !== undefined)
-    ({ url } = await Effect.runPromise(Scope.provide(Postgres.start(), scope)))
-})
-afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
-
-const test = (name: string, body: () => Effect.fn.Return<void, unknown, Scope.Scope>) =>
-  Postgres.installed === undefined
-    ? it(name, (context) => skipOrFail(context, Postgres.notInstalled))
-    : it.live(name, () => Effect.gen(body))
+const test = withSharedServer()
 
 /** One node, whose writes and reads are compared with the embedded store's. */
-const start = Effect.fnUntraced(function* (options: Engine.Options = {}) {
+const start = Effect.fnUntraced(function* (url: string, options: Engine.Options = {}) {
   const twins = new Twins()
   yield* twins.addNode(yield* openSchema(url), options)
   const node = twins.nodes[0]!
@@ -61,18 +50,22 @@ const remove = (filter: Fields): Operation => ({ _tag: "DeleteDocuments", collec
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const indexesOn = (...paths: ReadonlyArray<string>) => paths.map((name) => ({ name, keys: [name] }))
 
-test("[PG1] random commands and reads end as in the embedded store", function* () {
+test("[PG1] random commands and reads end as in the embedded store", function* ({ url }) {
   const tally = new Tally()
   for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
   assert.includeMembers([...tally.keys()], ["result: Written", "reads of an old version"])
 })
 
-test("[PG1] mutations and live queries on two nodes end as on the embedded store", function* () {
+test("[PG1] mutations and live queries on two nodes end as on the embedded store", function* ({
+  url
+}) {
   yield* roundOfFunctions(url, 0, 3, new Tally())
 })
 
-test("[PG1] the planner chooses as in the embedded store, although it counts few entries at first", function* () {
-  const { read, write } = yield* start()
+test("[PG1] the planner chooses as in the embedded store, although it counts few entries at first", function* ({
+  url
+}) {
+  const { read, write } = yield* start(url)
 
   yield* write(
     create({ indexes: indexesOn("a", "b", "c") }),
@@ -81,8 +74,10 @@ test("[PG1] the planner chooses as in the embedded store, although it counts few
   yield* read(explanationOf({ collection, filter: { a: 1, b: 1, c: 1 } }))
 })
 
-test("[PG1] a session is refused while it has too many unacknowledged results", function* () {
-  const { node, twins, write } = yield* start()
+test("[PG1] a session is refused while it has too many unacknowledged results", function* ({
+  url
+}) {
+  const { node, twins, write } = yield* start(url)
   yield* write({ _tag: "OpenSession", session: "s", owner: "ann" })
   const send = (...numbers: ReadonlyArray<readonly [seq: number, ack: number]>) =>
     twins.write(
@@ -103,16 +98,20 @@ test("[PG1] a session is refused while it has too many unacknowledged results", 
   )
 })
 
-test("[PG2] an old version finds its next expiry behind documents that were added later", function* () {
-  const { node, read, write } = yield* start()
+test("[PG2] an old version finds its next expiry behind documents that were added later", function* ({
+  url
+}) {
+  const { node, read, write } = yield* start(url)
   yield* write(create({ expires: "until" }), add("old", { until: new Date(9) }))
   const old = node.states.at(-1)!
   yield* write(...[1, 2, 3, 4, 5, 6].map((ms) => add(ms, { until: new Date(ms) })))
   yield* read({ kind: "next expiry", asked: collection, begin: dueMs }, old)
 })
 
-test("[PG3] a write that examines too many documents is refused, and the rest of its group is not", function* () {
-  const { twins, write } = yield* start({ limits: { scanMax: 20 } })
+test("[PG3] a write that examines too many documents is refused, and the rest of its group is not", function* ({
+  url
+}) {
+  const { twins, write } = yield* start(url, { limits: { scanMax: 20 } })
   twins.isTight = true
   yield* write(create({ indexes: indexesOn("a") }), ...range(30).map((n) => add(n, { a: n, b: n })))
 
@@ -121,8 +120,10 @@ test("[PG3] a write that examines too many documents is refused, and the rest of
   assert.deepEqual([first!._tag, last!._tag], ["Written", "Written"])
 })
 
-test("[PG4] a read holds only the documents that it may return, and is refused if they are too large", function* () {
-  const { read, run, write } = yield* start({ limits: { workBytes: 200_000 } })
+test("[PG4] a read holds only the documents that it may return, and is refused if they are too large", function* ({
+  url
+}) {
+  const { read, run, write } = yield* start(url, { limits: { workBytes: 200_000 } })
   yield* write(create(), ...range(40).map((n) => add(n, { n, pad: "p".repeat(10_000) })))
   const query = { collection, filter: {}, sort: [["n", -1]] } as const
   const find = (asked: Selection.Input): Reading => ({
@@ -145,8 +146,10 @@ test("[PG4] a read holds only the documents that it may return, and is refused i
   })
 })
 
-test("[PG4] a commit ends early if its commands make many index entries, or return much", function* () {
-  const { node, write } = yield* start({ limits: { workBytes: 200_000 } })
+test("[PG4] a commit ends early if its commands make many index entries, or return much", function* ({
+  url
+}) {
+  const { node, write } = yield* start(url, { limits: { workBytes: 200_000 } })
   yield* write(
     create({ indexes: indexesOn("tags") }),
     add("large", { n: 1, pad: "p".repeat(40_000) })
@@ -165,8 +168,8 @@ test("[PG4] a commit ends early if its commands make many index entries, or retu
   assert.equal(yield* lengthOfCommit(range(9).map((n) => add(`small ${n}`))), 9)
 })
 
-test("[PG4] a merge of many ranges holds few keys of each", function* () {
-  const { node, read, write } = yield* start()
+test("[PG4] a merge of many ranges holds few keys of each", function* ({ url }) {
+  const { node, read, write } = yield* start(url)
   yield* write(create({ indexes: indexesOn("a") }), ...range(100).map((n) => add(n, { a: 0 })))
   const { base } = Tree.get(node.states.at(-1)!.collections, collection)!.indexes[0]!
   const [scan, lengths] = [base!.source.scan.bind(base!.source), [] as Array<number>]
@@ -180,4 +183,33 @@ test("[PG4] a merge of many ranges holds few keys of each", function* () {
   Object.assign(base!.source, { scan: measured })
   yield* read(pageOf({ collection, filter: { a: { $in: range(3000) } } }, {}))
   assert.closeTo(Math.max(...lengths), 20, 5)
+})
+
+test("[PG4] a dry run does not load a large collection to index it", function* ({ url }) {
+  const { run, write } = yield* start(url, { limits: { workBytes: 50_000 } })
+  yield* write(create(), ...range(9).map((n) => add(n, { pad: "p".repeat(10_000) })))
+  const indexes = indexesOn("a")
+  for (const asked of [
+    { _tag: "CreateIndex", collection, index: indexes[0]! },
+    { _tag: "AlterCollection", collection, indexes }
+  ] as const) {
+    const result = yield* run({
+      kind: "preview",
+      asked,
+      begin: (state) => preview(state, 0, asked)
+    })
+    assert.deepInclude(result, { _tag: "LimitReached", max: 50_000 })
+  }
+})
+
+test("[PG4] a page ends by the size of its text, in which a number may have 309 digits", function* ({
+  url
+}) {
+  const { node, write } = yield* start(url)
+  yield* write(create(), ...range(3).map((n) => add(n, { numbers: range(4000).map(() => 1e308) })))
+  const { source } = Tree.get(node.states.at(-1)!.collections, collection)!.base!
+  const page = yield* node.engine.runner.run(
+    Work.fn(() => Base.wait(source.scan(KeyRange.all, {})))
+  )
+  assert.lengthOf(page!, 1)
 })

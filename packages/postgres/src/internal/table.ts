@@ -71,8 +71,9 @@ export class Table implements Base.Source {
     return this.edition.to ?? this.edition.node.version()
   }
 
+  /** A commit limits what it loads instead, and refuses the command as a whole. */
   get heldMaxBytes(): number {
-    return this.edition.node.limits.workBytes
+    return running().isLocked ? Infinity : this.edition.node.limits.workBytes
   }
 
   guessed(): void {

@@ -12,6 +12,8 @@ import type {
   DeleteIndex
 } from "../command/Command.ts"
 import { collectionsMax } from "../command/Limits.ts"
+import type { OperationRefused } from "../command/Refusal.ts"
+import * as Base from "../state/Base.ts"
 import * as Builds from "../state/Builds.ts"
 import * as Collections from "../state/Collections.ts"
 import { isSameIndex } from "../state/definitions.ts"
@@ -47,6 +49,8 @@ export const alter = Work.fn(function* (
   const visitsDocuments =
     Builds.changesExpiry(before, target) || Builds.newIndexes(before, requested).length > 0
   if (op.background === true && visitsDocuments) return builds.begin(draft, before, target)
+  const tooLarge = visitsDocuments ? checkLoad(before) : undefined
+  if (tooLarge !== undefined) return tooLarge
   // Expired documents must not reappear when the expiry field changes.
   let pruned = yield* Work.wait(removeAllExpired(draft, before))
   for (const index of Collections.userIndexes(before))
@@ -85,6 +89,7 @@ export const createIndex = Work.fn(function* (
   if (op.background === true) return addInBackground(draft, before, requested)
   const refused =
     Collections.checkNewIndex(before, requested) ??
+    checkLoad(before) ??
     Collections.checkBuildSize(yield* Work.wait(countUnexpired(before, draft.state)))
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
@@ -93,6 +98,13 @@ export const createIndex = Work.fn(function* (
   if (putOrRefusal._tag !== "Put") return putOrRefusal
   return redefine(draft, before, putOrRefusal.collection)
 })
+
+/** Without `background`, all documents of a collection with a base are loaded. */
+const checkLoad = (collection: Collection): OperationRefused | undefined => {
+  const max = Base.heldMaxBytes(collection)
+  const what = "bytes of documents that one read holds; build the index in the background"
+  return collection.bytes > max ? { _tag: "LimitReached", what, max } : undefined
+}
 
 /** A running build starts over with the further index, so that neither sender has to wait for the other. */
 const addInBackground = (draft: Draft.Draft, collection: Collection, index: IndexDefinition) => {

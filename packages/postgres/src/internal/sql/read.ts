@@ -60,11 +60,14 @@ const stored = "s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::tex
 const bothWays = (statement: (order: string) => string) =>
   `if _limit[i] > 0 then ${statement("asc")} else ${statement("desc")} end if;`
 
-/** A row that is newer than the version counts towards the limit, but is not returned. */
+/**
+ * A row that is newer than the version counts towards the limit, but is not returned. Its text may be far longer than
+ * its `bytes`, because `jsonb` writes a number without an exponent.
+ */
 const page = (query: string) => `
   for key, rev, bytes, fingerprint, document in ${query} loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + ${rowBytes}; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + ${rowBytes}; end if;
     exit when size > ${pageMaxBytes};
   end loop;`
 
@@ -84,7 +87,7 @@ const lookups = (schema: string) => `
     where r.kind = ${Kind.document}
   loop
     return next;
-    spent := spent + coalesce(bytes, 0);
+    spent := spent + coalesce(octet_length(document), 0);
     if spent > ${statementMaxBytes} then return; end if;
   end loop;`
 
@@ -154,7 +157,7 @@ const skips = (schema: string) => {
     l := greatest(0, l - coalesce(cardinality(changed), 0));
     if x = 0 then ${bothWays(skip(schema, ids, (order) => `id ${order}`))}
     else ${bothWays(skip(schema, entries, (order) => `key ${order}, rest ${order}`))} end if;
-    if taken > 0 then return next; size := bytes; end if;`
+    if taken > 0 then return next; size := octet_length(document); end if;`
 }
 
 /** `_seen`: the request has the undo rows up to this version already. */
