@@ -1,12 +1,17 @@
-/** The commands that make a database with one of everything, and the means to apply them to both engines. */
+/**
+ * The commands that make a database with one of everything, and the means to apply them to both engines. The dumps in
+ * `format/` hold the result of `commands`, so those must stay as they are.
+ */
 import * as Backup from "@distri/core/database/Backup"
-import { apply } from "@distri/store/apply/apply"
+import { applyBatch } from "@distri/store/apply/apply"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import { fingerprint } from "@distri/store/command/validate"
+import { digest } from "@distri/store/state/Digest"
 import * as State from "@distri/store/state/State"
 import { date } from "@distri/store/value/Compare"
 import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
-import type { Document } from "@distri/store/value/Value"
+import type { Document, Fields } from "@distri/store/value/Value"
+import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as PostgresBackup from "../src/internal/backup.ts"
 import * as Engine from "../src/internal/engine.ts"
@@ -100,24 +105,69 @@ export const commands: ReadonlyArray<Command> = [
   command(add("building", { _id: "4", n: 4 }))
 ]
 
-/** The embedded store's state after the commands. */
-export const applied = (
+/** Applies the commands in the embedded store. */
+export const applyAll = (
   all: ReadonlyArray<Command>,
-  from: State.State = { ...State.empty, language: 3 }
+  from: State.State = { ...State.empty, language: 3 },
+  nowMs = timeMs
 ) =>
-  all.reduce((state, each) => {
-    const entry = { index: (state.index + 1) as LogIndex, time: timeMs as LogTime, command: each }
-    return apply(state, entry).state
-  }, from)
+  applyBatch(
+    from,
+    all.map((each, at) => ({
+      index: (from.index + at + 1) as LogIndex,
+      time: nowMs as LogTime,
+      command: each
+    }))
+  )
 
 /** The engine on a schema, without a node: nothing expires, is built or is pruned by itself. */
-export const open = Effect.fnUntraced(function* (url: string, schema: string) {
+export const open = Effect.fnUntraced(function* (url: string, schema: string, nowMs = timeMs) {
   const server = yield* Server.open({ url, schema }, "shop")
-  const engine = yield* Engine.make(server, { timeMs: () => timeMs })
+  const engine = yield* Engine.make(server, { timeMs: () => nowMs })
   const commit = (all: ReadonlyArray<Command>) =>
     Effect.forEach(all, (each) =>
       Effect.map(engine.commit([{ command: each }]), ([done]) => done!.result)
     )
   const bytes = PostgresBackup.take(server)
-  return { ...engine, bytes, commit, backup: Backup.read(bytes) }
+  return { server, bytes, commit, backup: Backup.read(bytes) }
+})
+
+const byFilter = (collection: string, filter: Fields) =>
+  command({ _tag: "UpdateDocuments", collection, filter, inc: { found: 1 }, returning: "before" })
+
+/** They repeat earlier ones, and use each index and the running build. */
+const laterCommands = [
+  inSession(3, 1, visit),
+  inSession(1, 0, visit),
+  inSession(4, 3, visit),
+  underKey("visit", visit),
+  underKey("refused", visit),
+  mutations("a", "new"),
+  byFilter("users", { tags: "b" }),
+  byFilter("users", { name: { $gt: "a" } }),
+  byFilter("users", { _id: { $gt: "nul" } }),
+  command(add("users", { _id: "twin", name: `${"long".repeat(600)}er` })),
+  command({ _tag: "ExpireDocuments" }),
+  command({ _tag: "DeleteDocument", collection: "users", id: "nul\u0000", returning: "before" }),
+  command({ _tag: "ContinueBuild", collection: "building", limit: 9 }),
+  byFilter("building", { n: { $in: [-1, 3, 4] } }),
+  command({ _tag: "CreateCollection", collection: "new", indexes: [index("n")] }),
+  command(add("new", { _id: "1", n: 1 }))
+]
+
+/** The schema holds `state`, the result of `commands`, and goes on like the embedded store. */
+export const assertContinues = Effect.fnUntraced(function* (
+  url: string,
+  schema: string,
+  state: State.State
+) {
+  const laterMs = Date.UTC(2201, 0)
+  const { backup, commit } = yield* open(url, schema, laterMs)
+  assert.strictEqual((yield* backup).digest, digest(state))
+  const expected = applyAll(laterCommands, state, laterMs)
+  assert.deepStrictEqual(
+    yield* commit(laterCommands),
+    expected.applied.map(({ result }) => result)
+  )
+  assert.strictEqual((yield* backup).digest, digest(expected.state))
 })

@@ -2,6 +2,7 @@
 import { afterAll, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
 import { skipOrFail } from "../../node/test/missingProgram.ts"
 import * as Postgres from "./Postgres.ts"
@@ -17,5 +18,9 @@ export const withSharedServer = (settings?: Postgres.Settings) => {
   ) =>
     Postgres.installed === undefined
       ? it(name, (context) => skipOrFail(context, Postgres.notInstalled))
-      : it.live(name, () => Effect.flatMap(server, Effect.fnUntraced(test)), timeoutMs)
+      : it.live(
+          name,
+          () => Effect.provide(Effect.flatMap(server, Effect.fnUntraced(test)), Logger.layer([])),
+          timeoutMs
+        )
 }

@@ -49,12 +49,12 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
 type Definition = Omit<typeof CreateCollection.Type, "_tag" | "collection">
 
 /** @category models @since 0.1.0 */
-export interface Collection {
+export interface Collection<E = never> {
   readonly name: string
   readonly definition: Definition
   readonly count: number
   /** In the order of their ids. */
-  readonly documents: Stream.Stream<Document>
+  readonly documents: Stream.Stream<Document, E>
 }
 
 /** What a verified backup holds. @category models @since 0.1.0 */
@@ -80,25 +80,20 @@ export interface Backup extends Summary {
 }
 
 /**
- * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors. Fails as soon as
- * the backup needs more than about `memoryMaxBytes` of the heap.
+ * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors. `checkMemory` gets the
+ * bytes of heap that the backup takes so far, and may fail before it has filled the heap.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const read = Effect.fnUntraced(function* <E, R>(
+export const read = Effect.fnUntraced(function* <E, R, E2 = never>(
   bytes: Stream.Stream<Uint8Array, E, R>,
   source = "the input",
-  memoryMaxBytes = Infinity
-): Effect.fn.Return<Backup, BackupError | E, R> {
+  checkMemory: (bytes: number) => Effect.Effect<void, E2> = () => Effect.void
+): Effect.fn.Return<Backup, BackupError | E | E2, R> {
   const decoder = Snapshot.makeDecoder(Sha256.make)
-  const tooLarge = new BackupError({
-    issue: `${source} needs more than ${Math.floor(memoryMaxBytes / 2 ** 20)} MiB of memory, and each node without PostgreSQL holds all of it. Copy it to PostgreSQL with "distri engine copy". If the nodes have a larger heap, give this process as much: NODE_OPTIONS=--max-old-space-size=MIB`
-  })
-  const fitting = Stream.tap(bytes, () =>
-    decoder.footprint() > memoryMaxBytes ? Effect.fail(tooLarge) : Effect.void
-  )
-  const { header, state } = yield* decode(fitting, source, decoder)
+  const afterChunk = Effect.andThen(Effect.yieldNow, () => checkMemory(decoder.footprint()))
+  const { header, state } = yield* decode(bytes, source, decoder, afterChunk)
   return fromState(state, header.cluster)
 })
 
@@ -253,9 +248,9 @@ const checkRestoreOptions = Options.checker<RestoreOptions>(
  * @category combinators
  * @since 0.1.0
  */
-export const restore = Effect.fnUntraced(function* <E>(
+export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   target: Documents<E>,
-  collections: ReadonlyArray<Collection>,
+  collections: ReadonlyArray<Collection<E2>>,
   options: RestoreOptions = {}
 ) {
   checkRestoreOptions(options)
@@ -273,7 +268,7 @@ export const restore = Effect.fnUntraced(function* <E>(
 
 const requireEmpty = Effect.fnUntraced(function* <E>(
   target: Documents<E>,
-  collections: ReadonlyArray<Collection>
+  collections: Summary["collections"]
 ) {
   const nonEmpty = yield* Effect.filter(collections, ({ name }) =>
     target.count(name).pipe(

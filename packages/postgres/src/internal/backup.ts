@@ -36,8 +36,12 @@ export const take = ({ reserve, schema }: Pick<Server, "reserve" | "schema">): B
     })
   )
 
-/** Reads in the transaction of `send`, which must have `Pages.settings`. */
-export const within = (send: Send, schema: string): Backup =>
+/** Reads in the transaction of `send`, which must have `Pages.settings`. `onEnd` gets the sums of what it has read. */
+export const within = (
+  send: Send,
+  schema: string,
+  onEnd?: (summary: Summary.Summary) => void
+): Backup =>
   Stream.unwrap(
     Effect.map(readCatalog(send, schema), ({ cluster, state }) => {
       const writer = new Writer(state)
@@ -55,7 +59,10 @@ export const within = (send: Send, schema: string): Backup =>
         Stream.make(() => writer.begin(cluster)),
         ...collections,
         ...results,
-        Stream.make(() => writer.end())
+        Stream.make(() => {
+          const summary = writer.end()
+          onEnd?.(summary)
+        })
       ]
       return Stream.flatten(Stream.fromIterable(steps)).pipe(
         Stream.mapEffect((step) =>
@@ -140,13 +147,14 @@ class Writer {
     this.add(Records.ofDocument({ bytes: text.length, document, rev: rev as LogIndex }))
   }
 
-  end(): void {
+  end(): Summary.Summary {
     const summary = Work.finish(Work.fn(this.#summary.finish)())
     if (typeof summary === "string") throw new Error(summary)
     for (const [name] of Tree.entries(this.#state.collections))
       if (digestOf(summary.state, name) !== digestOf(this.#state, name))
         throw new Error(`the documents of "${name}" do not add up to the totals in the catalog`)
     this.#chunks.push(...this.#encoder.end(summary.state, summary.results))
+    return summary
   }
 
   take(): ReadonlyArray<Uint8Array> {

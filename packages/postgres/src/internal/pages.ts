@@ -18,7 +18,6 @@ export const settings: ReadonlyArray<Statement> = [
   "enable_bitmapscan = off",
   "enable_sort = off",
   "jit = off",
-  "statement_timeout = 0",
   "idle_in_transaction_session_timeout = '10min'"
 ].map((setting) => ({ sql: `set local ${setting}` }))
 

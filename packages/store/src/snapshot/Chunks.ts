@@ -49,6 +49,8 @@ export interface Reader {
   readonly push: (bytes: Uint8Array) => Work.Work<string | undefined>
   /** The index and stream offset of the current chunk, for error messages. */
   readonly where: () => string
+  /** The stream offset of the current chunk. */
+  readonly offset: () => number
   /** Whether the bytes pushed so far end with a complete chunk, or none were pushed. */
   readonly isAtBoundary: () => boolean
 }
@@ -103,6 +105,7 @@ export const makeReader = (
       return
     }),
     where: () => `chunk ${chunkIndex}, at byte ${chunkOffset}`,
+    offset: () => chunkOffset,
     isAtBoundary: () => filled === 0
   }
 }

@@ -55,6 +55,8 @@ export interface Decoder<A = Loaded> {
   readonly push: (bytes: Uint8Array) => SnapshotRefused | undefined
   /** Like `push`, but can pause, for example while building indexes. Finish the work before the next push. */
   readonly pushInSteps: (bytes: Uint8Array) => Work.Work<SnapshotRefused | undefined>
+  /** Where the chunk begins that is being decoded. */
+  readonly offset: () => number
   /** Returns the state if exactly one complete snapshot was pushed. */
   readonly finish: () => A | SnapshotRefused
 }
@@ -165,6 +167,7 @@ const decoderOf = <B extends Built, A>(
   return {
     push: (bytes) => Work.finish(pushInSteps(bytes)),
     pushInSteps,
+    offset: reader.offset,
     finish: () => {
       if (refused !== undefined) return refused
       const loaded = contentDecoder.loaded()

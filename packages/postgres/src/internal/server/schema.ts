@@ -1,8 +1,9 @@
 /** Creates the tables of a cloud, and checks that a schema holds those of this one. */
 import * as Effect from "effect/Effect"
+import type { Statement } from "../server.ts"
 import * as Tables from "../sql/tables.ts"
 import { type Connection, queryJson } from "./connection.ts"
-import { explain, refused } from "./failure.ts"
+import { explain, lockTimedOut, refused } from "./failure.ts"
 
 /** The row of the table `cloud`. A table of another program has none of these fields. */
 export interface Cloud {
@@ -38,10 +39,13 @@ const find = (connection: Connection, name: string) => queryJson<Found>(connecti
 const duplicates = new Set<string | undefined>(["23505", "42P06", "42P07", "42710"])
 
 /** Creates the schema if it is missing, and the tables if it is empty. */
-export const create = Effect.fnUntraced(function* (
+export const create = (connection: Connection, name: string, cluster: string) =>
+  fillIfEmpty(connection, name, Tables.create(name, cluster))
+
+const fillIfEmpty = Effect.fnUntraced(function* (
   connection: Connection,
   name: string,
-  cluster: string
+  statements: ReadonlyArray<Statement>
 ) {
   const { database, exists, may_create, role, tables } = yield* find(connection, name)
   if (tables.length > 0) return
@@ -54,7 +58,7 @@ export const create = Effect.fnUntraced(function* (
   // Even with `if not exists`, creating a schema takes a privilege.
   const schema = exists ? [] : [{ sql: `create schema "${name}"` }]
   // One message, so that a node that freezes holds no lock.
-  yield* connection.driver.batch([...schema, ...Tables.create(name, cluster)]).pipe(
+  yield* connection.driver.batch([...schema, ...statements]).pipe(
     Effect.mapError(explain),
     Effect.catchIf(
       ({ code }) => duplicates.has(code),
@@ -63,16 +67,47 @@ export const create = Effect.fnUntraced(function* (
   )
 })
 
-/** Fails unless this release can keep the cloud `cluster` in the schema (PG13). */
+/** The only table of a schema from the start of a copy until its commit. */
+export const copyMark = "unfinished_copy"
+
+/** Marks a new or empty schema, and begins the transaction of the one copy that may fill it (PG23). */
+export const beginCopy = Effect.fnUntraced(function* (connection: Connection, name: string) {
+  const mark = `"${name}".${copyMark}`
+  yield* fillIfEmpty(connection, name, [{ sql: `create table ${mark} ()` }])
+  const { tables } = yield* find(connection, name)
+  if (tables.some((table) => table.name !== copyMark))
+    return yield* refused(
+      `the schema ${name} already has tables, so nothing was copied; name another one with ?schema=NAME, or if nothing in it is needed, run "drop schema ${name} cascade"`
+    )
+  // The wait is for the server to notice that an interrupted copy has gone.
+  const lock = [
+    "begin isolation level read committed",
+    "set local lock_timeout = '4s'",
+    `lock table ${mark}`
+  ]
+  yield* connection.driver.batch(lock.map((sql) => ({ sql }))).pipe(
+    Effect.mapError(explain),
+    Effect.catchIf(
+      ({ code }) => code === lockTimedOut,
+      () => refused(`another copy into the schema ${name} is running; wait for its end, or stop it`)
+    )
+  )
+})
+
+/** Fails unless this release can keep the cloud `cluster`, or if that is absent any cloud, in the schema (PG13). */
 export const check = Effect.fnUntraced(function* (
   connection: Connection,
   name: string,
-  cluster: string
+  cluster?: string
 ) {
   const { role, tables } = yield* find(connection, name)
   if (tables.length === 0)
     return yield* refused(
       `the schema ${name} has no tables; check that this is the server of the cloud, or restore them`
+    )
+  if (tables.some((table) => table.name === copyMark))
+    return yield* refused(
+      `a copy into the schema ${name} is running, or has not succeeded; wait for its end, or run "distri engine copy" again. To start with an empty database instead, run "drop table ${name}.${copyMark}"`
     )
   const foreign = refused(
     `the schema ${name} has tables that are not Distri's, such as ${tables[0]!.name}; name a new or empty one with the option schema`
@@ -92,7 +127,7 @@ export const check = Effect.fnUntraced(function* (
     return yield* refused(
       `the tables of the schema ${name} have format ${cloud.format}, and this release knows format ${Tables.format}; run the newer release on this node`
     )
-  if (cloud.cluster !== cluster)
+  if (cluster !== undefined && cloud.cluster !== cluster)
     return yield* refused(
       `the schema ${name} belongs to the cloud "${cloud.cluster}", and this node to "${cluster}"; name another schema, or correct the option cluster`
     )

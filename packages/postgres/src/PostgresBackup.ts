@@ -1,0 +1,68 @@
+/** Backs up and restores a database in PostgreSQL as a stream, without a node. `distri engine copy` uses this. */
+import type * as Backup from "@distri/core/database/Backup"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { take as takeFrom } from "./internal/backup.ts"
+import * as Restore from "./internal/restore.ts"
+import type { Send } from "./internal/server.ts"
+import * as Connector from "./internal/server/connector.ts"
+import { explain, type Failure, ServerUnavailable } from "./internal/server/failure.ts"
+import * as Options from "./internal/server/options.ts"
+import * as Schema from "./internal/server/schema.ts"
+import { PostgresError, type PostgresOptions } from "./PostgresOptions.ts"
+
+/** One connection, which has passed the checks of a node's. Closing it rolls back. */
+const connect = Effect.fnUntraced(function* (options: PostgresOptions) {
+  const config = yield* Options.resolve(options)
+  const { connect, title } = Connector.make(config)
+  const toError = ({ issue }: Failure) => new PostgresError({ issue: `${title()}: ${issue}` })
+  const connection = yield* Effect.mapError(connect, toError)
+  const send: Send = (statements) =>
+    Effect.mapBoth(connection.driver.batch(statements), {
+      onSuccess: (results) => results.map(({ rows }) => rows),
+      onFailure: (error) => new ServerUnavailable(title(), explain(error))
+    })
+  return { connection, name: config.name, send, toError }
+})
+
+/**
+ * Streams a backup with every write that was acknowledged before the call.
+ *
+ * @category constructors
+ */
+export const take = (options: PostgresOptions): Stream.Stream<Uint8Array, PostgresError> =>
+  Effect.gen(function* () {
+    const { connection, name, send, toError } = yield* connect(options)
+    yield* Effect.mapError(Schema.check(connection, name), toError)
+    return takeFrom({ schema: `"${name}"`, reserve: Effect.succeed(send) })
+  }).pipe(
+    Stream.unwrap,
+    Stream.mapError(({ message }) => new PostgresError({ issue: message }))
+  )
+
+/** @category models */
+export interface RestoreOptions {
+  /** Names the backup in errors. */
+  readonly source?: string | undefined
+  /** Called with the size of each part of the copy that was read back. */
+  readonly onVerified?: ((bytes: number) => Effect.Effect<void>) | undefined
+}
+
+/**
+ * Stores a backup of any size in a schema that is new or empty, and reads it back to compare its digest. Until that
+ * has succeeded, nodes refuse the schema. After a failure or an interruption, call it again.
+ *
+ * The copy has a new log id, no sessions, and at least language 3. The result describes the backup.
+ *
+ * @category constructors
+ */
+export const restore = Effect.fnUntraced(function* <E, R>(
+  options: PostgresOptions,
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  { onVerified = () => Effect.void, source = "the input" }: RestoreOptions = {}
+): Effect.fn.Return<Backup.Summary, PostgresError | Backup.BackupError | E, R | Scope.Scope> {
+  const { connection, name, send, toError } = yield* connect(options)
+  yield* Effect.mapError(Schema.beginCopy(connection, name), toError)
+  return yield* Restore.run(send, name, bytes, { onVerified, source })
+}, Effect.scoped)
