@@ -7,7 +7,7 @@ import * as FileSystem from "effect/FileSystem"
 import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
-import { getHeapStatistics } from "node:v8"
+import { load, openCollections } from "./backupFile.ts"
 import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
@@ -21,7 +21,7 @@ import {
   reportAll,
   table
 } from "./Output.ts"
-import { print, StandardStreams, failCommand, warn } from "./Program.ts"
+import { print, StandardStreams, failCommand, type UserError, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 
 const countDocuments = (collections: Backup.Summary["collections"]) =>
@@ -51,10 +51,6 @@ export const save = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string,
   Files.writeTo(file, force, (write) =>
     Backup.verify(Stream.tap(Progress.ofBytes(bytes, "saving"), write))
   )
-
-/** Reads a backup into memory. Building its indexes takes more for a while, so a third of the heap stays free. */
-export const load = <E, R>(bytes: Stream.Stream<Uint8Array, E, R>, file: string) =>
-  Backup.read(bytes, Files.inputNameOf(file), (2 / 3) * getHeapStatistics().heap_size_limit)
 
 export const backup = Command.make(
   "backup",
@@ -146,7 +142,7 @@ export const restore = Command.make(
       })
       return yield* report(json, `verified ${text}\n\n${list}`)
     }
-    const { collections } = yield* load(bytes, file)
+    const collections = yield* openCollections(file)
     const known = collections.map(({ name }) => name)
     for (const name of names)
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
@@ -155,7 +151,7 @@ export const restore = Command.make(
       selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
       options
     )
-  })
+  }, Effect.scoped)
 ).pipe(
   describe(
     "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead",
@@ -191,7 +187,7 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
 })
 
 const restoreIntoRunningCloud = Effect.fnUntraced(function* (
-  collections: ReadonlyArray<Backup.Collection>,
+  collections: ReadonlyArray<Backup.Collection<UserError>>,
   options: Backup.RestoreOptions
 ) {
   const { documents } = yield* Client

@@ -1,13 +1,14 @@
 /**
- * `distri engine copy`: migrates a database between the embedded log and NATS JetStream, by taking a backup
- * and restoring it.
+ * `distri engine copy`: migrates a database between the embedded log, NATS JetStream and PostgreSQL, by taking a
+ * backup and restoring it.
  */
-import { Backup, Client, TakeBackup } from "@distri/core"
+import { type Backup, Client, TakeBackup } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { load } from "./backupFile.ts"
 import { prepareFolder, summarize } from "./Backups.ts"
 import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
@@ -20,11 +21,13 @@ const flags = {
   from: textFlag(
     "from",
     "URL|FILE",
-    "A NATS stream, or a file from distri backup or recover. Default: the running cloud"
+    "A PostgreSQL schema, a NATS stream, or a file from distri backup or recover. Default: the running cloud"
   ),
   to: Flag.String("to").pipe(
     Flag.withMetavar("URL|DIR"),
-    Flag.withDescription("A NATS stream that does not exist yet, or an empty data folder")
+    Flag.withDescription(
+      "A PostgreSQL schema or NATS stream that does not exist yet, or an empty data folder"
+    )
   ),
   creds: textFlag("creds", "FILE", "A NATS credentials file"),
   replicas: optionalFlag(
@@ -35,17 +38,35 @@ const flags = {
 }
 type Flags = Command.Command.Config.Infer<typeof flags>
 
-const isUrl = (location: string) => location.includes("://")
+/** A URL may have a password, so no message repeats a location that could be one. */
+const kindOf = (location: string) =>
+  /^postgres(ql)?:\/\//i.test(location) ? "postgres" : location.includes("://") ? "nats" : "path"
+
+const looksLikeUrl = (location: string) =>
+  /^(postgres(ql)?|nats):|^[^/]*:[^/]*@|(^|\s)(host|dbname|password)=/i.test(location)
 const hasPort = (location: string) => /:\d+(\/|,|$)/.test(location)
 
-/** The NATS client is an optional dependency. */
-const loadJetStream = Effect.tryPromise({
-  try: async () => (await import("@distri/jetstream")).JetStreamBackup,
-  catch: (error) =>
-    new UserError({
-      issue: `${(error as Error).message}\nwith the package distri, install @nats-io/jetstream@3.4 and @nats-io/transport-node@3.4; with @distri/cli, install @distri/jetstream`
-    })
-})
+/** The clients of the engines are optional dependencies. */
+const loadEngine = <A>(run: () => Promise<A>, name: string, dependencies: string) =>
+  Effect.tryPromise({
+    try: run,
+    catch: (error) =>
+      new UserError({
+        issue: `${(error as Error).message}\nwith the package distri, install ${dependencies}; with @distri/cli, install @distri/${name}`
+      })
+  })
+
+const loadJetStream = loadEngine(
+  async () => (await import("@distri/jetstream")).JetStreamBackup,
+  "jetstream",
+  "@nats-io/jetstream@3.4 and @nats-io/transport-node@3.4"
+)
+
+const loadPostgres = loadEngine(
+  async () => (await import("@distri/postgres")).PostgresBackup,
+  "postgres",
+  "@effect/sql-pg, in the version of effect (4.2.1 or later)"
+)
 
 const credentialsMaxMiB = 1
 
@@ -58,17 +79,14 @@ const natsOptions = Effect.fnUntraced(function* (
   return { servers, credentials, maxBytes, replicas: replicas && (Number(replicas) as 1 | 3 | 5) }
 })
 
-/** Restores the backup in `source` to the destination `--to`. */
-const restoreToDestination = Effect.fnUntraced(function* <E, R>(
-  source: Stream.Stream<Uint8Array, E, R>,
+const restoreToStream = Effect.fnUntraced(function* <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
   sourceName: string,
   args: Flags
 ) {
-  const bytes = Progress.ofBytes(source, "reading")
-  if (!isUrl(args.to)) return yield* prepareFolder(args.to, bytes, sourceName)
   const { restore } = yield* loadJetStream
   const options = yield* natsOptions(args.to, args)
-  const backup = yield* Backup.read(bytes, Files.inputNameOf(sourceName))
+  const backup = yield* load(bytes, sourceName)
   const addProgress = yield* Progress.counter("writing", undefined, formatBytes)
   yield* restore(options, {
     ...backup,
@@ -76,6 +94,34 @@ const restoreToDestination = Effect.fnUntraced(function* <E, R>(
   })
   return backup
 }, Effect.scoped)
+
+const restoreToSchema = Effect.fnUntraced(function* <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  sourceName: string,
+  url: string
+) {
+  const { restore } = yield* loadPostgres
+  const onVerified = yield* Progress.counter("verifying", undefined, formatBytes)
+  return yield* restore({ url }, bytes, { source: Files.inputNameOf(sourceName), onVerified })
+}, Effect.scoped)
+
+/** Restores the backup in `source` to the destination `--to`. */
+const restoreToDestination = Effect.fnUntraced(function* <E, R>(
+  source: Stream.Stream<Uint8Array, E, R>,
+  sourceName: string,
+  args: Flags
+) {
+  const kind = kindOf(args.to)
+  const action = kind === "postgres" ? "copying" : "reading"
+  const bytes = Progress.ofBytes(source, action, yield* Files.sizeOf(sourceName))
+  const backup: Backup.Summary =
+    kind === "postgres"
+      ? yield* restoreToSchema(bytes, sourceName, args.to)
+      : kind === "nats"
+        ? yield* restoreToStream(bytes, sourceName, args)
+        : yield* prepareFolder(args.to, bytes, sourceName)
+  return backup
+})
 
 const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
   // Discovers the nodes, and fails if none is reachable.
@@ -91,42 +137,55 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
     .find(({ version }) => version > backup.version)
   if (changedCollection === undefined) return backup
   return yield* failCommand(
-    `the copy has version ${backup.version}, but ${changedCollection.name} was written to after that. To lose no write, delete the copy, stop all writers, and copy again`
+    `the copy has version ${backup.version}, but ${changedCollection.name} was written to after that. To lose no write, delete the copy${kindOf(args.to) === "postgres" ? " (drop schema NAME cascade)" : ""}, stop all writers, and copy again`
   )
 }, Effect.provide(clientLayer))
 
 const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
   const { from } = args
   if (from === undefined) return yield* copyRunningCloud(args)
-  if (!isUrl(from)) return yield* restoreToDestination(Files.read(from), from, args)
-  const { take: takeBackup } = yield* loadJetStream
-  return yield* restoreToDestination(
-    takeBackup(yield* natsOptions(from, args)),
-    "the snapshot",
-    args
-  )
+  if (kindOf(from) === "path") return yield* restoreToDestination(Files.read(from), from, args)
+  const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
+    kindOf(from) === "postgres"
+      ? (yield* loadPostgres).take({ url: from })
+      : (yield* loadJetStream).take(yield* natsOptions(from, args))
+  return yield* restoreToDestination(bytes, "the snapshot", args)
 }, Effect.provide(SecureRandom.layerWebCrypto))
+
+const checkFlags = Effect.fnUntraced(function* ({
+  creds,
+  from = "",
+  maxBytes,
+  replicas,
+  to
+}: Flags) {
+  const isAddress = {
+    from: kindOf(from) === "path" && looksLikeUrl(from),
+    to: kindOf(to) === "path" && (looksLikeUrl(to) || hasPort(to))
+  }
+  for (const flag of ["from", "to"] as const)
+    if (isAddress[flag])
+      return yield* failCommand(
+        `--${flag} looks like an address; write a stream as nats://HOST:PORT/STREAM, a schema as postgres://USER@HOST:PORT/DATABASE?schema=NAME, or a path with ./ in front`
+      )
+  if (kindOf(to) !== "nats")
+    yield* noteIgnored(
+      { creds: !!creds && kindOf(from) !== "nats", "max-bytes": !!maxBytes, replicas: !!replicas },
+      `when copying to ${kindOf(to) === "path" ? "a folder" : "PostgreSQL"}`
+    )
+})
 
 const copy = Command.make(
   "copy",
   flags,
   Effect.fnUntraced(function* (args) {
-    if (!isUrl(args.to) && hasPort(args.to))
-      return yield* failCommand(
-        "--to looks like an address; write a stream as nats://HOST:PORT/STREAM"
-      )
-    if (!isUrl(args.to)) {
-      const { creds, from = "", maxBytes, replicas } = args
-      yield* noteIgnored(
-        { creds: !!creds && !isUrl(from), "max-bytes": !!maxBytes, replicas: !!replicas },
-        "when copying to a folder"
-      )
-    }
+    yield* checkFlags(args)
     // The copy has no backup file, so the report omits `file`.
     const { json, text } = summarize("", yield* copyDatabase(args))
-    const nextStep = isUrl(args.to)
-      ? "start them with the option engine, and without a data folder"
-      : `give each node a copy of ${args.to} as its data folder (DISTRI_DATA), and start them without the option engine`
+    const nextStep =
+      kindOf(args.to) !== "path"
+        ? "start them with the option engine, and without a data folder"
+        : `give each node a copy of ${args.to} as its data folder (DISTRI_DATA), and start them without the option engine`
     yield* report(
       { ...json, file: undefined },
       `copied and verified ${text}\nLater writes are not in the copy. Stop all nodes, then ${nextStep}.`
@@ -134,7 +193,9 @@ const copy = Command.make(
   })
 ).pipe(
   describe(
-    "Copies the whole database to a new stream or data folder, and verifies its version and digest. Stop all writers first. A URL is nats://[USER:PASSWORD@]HOST[:PORT]/STREAM",
+    "Copies the whole database to a new PostgreSQL schema, NATS stream or data folder, and verifies its version and digest. Stop all writers first. A URL is postgres://USER[:PASSWORD]@HOST[:PORT]/DATABASE[?schema=NAME], or nats://[USER:PASSWORD@]HOST[:PORT]/STREAM",
+    'distri engine copy --to "postgres://shop@db/shop?schema=shop"',
+    "distri engine copy --from postgres://shop@db/shop --to /var/lib/shop",
     "distri engine copy --to nats://nats-1/shop",
     "distri engine copy --from shop.backup --to nats://nats-1/shop",
     "distri engine copy --from nats://nats-1/shop --to /var/lib/shop"
@@ -143,7 +204,7 @@ const copy = Command.make(
 
 export const engine = Command.make("engine").pipe(
   describe(
-    "Moves a cloud between the embedded log and NATS JetStream",
+    "Moves a cloud between the embedded log, NATS JetStream and PostgreSQL",
     "distri engine copy --help"
   ),
   Command.withSubcommands([copy])

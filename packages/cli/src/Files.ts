@@ -27,11 +27,12 @@ const statOf = (file: string) => Effect.promise(() => stat(file).catch(() => und
 export const sizeOf = (file: string) =>
   Effect.map(statOf(file), (found) => (found?.isFile() ? found.size : undefined))
 
-export const read = (file: string): Bytes =>
+/** `start` is an offset into a regular file. */
+export const read = (file: string, start?: number): Bytes =>
   Stream.unwrap(
     Effect.map(StandardStreams, (streams) =>
       Stream.fromAsyncIterable<Uint8Array, UserError>(
-        file === "-" ? streams.stdin : fs.createReadStream(file),
+        file === "-" ? streams.stdin : fs.createReadStream(file, { start }),
         fileError("read", inputNameOf(file))
       )
     )
@@ -50,15 +51,19 @@ export const readAll = (bytes: Bytes, maxMiB: number) =>
     )
   )
 
-/** Copies `data` to a temporary file, and returns a stream that can be run repeatedly within the scope. */
-export const spool = Effect.fnUntraced(function* <E, R>(
+/** Copies `data` to a file that exists within the scope, and returns its name. */
+export const toTemporary = Effect.fnUntraced(function* <E, R>(
   data: Stream.Stream<Uint8Array | string, E, R>
 ) {
   const { makeTempDirectoryScoped } = yield* FileSystem.FileSystem
   const file = path.join(yield* makeTempDirectoryScoped({ prefix: "distri-" }), "data")
   yield* writeTo(file, false, (write) => Stream.runForEach(data, write))
-  return read(file)
+  return file
 })
+
+/** Returns a stream of `data` that can be run repeatedly within the scope. */
+export const spool = <E, R>(data: Stream.Stream<Uint8Array | string, E, R>) =>
+  Effect.map(toTemporary(data), (file) => read(file))
 
 type Write = (data: Uint8Array | string) => Effect.Effect<void, UserError>
 

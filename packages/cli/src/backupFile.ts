@@ -1,0 +1,84 @@
+/** Reads a backup without running out of memory: as streams of its collections, or whole if it fits. */
+import { Backup } from "@distri/core"
+import { Load } from "@distri/core/rpc/Load"
+import * as Sha256 from "@distri/core/sha256"
+import * as NodeLoad from "@distri/node/NodeLoad"
+import * as Chunks from "@distri/store/snapshot/Chunks"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import * as Packed from "@distri/store/value/Packed"
+import type { Document } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import * as Files from "./Files.ts"
+import { formatBytes } from "./Output.ts"
+import { failCommand, type UserError } from "./Program.ts"
+import * as Progress from "./Progress.ts"
+
+const programBytes = 64 * 1024 * 1024
+
+/** Reads a backup for nodes that hold all of it. The heap of this process stands for theirs. */
+export const load = Effect.fnUntraced(function* <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  file: string
+) {
+  const { heapBytes } = (yield* Effect.provide(Load, NodeLoad.layer)).memory!
+  const source = Files.inputNameOf(file)
+  // Building the indexes takes more for a while. A node lets its database grow to 0.4 of its heap.
+  const maxBytes = 0.6 * Math.max(heapBytes - programBytes, heapBytes / 4)
+  const checkMemory = (needed: number) =>
+    needed <= maxBytes
+      ? Effect.void
+      : failCommand(
+          `${source} does not fit into a heap of ${formatBytes(heapBytes)}, and without PostgreSQL each node holds all of it. Use "distri engine copy --to postgres://…". If the nodes have more memory, run this command with as much, and with NODE_OPTIONS=--max-old-space-size=MIB`
+        )
+  // A document takes more memory than its encoding.
+  yield* checkMemory((yield* Files.sizeOf(file)) ?? 0)
+  return yield* Backup.read(bytes, source, checkMemory)
+})
+
+/** Verifies a backup. Its collections read their documents from the file again, within the scope. */
+export const openCollections = Effect.fnUntraced(function* (file: string) {
+  const isRegular = file !== "-" && (yield* Files.sizeOf(file)) !== undefined
+  const path = isRegular ? file : yield* Files.toTemporary(Files.read(file))
+  const offsets = new Map<string, number>()
+  const verifier: Snapshot.Decoder<Snapshot.Verified> = Snapshot.makeVerifier(Sha256.make, {
+    collection: ({ name }) => void offsets.set(name, verifier.offset())
+  })
+  const bytes = Progress.ofBytes(Files.read(path), "verifying", yield* Files.sizeOf(path))
+  const verified = yield* Backup.decode(bytes, Files.inputNameOf(file), verifier)
+  return Backup.summaryOf(verified).collections.map((collection): Backup.Collection<UserError> => ({
+    ...collection,
+    documents: documentsOf(path, offsets.get(collection.name)!, collection)
+  }))
+})
+
+/** The record of the collection is in the chunk at `offset`, and its documents follow it. */
+const documentsOf = (
+  file: string,
+  offset: number,
+  { count, name }: Backup.Summary["collections"][number]
+) =>
+  Stream.suspend(() => {
+    const documents: Array<Document> = []
+    let isInside = false
+    const reader = Chunks.makeReader((content) => {
+      const decoded = Packed.decode(content)
+      if (decoded._tag === "Issue") return decoded.issue
+      for (const record of decoded.value as ReadonlyArray<ReadonlyArray<unknown>>)
+        if (record[0] === "c") isInside = record[3] === name
+        else if (record[0] === "d" && isInside) documents.push(record[2] as Document)
+      return undefined
+    })
+    const changed = failCommand(`${file} has changed since it was verified; repeat the command`)
+    return Files.read(file, offset).pipe(
+      Stream.mapEffect((bytes) =>
+        Work.finish(reader.push(bytes)) === undefined
+          ? Effect.succeed(documents.splice(0))
+          : changed
+      ),
+      Stream.flattenIterable,
+      Stream.concat(Stream.fromEffect(changed)),
+      Stream.take(count)
+    )
+  })
