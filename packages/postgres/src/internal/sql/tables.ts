@@ -13,6 +13,14 @@ import * as Prune from "./prune.ts"
 import * as Read from "./read.ts"
 import * as Write from "./write.ts"
 
+/**
+ * `test/format/` has a dump of each format, which every later release must open.
+ *
+ * Once released, format N changes only by a migration to N + 1, in two steps. A node that starts adds what N + 1 needs
+ * beside what N uses: tables, columns with defaults, and functions under new names. It keeps the number, and writes
+ * rows that both can read, so the deploy can be rolled back. Once no old node runs, one transaction under the write
+ * lock raises `cloud.format` and drops the old functions. From then on, a node of N refuses the schema by name.
+ */
 export const format = 1
 
 /** A node that holds the write lock, and sends nothing for this long, loses its connection and the lock. */

@@ -1,0 +1,575 @@
+-- The tables of format 1, after the commands of ../sample.ts. Written by make.ts.
+
+SET client_encoding = 'UTF8';
+SET standard_conforming_strings = on;
+SELECT pg_catalog.set_config('search_path', '', false);
+SET check_function_bodies = false;
+
+CREATE SCHEMA shop;
+
+CREATE FUNCTION shop.history(_name text, _version bigint, _op integer, _through bigint, _max integer) RETURNS TABLE(kind text, version double precision, op integer, name text, uid double precision, before_rev double precision, before text, after text)
+    LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+declare taken int := 0; size int := 0; ending text := 'head'; begin
+      select horizon + 1 into version from "shop".cloud;
+      if _version < version then kind := 'lost'; return next; return; end if;
+      for kind, version, op, name, uid, before_rev, before, after in
+        select kind, version, op, name, uid, before_rev, before, after from "shop".changes
+        where (version, op) >= (_version, _op) and version <= _through and name = _name order by version, op limit _max
+      loop
+        return next;
+        taken := taken + 1; size := size + coalesce(octet_length(before), 0) + coalesce(octet_length(after), 0);
+        if taken = _max or taken > 1 and size > 1048576 then ending := 'skipped'; exit; end if;
+      end loop;
+      kind := ending; before := null; after := null; return next;
+    end $$;
+
+CREATE FUNCTION shop.lock() RETURNS double precision
+    LANGUAGE plpgsql
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+begin
+      perform set_config('idle_in_transaction_session_timeout', '3000', true),
+        pg_advisory_xact_lock('"shop".commits'::regclass::oid::int, 0);
+      if 'off' in (current_setting('fsync'), current_setting('synchronous_commit')) then
+        raise '% is off, so a crash can lose acknowledged writes; turn it on',
+          case current_setting('fsync') when 'off' then 'fsync' else 'synchronous_commit' end;
+      end if;
+      return floor(extract(epoch from clock_timestamp()) * 1000);
+    end $$;
+
+CREATE FUNCTION shop.prune(_history_ms double precision) RETURNS boolean
+    LANGUAGE plpgsql
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigint; new bigint;
+      gone "shop".dropped; last bytea; idle bytea[];
+    begin 
+  select horizon into old from "shop".cloud for update;
+  select max(version) into new from (
+      select version, time_ms, lag(changed) over (order by version) - first_value(changed) over (order by version) as taken
+      from "shop".commits where version >= old order by version limit 2000) c
+    where time_ms < now_ms - _history_ms and taken < 8388608;
+  if new > old then
+    update "shop".cloud set horizon = new;
+    delete from "shop".changes where version > old and version <= new;
+    delete from "shop".commits where version >= old and version < new;
+    delete from "shop".catalog where version > old and version <= new and state is null;
+    return true;
+  end if;
+  select * into gone from "shop".dropped where version <= old order by number limit 1;
+  if found then
+    
+    with deleted as (delete from "shop".stored where ctid = any(array(select ctid from "shop".stored
+        where collection = gone.number and id >= gone.after order by id limit 2000)) returning id)
+      select id into last from deleted order by id desc limit 1;
+    if last is null then 
+    with deleted as (delete from "shop".entries where ctid = any(array(select ctid from "shop".entries
+        where index = gone.number and key >= gone.after order by key limit 2000)) returning key)
+      select key into last from deleted order by key desc limit 1; end if;
+    if last is null then delete from "shop".dropped where number = gone.number;
+    else update "shop".dropped set after = last where number = gone.number; end if;
+    return true;
+  end if;
+  delete from "shop".keys where ctid = any(array(
+    select ctid from "shop".keys where ctid = any(array(select ctid from "shop".keys order by version limit 2000))
+      and time_ms < now_ms - 86400000 for update skip locked));
+  if found then return true; end if;
+  idle := array(select id from "shop".sessions where time_ms < now_ms - 3600000 limit 20);
+  if cardinality(idle) = 0 then return false; end if;
+  perform "shop".lock();
+  with ended as (delete from "shop".sessions where id = any(idle) and time_ms < now_ms - 3600000 returning id)
+    delete from "shop".results using ended where session = ended.id;
+  return true; end $$;
+
+CREATE FUNCTION shop.read(_known bigint, _stamp text, _kind integer[], _collection integer[], _index integer[], _from bytea[], _to bytea[], _limit integer[], _version double precision[], _seen double precision[]) RETURNS TABLE(n integer, part integer, key bytea, rev double precision, bytes integer, fingerprint double precision, document text)
+    LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; l int; taken int; size int;
+      spent int := 0; undone bigint[]; undone_by int := 0; changed bytea[]; changed_for bigint[];
+    begin
+      if pg_is_in_recovery() then
+  raise 'the server is a standby; promote it, or connect to the primary' using errcode = 'cannot_connect_now'; end if;
+      select h.version, w.horizon, w.log, case when h.version = _known and h.stamp = _stamp or _known < w.horizon
+          or _stamp = (select stamp from "shop".commits where version = _known)
+          then 2 else 3 end
+        into head, oldest, document, part
+        from (select * from "shop".commits order by version desc limit 1) h, "shop".cloud w;
+      n := 0; rev := head; return next;
+      if 0 = any(_kind) then 
+  for n, part, key, rev, bytes, fingerprint, document in
+    select r.n, case when r.version < oldest then 3 else coalesce(f.part, 2) end, null,
+      f.rev, f.bytes, f.fingerprint, f.document
+    from unnest(_kind, _collection, _from, _version) with ordinality r(kind, collection, id, version, n)
+    left join lateral (
+      (select 0, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) from "shop".stored s
+        where s.collection = r.collection and s.id = r.id and s.rev <= r.version::bigint)
+      union all
+      (select 1, before_rev, octet_length(before), null, before from "shop".changes h
+        where r.version < head and h.version > r.version::bigint
+          and h.collection = r.collection and h.id = r.id and h.before_rev <= r.version::bigint)
+      limit 1) f(part, rev, bytes, fingerprint, document) on true
+    where r.kind = 0
+  loop
+    return next;
+    spent := spent + coalesce(bytes, 0);
+    if spent > 2097152 then return; end if;
+  end loop; end if;
+      <<requests>> for i in 1 .. cardinality(_kind) loop
+        continue when _kind[i] = 0;
+        exit when spent > 2097152;
+        n := i; key := null; document := null; fingerprint := null;
+        c := _collection[i]; x := _index[i]; v := _version[i]; lo := _from[i]; hi := _to[i]; l := abs(_limit[i]);
+        if v < oldest then part := 3; return next; continue; end if;
+        
+  if _seen[i] >= head then undone := null; undone_by := 0;
+  elsif undone is distinct from array[c, v, _seen[i]::bigint] then
+    undone := array[c, v, _seen[i]::bigint]; undone_by := i; part := 1; size := 0;
+    for rev, document in select before_rev, before from "shop".changes
+      where version > _seen[i]::bigint and collection = c and before_rev <= v
+    loop
+      size := size + octet_length(document) + 100;
+      if size > 16777216 then part := 3; document := null; undone := null; end if;
+      return next;
+      continue requests when part = 3;
+    end loop;
+    spent := spent + size;
+  end if;
+  if _kind[i] <> 1 and changed_for is distinct from array[c, v] then
+    changed_for := array[c, v]; changed := null;
+    if v < head then
+      select array_agg(id) into changed from "shop".changes where version > v and collection = c;
+    end if;
+  end if;
+        part := 0; taken := 0; size := 0;
+        if _kind[i] = 3 then 
+    if x = 0 then select count(*) into taken from (select id as key, ''::bytea as rest, id from "shop".stored where collection = c and id >= lo and id < hi and (changed is null or id not in (select unnest(changed))) limit l) e;
+    elsif greatest(octet_length(lo), octet_length(hi)) < 2000 then select count(*) into taken from (select id from "shop".entries where index = x and key >= lo and key < hi and (changed is null or id not in (select unnest(changed))) limit l) e;
+    else select count(*) into taken from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) limit l) e; end if;
+        elsif _kind[i] = 4 then 
+    l := greatest(0, l - coalesce(cardinality(changed), 0));
+    if x = 0 then if _limit[i] > 0 then select e.passed, e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) into taken, key, rev, bytes, fingerprint, document
+      from (select * from (select *, row_number() over () as passed
+          from (select id as key, ''::bytea as rest, id from "shop".stored where collection = c and id >= lo and id < hi and (changed is null or id not in (select unnest(changed))) order by id asc limit l) e) e order by passed desc limit 1) e,
+        lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s; else select e.passed, e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) into taken, key, rev, bytes, fingerprint, document
+      from (select * from (select *, row_number() over () as passed
+          from (select id as key, ''::bytea as rest, id from "shop".stored where collection = c and id >= lo and id < hi and (changed is null or id not in (select unnest(changed))) order by id desc limit l) e) e order by passed desc limit 1) e,
+        lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s; end if;
+    else if _limit[i] > 0 then select e.passed, e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) into taken, key, rev, bytes, fingerprint, document
+      from (select * from (select *, row_number() over () as passed
+          from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key asc, rest asc limit l) e) e order by passed desc limit 1) e,
+        lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s; else select e.passed, e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) into taken, key, rev, bytes, fingerprint, document
+      from (select * from (select *, row_number() over () as passed
+          from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key desc, rest desc limit l) e) e order by passed desc limit 1) e,
+        lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s; end if; end if;
+    if taken > 0 then return next; size := bytes; end if;
+        else 
+    if _kind[i] = 2 then if _limit[i] > 0 then 
+  for key, rev, bytes, fingerprint, document in select key || rest, 0, octet_length(key || rest), null, null
+      from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key asc, rest asc limit l) e loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; else 
+  for key, rev, bytes, fingerprint, document in select key || rest, 0, octet_length(key || rest), null, null
+      from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key desc, rest desc limit l) e loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; end if;
+    elsif x = 0 then if _limit[i] > 0 then 
+  for key, rev, bytes, fingerprint, document in select s.id, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) from "shop".stored s
+      where collection = c and id >= lo and id < hi order by id asc limit l loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; else 
+  for key, rev, bytes, fingerprint, document in select s.id, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) from "shop".stored s
+      where collection = c and id >= lo and id < hi order by id desc limit l loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; end if;
+    else if _limit[i] > 0 then 
+  for key, rev, bytes, fingerprint, document in select e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text)
+      from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi order by key asc, rest asc limit l) e
+      left join lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s on true
+      order by e.key asc, e.rest asc loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; else 
+  for key, rev, bytes, fingerprint, document in select e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text)
+      from (select key, rest, id from "shop".entries where index = x
+    and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
+    and key || rest >= lo and key || rest < hi order by key desc, rest desc limit l) e
+      left join lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s on true
+      order by e.key desc, e.rest desc loop
+    taken := taken + 1;
+    if rev <= v then return next; size := size + bytes + 100; end if;
+    exit when size > 1048576;
+  end loop; end if; end if;
+    if taken < l and size <= 1048576 then key := null; end if; end if;
+        spent := spent + size;
+        part := 2; rev := taken; bytes := undone_by; document := null; return next;
+      end loop;
+    end $$;
+
+CREATE FUNCTION shop.recall(_sessions bytea[], _from double precision[], _to double precision[], _keys bytea[]) RETURNS TABLE(kind text, name bytea, number double precision, version double precision, time_ms double precision, owner bytea, value text, mutation text)
+    LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+begin
+      for i in 1 .. cardinality(_sessions) loop
+        return query select 'session', id, lowest::float8, version::float8, time_ms::float8, owner,
+            (select json_agg(seq)::text from "shop".results where session = s.id and seq >= s.lowest), null
+          from (select * from "shop".sessions where id = _sessions[i] order by version desc limit 1) s;
+        return query select 'result', session, seq::float8, version::float8, time_ms::float8, null::bytea, result, null
+          from "shop".results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
+      end loop;
+      if cardinality(_keys) > 0 then
+        return query select 'key', k.name, fingerprint::float8, version::float8, time_ms::float8, null::bytea,
+            result, mutation
+          from unnest(_keys) r(name),
+            lateral (select * from "shop".keys where name = r.name order by version desc limit 1) k;
+      end if;
+    end $$;
+
+CREATE FUNCTION shop.since(_log text, _version bigint, _stamp text, _bytes integer) RETURNS TABLE(kind text, version double precision, op integer, name text, uid double precision, before_rev double precision, before text, after text)
+    LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+declare head "shop".commits; known "shop".commits; how text; begin
+      if pg_is_in_recovery() then
+  raise 'the server is a standby; promote it, or connect to the primary' using errcode = 'cannot_connect_now'; end if;
+      if _log <> (select log from "shop".cloud) then kind := 'lost'; return next; return; end if;
+      select * into head from "shop".commits order by version desc limit 1;
+      if head.version = _version and head.stamp = _stamp then return; end if;
+      select * into known from "shop".commits where version = _version;
+      how := case when _version < (select horizon from "shop".cloud) then 'whole'
+        when known.stamp is distinct from _stamp then 'lost'
+        when head.changed - known.changed > _bytes then 'skipped' else 'head' end;
+      kind := how; after := to_json(head); return next;
+      if how = 'lost' then return; end if;
+      return query select 'catalog', version::float8, 0, name, null::float8, null::float8, null, state::text
+        from "shop".catalog where version > case how when 'whole' then -1 else _version end order by version;
+      if how = 'head' then
+        return query select kind, version::float8, op, name, uid::float8, before_rev::float8, before, after
+          from "shop".changes where version > _version order by version, op;
+      end if;
+    end $$;
+
+CREATE FUNCTION shop.write(commits_version double precision[], commits_time_ms double precision[], commits_language integer[], commits_numbers integer[], commits_changed double precision[], commits_stamp text[], removecatalog_version double precision[], removecatalog_name text[], catalog_version double precision[], catalog_name text[], catalog_number integer[], catalog_state text[], dropped_number integer[], dropped_version double precision[], removedocuments_collection integer[], removedocuments_id bytea[], replacedocuments_collection integer[], replacedocuments_id bytea[], replacedocuments_rev double precision[], replacedocuments_fingerprint double precision[], replacedocuments_bytes integer[], replacedocuments_document text[], replacedocuments_exact text[], documents_collection integer[], documents_id bytea[], documents_rev double precision[], documents_fingerprint double precision[], documents_bytes integer[], documents_document text[], documents_exact text[], removeentries_index integer[], removeentries_key bytea[], removeentries_rest bytea[], entries_index integer[], entries_key bytea[], entries_rest bytea[], entries_id bytea[], changes_version double precision[], changes_op integer[], changes_collection integer[], changes_name text[], changes_uid double precision[], changes_id bytea[], changes_kind text[], changes_before_rev double precision[], changes_before text[], changes_after text[], removesessions_id bytea[], removesessions_version double precision[], removesessions_low double precision[], removesessions_high double precision[], sessions_id bytea[], sessions_version double precision[], sessions_owner bytea[], sessions_lowest double precision[], sessions_time_ms double precision[], results_session bytea[], results_seq double precision[], results_version double precision[], results_time_ms double precision[], results_result text[], removekeys_name bytea[], removekeys_version double precision[], keys_name bytea[], keys_version double precision[], keys_time_ms double precision[], keys_fingerprint double precision[], keys_result text[], keys_mutation text[]) RETURNS void
+    LANGUAGE plpgsql
+    SET plan_cache_mode TO 'force_generic_plan'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET enable_hashjoin TO 'off'
+    SET enable_mergejoin TO 'off'
+    SET enable_sort TO 'off'
+    SET jit TO 'off'
+    AS $$ #variable_conflict use_column
+begin if cardinality(commits_version) > 0 then insert into "shop".commits select * from unnest(commits_version,commits_time_ms,commits_language,commits_numbers,commits_changed,commits_stamp) r(version,time_ms,language,numbers,changed,stamp); end if;
+if cardinality(removeCatalog_version) > 0 then delete from "shop".catalog where ctid = any(array(select place from unnest(removeCatalog_version,removeCatalog_name) r(version,name), lateral (select ctid as place from "shop".catalog t where t.version = r.version::bigint and t.name = r.name offset 0) found)); end if;
+if cardinality(catalog_version) > 0 then insert into "shop".catalog select version, name, number, state::json from unnest(catalog_version,catalog_name,catalog_number,catalog_state) r(version,name,number,state); end if;
+if cardinality(dropped_number) > 0 then insert into "shop".dropped select * from unnest(dropped_number,dropped_version) r(number,version); end if;
+if cardinality(removeDocuments_collection) > 0 then delete from "shop".stored where ctid = any(array(select place from unnest(removeDocuments_collection,removeDocuments_id) r(collection,id), lateral (select ctid as place from "shop".stored t where t.collection = r.collection and t.id = r.id offset 0) found)); end if;
+if cardinality(replaceDocuments_collection) > 0 then update "shop".stored s set (rev, fingerprint, bytes, document, exact) =
+      (r.rev, r.fingerprint, r.bytes, r.document::jsonb, r.exact)
+      from unnest(replaceDocuments_collection,replaceDocuments_id,replaceDocuments_rev,replaceDocuments_fingerprint,replaceDocuments_bytes,replaceDocuments_document,replaceDocuments_exact) r(collection,id,rev,fingerprint,bytes,document,exact), lateral (select ctid as place from "shop".stored t where t.collection = r.collection and t.id = r.id offset 0) found where s.ctid = place; end if;
+if cardinality(documents_collection) > 0 then insert into "shop".stored select collection, id, rev, fingerprint, bytes, document::jsonb, exact from unnest(documents_collection,documents_id,documents_rev,documents_fingerprint,documents_bytes,documents_document,documents_exact) r(collection,id,rev,fingerprint,bytes,document,exact); end if;
+if cardinality(removeEntries_index) > 0 then delete from "shop".entries where ctid = any(array(select place from unnest(removeEntries_index,removeEntries_key,removeEntries_rest) r(index,key,rest), lateral (select ctid as place from "shop".entries t where t.index = r.index and t.key = r.key and t.rest = r.rest offset 0) found)); end if;
+if cardinality(entries_index) > 0 then insert into "shop".entries select * from unnest(entries_index,entries_key,entries_rest,entries_id) r(index,key,rest,id); end if;
+if cardinality(changes_version) > 0 then insert into "shop".changes select * from unnest(changes_version,changes_op,changes_collection,changes_name,changes_uid,changes_id,changes_kind,changes_before_rev,changes_before,changes_after) r(version,op,collection,name,uid,id,kind,before_rev,before,after); end if;
+if cardinality(removeSessions_id) > 0 then delete from "shop".results where ctid = any(array(select place from unnest(removeSessions_id,removeSessions_version,removeSessions_low,removeSessions_high) r(id,version,low,high), lateral (select ctid as place from "shop".results t where t.session = r.id and t.seq >= r.low::bigint and t.seq < r.high::bigint offset 0) found));
+      delete from "shop".sessions where ctid = any(array(select place from unnest(removeSessions_id,removeSessions_version,removeSessions_low,removeSessions_high) r(id,version,low,high), lateral (select ctid as place from "shop".sessions t where t.id = r.id and t.version = r.version::bigint offset 0) found)); end if;
+if cardinality(sessions_id) > 0 then insert into "shop".sessions select * from unnest(sessions_id,sessions_version,sessions_owner,sessions_lowest,sessions_time_ms) r(id,version,owner,lowest,time_ms); end if;
+if cardinality(results_session) > 0 then insert into "shop".results select * from unnest(results_session,results_seq,results_version,results_time_ms,results_result) r(session,seq,version,time_ms,result); end if;
+if cardinality(removeKeys_name) > 0 then delete from "shop".keys where ctid = any(array(select place from unnest(removeKeys_name,removeKeys_version) r(name,version), lateral (select ctid as place from "shop".keys t where t.name = r.name and t.version = r.version::bigint offset 0) found)); end if;
+if cardinality(keys_name) > 0 then insert into "shop".keys select * from unnest(keys_name,keys_version,keys_time_ms,keys_fingerprint,keys_result,keys_mutation) r(name,version,time_ms,fingerprint,result,mutation); end if; perform pg_notify('shop', commits_version[1]::bigint::text); end $$;
+
+CREATE TABLE shop.catalog (
+    version bigint NOT NULL,
+    name text NOT NULL,
+    number integer,
+    state json
+);
+
+CREATE TABLE shop.changes (
+    version bigint NOT NULL,
+    op integer NOT NULL,
+    collection integer NOT NULL,
+    name text NOT NULL,
+    uid bigint NOT NULL,
+    id bytea,
+    kind text NOT NULL,
+    before_rev bigint,
+    before text,
+    after text
+);
+
+CREATE TABLE shop.cloud (
+    format integer NOT NULL,
+    cluster text NOT NULL,
+    log text NOT NULL,
+    horizon bigint NOT NULL
+);
+
+CREATE TABLE shop.commits (
+    version bigint NOT NULL,
+    time_ms bigint NOT NULL,
+    language integer NOT NULL,
+    numbers integer NOT NULL,
+    changed bigint NOT NULL,
+    stamp text NOT NULL
+);
+
+CREATE TABLE shop.stored (
+    collection integer NOT NULL,
+    id bytea NOT NULL,
+    rev bigint NOT NULL,
+    fingerprint bigint NOT NULL,
+    bytes integer NOT NULL,
+    document jsonb NOT NULL,
+    exact text
+)
+WITH (fillfactor='90');
+
+CREATE VIEW shop.documents AS
+ SELECT c.name AS collection,
+    (s.document ->> '_id'::text) AS id,
+    s.rev,
+    s.document
+   FROM (shop.catalog c
+     JOIN shop.stored s ON ((s.collection = c.number)));
+
+CREATE TABLE shop.dropped (
+    number integer NOT NULL,
+    version bigint NOT NULL,
+    after bytea DEFAULT '\x'::bytea NOT NULL
+);
+
+CREATE TABLE shop.entries (
+    index integer NOT NULL,
+    key bytea NOT NULL,
+    rest bytea NOT NULL,
+    id bytea NOT NULL
+);
+
+CREATE TABLE shop.keys (
+    name bytea NOT NULL,
+    version bigint NOT NULL,
+    time_ms bigint NOT NULL,
+    fingerprint bigint NOT NULL,
+    result text NOT NULL,
+    mutation text
+);
+
+CREATE TABLE shop.leader (
+    node text,
+    address text,
+    term integer NOT NULL,
+    until timestamp with time zone NOT NULL
+);
+
+CREATE TABLE shop.results (
+    session bytea NOT NULL,
+    seq bigint NOT NULL,
+    version bigint NOT NULL,
+    time_ms bigint NOT NULL,
+    result text NOT NULL
+);
+
+CREATE TABLE shop.sessions (
+    id bytea NOT NULL,
+    version bigint NOT NULL,
+    owner bytea NOT NULL,
+    lowest bigint NOT NULL,
+    time_ms bigint NOT NULL
+);
+
+INSERT INTO shop.catalog (version, name, number, state) VALUES (4, 'empty', 5, '{"number":5,"size":0,"uid":4,"version":4,"options":{},"bytes":0,"sum":0,"indexes":[]}');
+INSERT INTO shop.catalog (version, name, number, state) VALUES (17, 'users', 1, '{"number":1,"size":4,"uid":3,"version":17,"options":{"expires":"until","documentsMax":100},"bytes":14889,"sum":2480391162846646,"indexes":[{"number":2,"size":4,"name":"_expires","keys":["until"],"unique":false,"multi":false,"shapes":[0,0,0],"bytes":35},{"number":3,"size":4,"name":"name","keys":["name"],"unique":true,"multi":false,"shapes":[0,0,0],"bytes":9636},{"number":4,"size":6,"name":"tags","keys":["tags"],"unique":false,"multi":true,"shapes":[1,0,0],"bytes":38}]}');
+INSERT INTO shop.catalog (version, name, number, state) VALUES (19, 'dropped', NULL, NULL);
+INSERT INTO shop.catalog (version, name, number, state) VALUES (29, 'failed', 8, '{"number":8,"size":3,"uid":7,"version":27,"options":{},"bytes":63,"sum":202074980943158,"indexes":[],"build":{"_tag":"Failed","collection":"failed","id":28,"target":{"options":{},"indexes":[{"name":"n","keys":["n"],"unique":true}]},"reason":{"_tag":"DuplicateKey","collection":"failed","index":"n","id":"1"}}}');
+INSERT INTO shop.catalog (version, name, number, state) VALUES (30, 'building', 7, '{"number":7,"size":4,"uid":6,"version":30,"options":{},"bytes":83,"sum":1713769148914522,"indexes":[],"build":{"_tag":"Running","collection":"building","id":23,"target":{"options":{},"indexes":[{"name":"n","keys":["n"],"unique":true}]},"cursor":"1","last":"3","partial":{"number":7,"size":2,"uid":6,"version":6,"options":{},"bytes":90,"sum":232296607530181,"indexes":[{"number":9,"size":4,"name":"n","keys":["n"],"unique":true,"multi":true,"shapes":[1,0,0],"bytes":51}]}}}');
+
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (8, 0, 1, 'users', 3, '\x616e6e', 'added', NULL, NULL, '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":0,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (9, 0, 1, 'users', 3, '\x6e756c00', 'added', NULL, NULL, '{"_id":"nul\u0000","name":"a\u0000b","field\u0000":1}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (10, 0, 1, 'users', 3, '\x616e6e', 'updated', 8, '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":0,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}', '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":1,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (11, 0, 1, 'users', 3, '\xf09080bdf0909880', 'added', NULL, NULL, '{"_id":"😀","name":"longlonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglong","until":{"$date":7258118400000}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (12, 0, 1, 'users', 3, '\xf0929fbf', 'added', NULL, NULL, '{"_id":"￿","name":"longlonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonger"}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (13, 0, 1, 'users', 3, '\x676f6e65', 'added', NULL, NULL, '{"_id":"gone"}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (14, 0, 1, 'users', 3, '\x676f6e65', 'deleted', 13, '{"_id":"gone"}', NULL);
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (15, 0, 1, 'users', 3, '\x616e6e', 'updated', 10, '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":1,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}', '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":2,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (17, 0, 1, 'users', 3, '\x616e6e', 'updated', 15, '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":2,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}', '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":3,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (17, 1, 1, 'users', 3, '\x616e6e', 'updated', 17, '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":3,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}', '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":4,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (18, 0, 6, 'dropped', 5, '\x31', 'added', NULL, NULL, '{"_id":"1"}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (19, 0, 0, 'dropped', 5, NULL, 'dropped', NULL, NULL, NULL);
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (20, 0, 7, 'building', 6, '\x31', 'added', NULL, NULL, '{"_id":"1","n":[1,-1]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (21, 0, 7, 'building', 6, '\x32', 'added', NULL, NULL, '{"_id":"2","n":[2,-2]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (22, 0, 7, 'building', 6, '\x33', 'added', NULL, NULL, '{"_id":"3","n":[3,-3]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (25, 0, 8, 'failed', 7, '\x31', 'added', NULL, NULL, '{"_id":"1","n":[1,0]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (26, 0, 8, 'failed', 7, '\x32', 'added', NULL, NULL, '{"_id":"2","n":[2,0]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (27, 0, 8, 'failed', 7, '\x33', 'added', NULL, NULL, '{"_id":"3","n":[3,0]}');
+INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (30, 0, 7, 'building', 6, '\x34', 'added', NULL, NULL, '{"_id":"4","n":4}');
+
+INSERT INTO shop.cloud (format, cluster, log, horizon) VALUES (1, 'shop', 'dd5d0e19-8de5-4cf0-a219-681b478ff515', 0);
+
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (0, 0, 3, 0, 0, '');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (1, 1796083200000, 3, 0, 0, 'd2ddc3b9-f0eb-486f-86b0-7ee1bc8a0553');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (2, 1796083200000, 3, 0, 0, 'dcd5e582-674e-4731-b1ea-bf734996b894');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (3, 1796083200000, 3, 4, 0, 'dc4fd854-47b4-4bf5-8ce2-2bc8853e25d9');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (4, 1796083200000, 3, 5, 0, '77d942c0-9376-410b-a2cb-3ccbf045e97c');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (5, 1796083200000, 3, 6, 0, '470b0620-173c-4677-9145-9df64fb8267b');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (6, 1796083200000, 3, 7, 0, '4a73af48-f52e-4624-b00d-c6ead2dace1b');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (7, 1796083200000, 3, 8, 0, '96bc4766-f584-4fd4-b723-3fa8ed30193a');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (8, 1796083200000, 3, 8, 1712, 'a3baf352-886e-4bc2-8c9a-39e1de924b37');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (9, 1796083200000, 3, 8, 2249, 'b553e461-d1b3-4e2e-9fe1-d829eb626524');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (10, 1796083200000, 3, 8, 5473, 'a6b8234f-7cf4-4c77-8d95-4d3d9446f4b7');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (11, 1796083200000, 3, 8, 8413, '105ea5c9-48fd-40cd-950e-9ebd11c96be8');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (12, 1796083200000, 3, 8, 11241, 'a4f8747f-8242-4844-ac5a-b5e04b1fb025');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (13, 1796083200000, 3, 8, 11649, 'bbb61a17-6b11-4480-806b-5aea4651f5d0');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (14, 1796083200000, 3, 8, 12057, '4e02b01c-d722-4264-81f6-79868bd6b8b7');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (15, 1796083200000, 3, 8, 15281, '130a098d-ce37-45fa-8cf7-02c07222a54e');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (16, 1796083200000, 3, 8, 15281, '077737c9-7ce5-4197-844b-983afedd89a9');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (17, 1796083200000, 3, 8, 21729, 'bed6e052-2da6-4ec8-92a9-3e0db7823904');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (18, 1796083200000, 3, 8, 22134, 'fd52c07f-cf3a-4ea0-95aa-fa205ea5c553');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (19, 1796083200000, 3, 8, 22334, 'ea51b9df-cf0e-4e32-bd72-b0a2ac90ef2f');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (20, 1796083200000, 3, 8, 22803, 'db5a9f29-40f2-42bb-8e92-90ef26095ac2');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (21, 1796083200000, 3, 8, 23272, '2153467f-217a-45df-b92e-17463d1aee83');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (22, 1796083200000, 3, 8, 23741, 'f8f13364-b97f-45f7-ad40-4915d565e88f');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (23, 1796083200000, 3, 9, 23741, '0f355a75-f5a8-4536-b36d-0dff438fcf3f');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (24, 1796083200000, 3, 9, 23741, '053a13f4-2bc6-4540-93ca-2bc63460c82e');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (25, 1796083200000, 3, 9, 24210, '93485eb6-2849-49da-a68b-77acd84d2a80');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (26, 1796083200000, 3, 9, 24679, '75357f78-1f1b-46be-9733-b0066a87e17d');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (27, 1796083200000, 3, 9, 25148, '7ff26dd2-c53e-4222-b8a6-586da93ab512');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (28, 1796083200000, 3, 10, 25148, '6872ef46-c786-4122-8013-3c530d4f4d97');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (29, 1796083200000, 3, 10, 25148, '39f1a654-f627-4905-b546-9e77d378d121');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (30, 1796083200000, 3, 10, 25553, '613a4308-ebdb-4a91-9ad6-bb57a2112341');
+
+INSERT INTO shop.dropped (number, version, after) VALUES (6, 19, '\x');
+INSERT INTO shop.dropped (number, version, after) VALUES (10, 29, '\x');
+
+INSERT INTO shop.entries (index, key, rest, id) VALUES (2, '\x01616e6e', '\x', '\x616e6e');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (3, '\x03416e6e00616e6e', '\x', '\x616e6e');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x036100616e6e', '\x', '\x616e6e');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x036200616e6e', '\x', '\x616e6e');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x0503610003620000616e6e', '\x', '\x616e6e');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (2, '\x016e756c00', '\x', '\x6e756c00');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (3, '\x0361010262006e756c00', '\x', '\x6e756c00');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x016e756c00', '\x', '\x6e756c00');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (2, '\x09c382c29a67c2a646c2a00000f09080bdf0909880', '\x', '\xf09080bdf0909880');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (3, '\x036c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e', '\x676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e6700f09080bdf0909880', '\xf09080bdf0909880');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x01f09080bdf0909880', '\x', '\xf09080bdf0909880');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (2, '\x01f0929fbf', '\x', '\xf0929fbf');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (3, '\x036c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e', '\x676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e676c6f6e67657200f0929fbf', '\xf0929fbf');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (4, '\x01f0929fbf', '\x', '\xf0929fbf');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (9, '\x02400fc3bfc3bfc3bfc3bfc3bfc3bf31', '\x', '\x31');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (9, '\x02c2bfc3b000000000000031', '\x', '\x31');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (9, '\x0502c2bfc3b000000000000002400fc3bfc3bfc3bfc3bfc3bfc3bf0031', '\x', '\x31');
+INSERT INTO shop.entries (index, key, rest, id) VALUES (9, '\x02c3801000000000000034', '\x', '\x34');
+
+INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x5b22616e6e222c227669736974225d', 15, 1796083200000, 3190343680140114, '{"_tag":"Written","version":15,"matched":1,"modified":1,"id":"ann"}', NULL);
+INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x5b22616e6e222c2272656675736564225d', 16, 1796083200000, 367104696730213, '{"_tag":"DuplicateKey","collection":"users","index":"name","id":"ann"}', NULL);
+INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x6d75746174696f6e205b2261225d', 17, 1796083200000, 7, '{"_tag":"Written","version":17,"matched":0,"modified":0}', '{"position":1,"seq":0,"outcome":"success \"a\u0000\""}');
+INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x6d75746174696f6e205b227a225d', 17, 1796083200000, 7, '{"_tag":"Written","version":17,"matched":0,"modified":0}', '{"position":0,"seq":0,"outcome":"success \"z\u0000\""}');
+
+INSERT INTO shop.leader (node, address, term, until) VALUES (NULL, NULL, 0, '-infinity');
+
+INSERT INTO shop.results (session, seq, version, time_ms, result) VALUES ('\x7331', 2, 9, 1796083200000, '{"_tag":"Written","version":9,"matched":0,"modified":1,"id":"nul\u0000"}');
+INSERT INTO shop.results (session, seq, version, time_ms, result) VALUES ('\x7331', 3, 10, 1796083200000, '{"_tag":"Written","version":10,"matched":1,"modified":1,"id":"ann","found":[{"document":{"_id":"ann","name":"Ann","tags":["a","b"],"visits":1,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}},"rev":10}]}');
+
+INSERT INTO shop.sessions (id, version, owner, lowest, time_ms) VALUES ('\x7332', 2, '\x626f62', 1, 1796083200000);
+INSERT INTO shop.sessions (id, version, owner, lowest, time_ms) VALUES ('\x7331', 10, '\x616e6e', 2, 1796083200000);
+
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (1, '\x6e756c00', 9, 3402227727820326, 53, '{"_id": "nul�", "name": "a�b", "field�": 1}', '{"_id":"nul\u0000","name":"a\u0000b","field\u0000":1}');
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (1, '\xf09080bdf0909880', 11, 1595407502129184, 2456, '{"_id": "😀", "name": "longlonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglong", "until": {"$date": 7258118400000}}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (1, '\xf0929fbf', 12, 1036735972664416, 2425, '{"_id": "￿", "name": "longlonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonglonger"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (1, '\x616e6e', 17, 2222402153031478, 246, '{"at": {"$date": -1}, "_id": "ann", "name": "Ann", "tags": ["a", "b"], "text": "Zoë 😀 ￿ \\u0000", "bytes": {"$bytes": "AP8B"}, "flags": [true, false, null], "nested": {"a": {"9": 2, "10": 1}, "b": [[], {}]}, "visits": 4, "numbers": [0, -1.5, 1000000000000000000000, 0.000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000000005, 9007199254740991]}', '{"_id":"ann","name":"Ann","tags":["a","b"],"visits":4,"text":"Zoë 😀 ￿ \\u0000","numbers":[0,-1.5,1e+21,5e-324,9007199254740991],"flags":[true,false,null],"at":{"$date":-1},"bytes":{"$bytes":"AP8B"},"nested":{"b":[[],{}],"a":{"9":2,"10":1}}}');
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (6, '\x31', 18, 1492219965292352, 11, '{"_id": "1"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (7, '\x31', 20, 3072244981034195, 22, '{"n": [1, -1], "_id": "1"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (7, '\x32', 21, 4127125416255198, 22, '{"n": [2, -2], "_id": "2"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (7, '\x33', 22, 2579603228594854, 22, '{"n": [3, -3], "_id": "3"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (8, '\x31', 25, 3194022152840918, 21, '{"n": [1, 0], "_id": "1"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (8, '\x32', 26, 1082200136099299, 21, '{"n": [2, 0], "_id": "2"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (8, '\x33', 27, 4068638531257762, 21, '{"n": [3, 0], "_id": "3"}', NULL);
+INSERT INTO shop.stored (collection, id, rev, fingerprint, bytes, document, exact) VALUES (7, '\x34', 30, 88283937740282, 17, '{"n": 4, "_id": "4"}', NULL);
+
+ALTER TABLE ONLY shop.catalog
+    ADD CONSTRAINT catalog_pkey PRIMARY KEY (version, name);
+
+ALTER TABLE ONLY shop.changes
+    ADD CONSTRAINT changes_pkey PRIMARY KEY (version, op);
+
+ALTER TABLE ONLY shop.commits
+    ADD CONSTRAINT commits_pkey PRIMARY KEY (version);
+
+ALTER TABLE ONLY shop.dropped
+    ADD CONSTRAINT dropped_pkey PRIMARY KEY (number);
+
+ALTER TABLE ONLY shop.keys
+    ADD CONSTRAINT keys_pkey PRIMARY KEY (name, version);
+
+ALTER TABLE ONLY shop.results
+    ADD CONSTRAINT results_pkey PRIMARY KEY (session, seq);
+
+ALTER TABLE ONLY shop.sessions
+    ADD CONSTRAINT sessions_pkey PRIMARY KEY (id, version);
+
+ALTER TABLE ONLY shop.stored
+    ADD CONSTRAINT stored_pkey PRIMARY KEY (collection, id);
+
+CREATE INDEX entries_index_key_id_idx ON shop.entries USING btree (index, key) INCLUDE (id);
+
+CREATE INDEX keys_version_idx ON shop.keys USING btree (version);

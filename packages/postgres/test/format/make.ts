@@ -1,0 +1,17 @@
+/**
+ * Writes the dump of the current format: `pnpm exec node packages/postgres/test/format/make.ts`.
+ * Once a release has a format, never write its dump again.
+ */
+import * as Effect from "effect/Effect"
+import { writeFileSync } from "node:fs"
+import { format } from "../../src/internal/sql/tables.ts"
+import * as Postgres from "../Postgres.ts"
+import * as Sample from "../sample.ts"
+import { dump, fileOf } from "./dump.ts"
+
+await Effect.gen(function* () {
+  const { url } = yield* Postgres.start()
+  yield* (yield* Sample.open(url, "shop")).commit(Sample.commands)
+  const heading = `-- The tables of format ${format}, after the commands of ../sample.ts. Written by make.ts.`
+  writeFileSync(fileOf(format), `${heading}\n\n${yield* dump(url)}\n`)
+}).pipe(Effect.scoped, Effect.runPromise)
