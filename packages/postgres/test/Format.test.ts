@@ -28,9 +28,7 @@ for (let format = 1; format <= latest; format += 1)
     yield* load(url, format)
     const { applied, state } = Sample.applyAll(Sample.commands)
     const { server } = yield* Sample.open(url, "shop")
-    const rows = yield* server.query(
-      Feed.statement(server.schema, { version: 0, stamp: "" } as Head, 1e6)
-    )
+    const rows = yield* server.query(Feed.statement(server, { version: 0, stamp: "" } as Head, 1e6))
     assert.deepStrictEqual(
       Feed.toUpdate(rows, State.empty)!.changes!.map(contentOf),
       applied.flatMap(({ changes }) => changes.map(contentOf))

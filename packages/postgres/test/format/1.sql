@@ -138,7 +138,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
     where r.kind = 0
   loop
     return next;
-    spent := spent + coalesce(bytes, 0);
+    spent := spent + coalesce(octet_length(document), 0);
     if spent > 2097152 then return; end if;
   end loop; end if;
       <<requests>> for i in 1 .. cardinality(_kind) loop
@@ -194,7 +194,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
     and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
     and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key desc, rest desc limit l) e) e order by passed desc limit 1) e,
         lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s; end if; end if;
-    if taken > 0 then return next; size := bytes; end if;
+    if taken > 0 then return next; size := octet_length(document); end if;
         else 
     if _kind[i] = 2 then if _limit[i] > 0 then 
   for key, rev, bytes, fingerprint, document in select key || rest, 0, octet_length(key || rest), null, null
@@ -202,7 +202,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
     and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
     and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key asc, rest asc limit l) e loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; else 
   for key, rev, bytes, fingerprint, document in select key || rest, 0, octet_length(key || rest), null, null
@@ -210,20 +210,20 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
     and key between substr(lo, 1, 2000) and substr(hi, 1, 2000)
     and key || rest >= lo and key || rest < hi and (changed is null or id not in (select unnest(changed))) order by key desc, rest desc limit l) e loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; end if;
     elsif x = 0 then if _limit[i] > 0 then 
   for key, rev, bytes, fingerprint, document in select s.id, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) from "shop".stored s
       where collection = c and id >= lo and id < hi order by id asc limit l loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; else 
   for key, rev, bytes, fingerprint, document in select s.id, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text) from "shop".stored s
       where collection = c and id >= lo and id < hi order by id desc limit l loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; end if;
     else if _limit[i] > 0 then 
@@ -234,7 +234,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
       left join lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s on true
       order by e.key asc, e.rest asc loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; else 
   for key, rev, bytes, fingerprint, document in select e.key || e.rest, s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text)
@@ -244,7 +244,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
       left join lateral (select * from "shop".stored where collection = c and id = e.id offset 0) s on true
       order by e.key desc, e.rest desc loop
     taken := taken + 1;
-    if rev <= v then return next; size := size + bytes + 100; end if;
+    if rev <= v then return next; size := size + coalesce(octet_length(document), bytes) + 100; end if;
     exit when size > 1048576;
   end loop; end if; end if;
     if taken < l and size <= 1048576 then key := null; end if; end if;
@@ -464,39 +464,39 @@ INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_r
 INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (27, 0, 8, 'failed', 7, '\x33', 'added', NULL, NULL, '{"_id":"3","n":[3,0]}');
 INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (30, 0, 7, 'building', 6, '\x34', 'added', NULL, NULL, '{"_id":"4","n":4}');
 
-INSERT INTO shop.cloud (format, cluster, log, horizon) VALUES (1, 'shop', 'dd5d0e19-8de5-4cf0-a219-681b478ff515', 0);
+INSERT INTO shop.cloud (format, cluster, log, horizon) VALUES (1, 'shop', 'c6490a1b-3019-4a14-a4a7-c56da6af16c5', 0);
 
 INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (0, 0, 3, 0, 0, '');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (1, 1796083200000, 3, 0, 0, 'd2ddc3b9-f0eb-486f-86b0-7ee1bc8a0553');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (2, 1796083200000, 3, 0, 0, 'dcd5e582-674e-4731-b1ea-bf734996b894');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (3, 1796083200000, 3, 4, 0, 'dc4fd854-47b4-4bf5-8ce2-2bc8853e25d9');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (4, 1796083200000, 3, 5, 0, '77d942c0-9376-410b-a2cb-3ccbf045e97c');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (5, 1796083200000, 3, 6, 0, '470b0620-173c-4677-9145-9df64fb8267b');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (6, 1796083200000, 3, 7, 0, '4a73af48-f52e-4624-b00d-c6ead2dace1b');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (7, 1796083200000, 3, 8, 0, '96bc4766-f584-4fd4-b723-3fa8ed30193a');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (8, 1796083200000, 3, 8, 1712, 'a3baf352-886e-4bc2-8c9a-39e1de924b37');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (9, 1796083200000, 3, 8, 2249, 'b553e461-d1b3-4e2e-9fe1-d829eb626524');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (10, 1796083200000, 3, 8, 5473, 'a6b8234f-7cf4-4c77-8d95-4d3d9446f4b7');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (11, 1796083200000, 3, 8, 8413, '105ea5c9-48fd-40cd-950e-9ebd11c96be8');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (12, 1796083200000, 3, 8, 11241, 'a4f8747f-8242-4844-ac5a-b5e04b1fb025');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (13, 1796083200000, 3, 8, 11649, 'bbb61a17-6b11-4480-806b-5aea4651f5d0');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (14, 1796083200000, 3, 8, 12057, '4e02b01c-d722-4264-81f6-79868bd6b8b7');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (15, 1796083200000, 3, 8, 15281, '130a098d-ce37-45fa-8cf7-02c07222a54e');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (16, 1796083200000, 3, 8, 15281, '077737c9-7ce5-4197-844b-983afedd89a9');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (17, 1796083200000, 3, 8, 21729, 'bed6e052-2da6-4ec8-92a9-3e0db7823904');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (18, 1796083200000, 3, 8, 22134, 'fd52c07f-cf3a-4ea0-95aa-fa205ea5c553');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (19, 1796083200000, 3, 8, 22334, 'ea51b9df-cf0e-4e32-bd72-b0a2ac90ef2f');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (20, 1796083200000, 3, 8, 22803, 'db5a9f29-40f2-42bb-8e92-90ef26095ac2');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (21, 1796083200000, 3, 8, 23272, '2153467f-217a-45df-b92e-17463d1aee83');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (22, 1796083200000, 3, 8, 23741, 'f8f13364-b97f-45f7-ad40-4915d565e88f');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (23, 1796083200000, 3, 9, 23741, '0f355a75-f5a8-4536-b36d-0dff438fcf3f');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (24, 1796083200000, 3, 9, 23741, '053a13f4-2bc6-4540-93ca-2bc63460c82e');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (25, 1796083200000, 3, 9, 24210, '93485eb6-2849-49da-a68b-77acd84d2a80');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (26, 1796083200000, 3, 9, 24679, '75357f78-1f1b-46be-9733-b0066a87e17d');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (27, 1796083200000, 3, 9, 25148, '7ff26dd2-c53e-4222-b8a6-586da93ab512');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (28, 1796083200000, 3, 10, 25148, '6872ef46-c786-4122-8013-3c530d4f4d97');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (29, 1796083200000, 3, 10, 25148, '39f1a654-f627-4905-b546-9e77d378d121');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (30, 1796083200000, 3, 10, 25553, '613a4308-ebdb-4a91-9ad6-bb57a2112341');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (1, 1796083200000, 3, 0, 0, 'ae532c25-932b-419e-b2a7-f55d0fcf53ea');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (2, 1796083200000, 3, 0, 0, 'd165dff0-9b7b-4ef1-a348-6b1dffcec0f4');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (3, 1796083200000, 3, 4, 0, '0f923e6e-8896-40bb-bb1e-0336da8ae02a');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (4, 1796083200000, 3, 5, 0, '9c72cc8d-7ad5-46aa-bb43-2edfdd8d7011');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (5, 1796083200000, 3, 6, 0, 'a13418ae-05e1-4af7-92cf-15f113067c57');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (6, 1796083200000, 3, 7, 0, '63f22bc3-55f6-40a0-b39e-63a002736b2c');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (7, 1796083200000, 3, 8, 0, '50349449-9708-4d23-bd8d-c71513e80bf8');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (8, 1796083200000, 3, 8, 1712, '229ece66-4757-458f-bbf7-769535e4f841');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (9, 1796083200000, 3, 8, 2249, '4b774c93-2fed-41d0-b653-7bdb7217ff88');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (10, 1796083200000, 3, 8, 5473, '892e7b7a-3600-4bc8-8efc-6126fbfe6c01');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (11, 1796083200000, 3, 8, 8413, '03d992e3-f9f5-4d1e-a08d-6a6a30fced51');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (12, 1796083200000, 3, 8, 11241, '7c61d512-a8ab-47ef-9bb3-8f28119b33aa');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (13, 1796083200000, 3, 8, 11649, '0bf1a5bd-29f1-4f16-8322-b4e198cc48ee');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (14, 1796083200000, 3, 8, 12057, 'fbc74bae-cb5e-49c9-91e7-ddfe11626a57');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (15, 1796083200000, 3, 8, 15281, '2cce7474-0906-4477-9d23-8f94e0533d2d');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (16, 1796083200000, 3, 8, 15281, '3ceb6cf9-a1b0-4eb5-b31a-3187cb8d95db');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (17, 1796083200000, 3, 8, 21729, '5299332b-4076-4971-9c6d-df17cb3af79f');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (18, 1796083200000, 3, 8, 22134, 'cad8d498-8c3e-45b6-9b89-250243e3bef7');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (19, 1796083200000, 3, 8, 22334, '1da9b225-1f6e-4f4e-9b12-2db0e8aae516');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (20, 1796083200000, 3, 8, 22803, '6f7c8679-e09b-4a4f-b425-328cfb063df3');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (21, 1796083200000, 3, 8, 23272, '0e302f14-03e4-42b5-a20c-92af6860a290');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (22, 1796083200000, 3, 8, 23741, 'fc48babf-4394-4119-92cb-6cf7b6ec850d');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (23, 1796083200000, 3, 9, 23741, 'f4c3754b-0a97-42b9-a551-e3eb09b238ab');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (24, 1796083200000, 3, 9, 23741, '28156441-a06b-4eba-8fbf-ed40212de734');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (25, 1796083200000, 3, 9, 24210, '0b55b314-2906-488a-b9a0-b2548906ab02');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (26, 1796083200000, 3, 9, 24679, '11a82e3b-7ce8-4ed8-953e-79717c072e87');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (27, 1796083200000, 3, 9, 25148, 'ade527ed-aa73-4a92-a169-dc485238c956');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (28, 1796083200000, 3, 10, 25148, 'fd23713e-923b-41c8-b9b3-b31a2ca8f820');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (29, 1796083200000, 3, 10, 25148, 'e05e8316-5f2e-4072-a92e-eaa77b4505c8');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (30, 1796083200000, 3, 10, 25553, '6f5b9c3c-ac15-46be-a0e1-6992e5108758');
 
 INSERT INTO shop.dropped (number, version, after) VALUES (6, 19, '\x');
 INSERT INTO shop.dropped (number, version, after) VALUES (10, 29, '\x');
