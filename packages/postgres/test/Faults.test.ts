@@ -1,3 +1,4 @@
+import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -34,6 +35,7 @@ const startCloud = Effect.fnUntraced(function* (url: string, schema: string) {
   const counters = client.collection(Counters)
   return {
     node,
+    problem: Effect.map(client.call(EngineStats, undefined), (servers) => servers?.problem),
     logs,
     counters,
     increment: counters.update("a", { inc: { count: 1 } }, { upsert: true }),
@@ -91,7 +93,10 @@ test("[PG42] after a failover that loses commits, a node stops and says what to 
   const proxy = yield* Proxy.make(() => primary.address)
   const outer = yield* Effect.context<Scope.Scope>()
   const [standby, token] = yield* Effect.gen(function* () {
-    const { count, counters, increment, logs, mutate, node } = yield* startCloud(proxy.url, "loss")
+    const { count, counters, increment, logs, mutate, node, problem } = yield* startCloud(
+      proxy.url,
+      "loss"
+    )
     yield* mutate("kept")
     const [ready] = yield* Stream.runCollect(Stream.take(counters.watch(), 1))
     const lagging = yield* Effect.provide(Postgres.startStandby(postgres, "standby"), outer)
@@ -110,6 +115,7 @@ test("[PG42] after a failover that loses commits, a node stops and says what to 
     )
     assert.deepStrictEqual(served, [false, false, false])
     assert.notStrictEqual((yield* node.stats).role, "leader")
+    assert.include(yield* problem, "has stopped (LogRegressed)")
     return [lagging, (ready as { readonly token: never }).token] as const
   }).pipe(Effect.scoped)
 

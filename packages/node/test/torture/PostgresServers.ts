@@ -64,18 +64,21 @@ export const start = Effect.fnUntraced(function* (
     setStandby,
     caughtUp,
     /** `beforeFence` runs while the standby gets nothing. Nodes reach the standby shortly before its promotion. */
-    failOver: Effect.fnUntraced(function* (beforeFence: Effect.Effect<unknown>) {
-      yield* Effect.gen(function* () {
-        yield* replication.hold
-        yield* beforeFence
-        yield* primary.remove
-        yield* replication.reset
-      }).pipe(Effect.scoped)
-      primary = standby
-      yield* Effect.sleep(500)
-      yield* primary.sql("select pg_promote()")
-      standby = yield* newStandby
-      yield* caughtUp
-    }, Effect.uninterruptible)
+    failOver: Effect.fnUntraced(
+      function* (beforeFence: Effect.Effect<unknown>) {
+        yield* Effect.gen(function* () {
+          yield* replication.hold
+          yield* beforeFence
+          yield* primary.remove
+          yield* replication.reset
+        }).pipe(Effect.scoped)
+        primary = standby
+        yield* Effect.sleep(500)
+        yield* primary.sql("select pg_promote()")
+        standby = yield* newStandby
+      },
+      Effect.uninterruptible,
+      Effect.andThen(caughtUp)
+    )
   }
 })

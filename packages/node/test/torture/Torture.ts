@@ -58,6 +58,9 @@ const folderOf = (keeps: () => boolean) =>
     (folder) => Effect.sync(() => keeps() || fs.rmSync(folder, { recursive: true, force: true }))
   )
 
+const hasRefusedStandby = (logFile: string) =>
+  /cannot be used: it is a standby(?![^]*\n\[\d)/.test(fs.readFileSync(logFile, "utf8"))
+
 export const run = Effect.fnUntraced(
   function* (options: Options) {
     const { clients, minutes, only, say, seed, storage } = options
@@ -84,10 +87,12 @@ export const run = Effect.fnUntraced(
     const cloud: Cloud.Cloud = yield* Cloud.make({
       members,
       client,
-      onSurprise: ({ name }, how) =>
+      onSurprise: ({ name, place }, how) =>
         Effect.suspend(() => {
           if (machines.volumes.get(name)?.isFull() === true)
             tell(`${name} ended on a full disk: ${how}`)
+          else if (postgres !== undefined && hasRefusedStandby(place.logFile!))
+            tell(`${name} refused to start on the standby, just before its promotion`)
           else findings.add("process", `${name} ended by itself: ${how}`)
           const again = Effect.andThen(Effect.sleep(restartAfter), cloud.start(name))
           return Effect.asVoid(Effect.forkIn(again, scope))

@@ -53,8 +53,9 @@ const jetStream = async (servers: string) => {
   return layer({ servers, syncAlways: true, maxBytes: 1024 * 1024, startTimeout: "5 minutes" })
 }
 
+// A short history is pruned during the run.
 const postgres = async (url: string) =>
-  (await import("../../../postgres/src/PostgresEngine.ts")).layer({ url })
+  (await import("../../../postgres/src/PostgresEngine.ts")).layer({ url, history: "3 minutes" })
 
 const engine: EngineLayer<unknown> | undefined =
   values.nats !== undefined

@@ -5,6 +5,7 @@
  * moved the address, or to a server whose settings have become unsafe.
  */
 import type { EngineServers } from "@distri/core/log/LogEngine"
+import type { Unavailable } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Opened } from "./server.ts"
@@ -26,10 +27,21 @@ type Standby = Omit<EngineServers["standbys"][number], "isSynchronous"> & {
   readonly isSynchronous?: boolean
 }
 
-export const start = Effect.fnUntraced(function* ({ config, connector, problems }: Opened) {
+/** `stopped` fails once the database of this node has stopped. That is then its problem, however well the server is. */
+export const start = Effect.fnUntraced(function* (
+  { config, connector, problems }: Opened,
+  stopped: Effect.Effect<never, Unavailable>
+) {
   let seen = { version: "", standbysNeeded: 0, standbys: [] as EngineServers["standbys"] }
   let problem: string | undefined
+  let stop: string | undefined
   const hasTried = Latch.makeUnsafe()
+  yield* Effect.flip(stopped).pipe(
+    Effect.map(({ reason }) => {
+      stop = `the database of this node has stopped (${reason}), and its log says what to do`
+    }),
+    Effect.forkScoped
+  )
 
   const look = Effect.fnUntraced(function* (connection: Checked) {
     const settings = yield* Settings.check(connection, config)
@@ -64,7 +76,7 @@ export const start = Effect.fnUntraced(function* ({ config, connector, problems 
   yield* hasTried.await
 
   return (): EngineServers => {
-    const issue = problem ?? problems.current()
+    const issue = stop ?? problem ?? problems.current()
     return {
       ...seen,
       engine: "PostgreSQL",

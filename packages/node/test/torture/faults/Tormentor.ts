@@ -110,7 +110,9 @@ export const make = (options: Options): Tormentor => {
       yield* Effect.sleep(random.between(0, 1000))
     }
     yield* Fiber.joinAll(fibers)
+    const stalls = kinds.map(({ kind }) => tally.suffer(kind))
     const ms = Math.round(yield* healed)
+    for (const end of stalls) end()
     for (const { kind } of kinds) healMs.set(kind, Math.max(ms, healMs.get(kind) ?? 0))
   })
 

@@ -30,12 +30,14 @@ const serverFault = (
 
 /** An asynchronous standby loses commits, and nodes then stop. Restarted, they leave the loss to the checker. */
 const failOver = (servers: PostgresServers, cloud: Cloud, beforeFence: Effect.Effect<unknown>) =>
-  Effect.gen(function* () {
-    yield* servers.failOver(beforeFence)
-    if (servers.standby() === "synchronous") return
-    for (const { name } of cloud.running())
-      yield* Effect.andThen(cloud.end(name, "SIGKILL"), cloud.start(name))
-  }).pipe(Effect.uninterruptible)
+  Effect.ensuring(
+    servers.failOver(beforeFence),
+    Effect.suspend(() =>
+      Effect.forEach(servers.standby() === "synchronous" ? [] : cloud.running(), ({ name }) =>
+        Effect.andThen(cloud.end(name, "SIGKILL"), cloud.start(name))
+      )
+    )
+  )
 
 /** It hits the next node that writes. */
 const nodeFault = (
@@ -79,8 +81,9 @@ export const postgresFaults: ReadonlyArray<Fault> = [
   serverFault("failover", 3, (servers, ms, cloud) => failOver(servers, cloud, Effect.sleep(ms))),
   nodeFault("lose a reply", 4, ({ loseReply }) => sprung(loseReply("reset"))),
   serverFault("crash", 4, ({ caughtUp, primary }, ms) =>
-    Effect.uninterruptible(
-      Effect.all([primary().crash, Effect.sleep(ms), primary().start, caughtUp], { discard: true })
+    Effect.all([primary().crash, Effect.sleep(ms), primary().start]).pipe(
+      Effect.uninterruptible,
+      Effect.andThen(caughtUp)
     )
   ),
   nodeFault("pause with the lock", 3, (proxy, ms, cloud, node) =>
