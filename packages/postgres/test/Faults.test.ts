@@ -38,7 +38,7 @@ const startCloud = Effect.fnUntraced(function* (url: string, schema: string) {
     problem: Effect.map(client.call(EngineStats, undefined), (servers) => servers?.problem),
     logs,
     counters,
-    increment: counters.update("a", { inc: { count: 1 } }, { upsert: true }),
+    increment: counters.update("a", { inc: { count: 1 } }, { upsert: true, timeout: "30 seconds" }),
     mutate: (idempotencyKey: string) => client.call(Increment, { key: "a" }, { idempotencyKey }),
     count: Effect.map(counters.get("a"), (found) => Option.getOrThrow(found).document.count)
   }
@@ -116,7 +116,8 @@ test("[PG42] after a failover that loses commits, a node stops and says what to 
     assert.deepStrictEqual(served, [false, false, false])
     assert.notStrictEqual((yield* node.stats).role, "leader")
     assert.include(yield* problem, "has stopped (LogRegressed)")
-    return [lagging, (ready as { readonly token: never }).token] as const
+    assert(ready?.kind === "ready")
+    return [lagging, ready.token] as const
   }).pipe(Effect.scoped)
 
   const { counters, mutate } = yield* startCloud(standby.url, "loss")

@@ -65,7 +65,7 @@ const nodeFault = (
 })
 
 /** A trap of the proxy springs only if its node writes. */
-const sprung = (trap: Effect.Effect<void>, then: Drawn["run"] = Effect.void): Drawn["run"] =>
+const sprung = (trap: Drawn["run"], then: Drawn["run"] = Effect.void): Drawn["run"] =>
   Effect.flatMap(Effect.timeoutOption(trap, "5 seconds"), ({ _tag }) =>
     _tag === "Some" ? then : Effect.succeed("missed" as const)
   )
