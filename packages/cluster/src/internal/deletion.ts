@@ -29,7 +29,12 @@ export const replyDeletionOf = (ids: ReadonlyArray<string>) =>
   ({
     _tag: "DeleteDocuments",
     collection: Replies.collection,
-    filter: { request: { $in: ids } }
+    filter: { request: { $in: ids } },
+    // In the order of the index, so that the search ends at its limit, however long a stream was.
+    sort: [
+      ["request", 1],
+      ["sequence", 1]
+    ]
   }) as const
 
 const { collection } = Requests
