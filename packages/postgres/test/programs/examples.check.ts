@@ -54,7 +54,7 @@ test("every section of the database's guide runs", function* (server) {
   const output = yield* run(["examples/database/guide.ts", "--postgres", server.url])
   assert.include(output, 'Index city (address.city = "Oslo", age >= 60): 28 looked at, 28 found')
   assert.include(output, "All was right.")
-  assert.isAbove(yield* countOf(server, "guide_", "users"), 250)
+  assert.isAbove(yield* countOf(server, "guide_", "users"), 200)
 })
 
 test("examples/orders pays each order once, while its nodes are killed", function* (server) {

@@ -66,8 +66,7 @@ const sharing = Effect.fnUntraced(function* () {
 
 // The tests spend most of their time waiting.
 describe.concurrent("on PostgreSQL", async () => {
-  for (const file of process.env["FILES"]?.split(" ") ?? files)
-    await import(`../../../${file}.test.ts`)
+  for (const file of files) await import(`../../../${file}.test.ts`)
   run("a peer views what another has granted, as often as granted", sharing)
 })
 

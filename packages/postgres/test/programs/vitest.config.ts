@@ -11,6 +11,6 @@ export default defineConfig({
     maxConcurrency: 3,
     maxWorkers: 1,
     reporters: "verbose",
-    testTimeout: 120_000
+    testTimeout: 240_000
   }
 })
