@@ -74,6 +74,19 @@ test("[PG1] the planner chooses as in the embedded store, although it counts few
   yield* read(explanationOf({ collection, filter: { a: 1, b: 1, c: 1 } }))
 })
 
+test("[PG1] a document in several ranges of a merge is scanned in each, and returned once", function* ({
+  url
+}) {
+  const { read, write } = yield* start(url, { limits: { cacheBytes: 0 } })
+  yield* write(
+    create({ indexes: indexesOn("tags") }),
+    ...range(9).map((n) => add(n, { tags: range(7) }))
+  )
+  const query = { collection, filter: { tags: { $in: range(7) } } }
+  yield* read(explanationOf(query))
+  yield* read(pageOf(query, { limit: 4 }))
+})
+
 test("[PG1] a session is refused while it has too many unacknowledged results", function* ({
   url
 }) {

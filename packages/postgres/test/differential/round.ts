@@ -15,6 +15,7 @@ import { drawReading, pageOf } from "./reads.ts"
 import { ensureSame, type Tally, Twins } from "./Twins.ts"
 
 const kibibyte = 1024
+const noEnd = new Error("a read or a write does not end")
 let schemas = 0
 
 /** A new schema, which lasts as long as the scope. */
@@ -97,7 +98,7 @@ export const round = Effect.fnUntraced(function* (
     if (timing.chance(0.7)) yield* timing.pick(twins.nodes).synced
     yield* Effect.all([Effect.andThen(write, write), ...Array.from({ length: 24 }, () => read)], {
       concurrency: "unbounded"
-    })
+    }).pipe(Effect.timeoutOrElse({ duration: "2 minutes", orElse: () => Effect.die(noEnd) }))
     twins.check()
   }
   yield* compareAll(twins, server)
